@@ -183,22 +183,27 @@ async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_
 /// The voter lost its disk, was not removed from the cluster, and is started with `--bootstrap`.
 #[tokio::test]
 async fn a_voter_with_an_emptied_store_votes_again_once_it_is_up_to_date() {
-    restart_with_empty_store(true).await;
+    restart_with_empty_store(1, true).await;
 }
 
 /// The same without `--bootstrap`.
 #[tokio::test]
 async fn a_voter_with_an_emptied_store_forms_no_cluster_of_its_own() {
-    restart_with_empty_store(false).await;
+    restart_with_empty_store(1, false).await;
 }
 
-async fn restart_with_empty_store(joins: bool) {
+/// The first peer never dialled another one, but must remember the others all the same.
+#[tokio::test]
+async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
+    restart_with_empty_store(0, false).await;
+}
+
+async fn restart_with_empty_store(lost: usize, joins: bool) {
     let mut cluster = Peers::start(3).await;
     for number in 0..5 {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(5).await;
-    let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
     cluster.peers[lost].kill().unwrap();
     cluster.pin_at_last(other, 5).await;

@@ -399,7 +399,7 @@ impl Worker {
         self.on_dialling_tick(now);
         self.use_relays(now);
         self.check_topics(now);
-        if self.unsaved {
+        if std::mem::take(&mut self.unsaved) {
             self.save_peers();
         }
     }
@@ -468,11 +468,10 @@ impl Worker {
 
     /// Writes the peerstore file. If an earlier write is still running, a later tick writes the file instead.
     fn save_peers(&mut self) {
-        if self.saving.as_ref().is_some_and(|saving| !saving.is_finished()) {
+        if self.unsaved || self.saving.as_ref().is_some_and(|saving| !saving.is_finished()) {
             self.unsaved = true;
             return;
         }
-        self.unsaved = false;
         if let Some((path, text)) = self.peerstore.clone().zip(self.peerstore_text()) {
             self.saving = Some(tokio::task::spawn_blocking(move || save(&path, &text)));
         }

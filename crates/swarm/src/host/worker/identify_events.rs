@@ -27,13 +27,12 @@ impl Worker {
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
         let runs_this_suite = info.protocols.contains(&OWN_RPC_PROTOCOL);
-        let is_new = {
+        let (was_unknown, is_new) = {
             let mut state = self.shared.state();
             if state.forgotten.contains(&peer) {
                 return;
             }
-            state.book.set_advertised(peer, &addresses);
-            state.book.identified(&peer, runs_this_suite)
+            (state.book.set_advertised(peer, &addresses), state.book.identified(&peer, runs_this_suite))
         };
         let peer_address = if connection.inbound { addresses.first() } else { Some(&connection.remote) };
         let peer_address = peer_address.map(without_peer).filter(|address| !routing::is_relayed(address));
@@ -54,6 +53,10 @@ impl Worker {
             peer,
             if info.protocols.contains(&WAN_PROTOCOL) { public } else { Vec::new() },
         );
+        if was_unknown {
+            // The first peer of a cluster dials nobody. Without this, it would know no other peer after a crash.
+            self.save_peers();
+        }
         if is_new {
             self.listener.on_peer(PeerEvent::Identified { peer, runs_this_suite });
         }
