@@ -461,11 +461,12 @@ async fn heads_of_untrusted_peers_are_ignored() {
 async fn too_many_metrics() {
     let honest = Honest::start(Trust::EachOther).await;
     let hostile = honest.forger().await;
-    hostile.flood_metrics(10_000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
-    hostile.flood_metrics(200, None, |number| (format!("large-{number}"), "x".repeat(60_000))).await.unwrap();
-    hostile.flood_metrics(20, None, |_| ("ping".into(), "x".repeat(900_000))).await.unwrap();
     let other = honest.peers[1].id();
     hostile.flood_metrics(200, Some(other), |_| ("forged".into(), "1".into())).await.unwrap();
+    hostile.flood_metrics(200, None, |number| (format!("large-{number}"), "x".repeat(60_000))).await.unwrap();
+    hostile.flood_metrics(20, None, |_| ("ping".into(), "x".repeat(900_000))).await.unwrap();
+    // This flood comes last because no queue can hold it: when it is sent, the earlier ones have left the queues.
+    hostile.flood_metrics(10_000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
     honest.assert_well().await;
     for client in &honest.clients {
         assert!(client.metrics("forged").await.unwrap().is_empty());

@@ -1,6 +1,6 @@
 //! Tracing: the spans that a peer sends to a collector.
 
-use cluster_client::api_types::PinOptions;
+use cluster_client::{TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
     mock_kubo::MockKubo,
     ports::{free_ports, loopback},
@@ -78,7 +78,9 @@ async fn traced(share: &str) -> (Vec<Span>, Option<Resource>, String) {
         ("http_proxy", "http://127.0.0.1:1"),
     ];
     let mut one = OnePeer::with_mock(&environment).await.unwrap();
-    one.pin(&made_up_cid(1).unwrap(), &PinOptions::default()).await.unwrap();
+    let cid = made_up_cid(1).unwrap();
+    one.pin(&cid, &PinOptions::default()).await.unwrap();
+    one.until(&cid, TrackerStatus::Pinned).await.unwrap();
     let mut stream = TcpStream::connect(one.peer.socket().unwrap()).unwrap();
     let head = "GET /allocations/nonsense HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\
                 traceparent: 00-0102030405060708090a0b0c0d0e0f10-1112131415161718-01\r\n\r\n";
