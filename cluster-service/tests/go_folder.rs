@@ -142,7 +142,8 @@ fn a_go_folder_is_worked_on_in_place() {
     let id = serde_json::from_str::<Value>(RSA).unwrap()["id"].as_str().unwrap().to_owned();
     assert!(id.starts_with("Qm") && said.contains(&id), "{said}");
     for key in ["cluster.replication_factor: unknown key", "informer.numpin: unknown key"] {
-        assert!(said.contains(&format!("service.json: ignoring {key}")), "{said}");
+        let warning = format!("service.json: {key}");
+        assert!(said.lines().any(|line| line.contains("ignoring") && line.contains(&warning)), "{said}");
     }
     assert!(said.contains("Pinning Service API (HTTP): ") && said.contains("IPFS proxy: "), "{said}");
     assert!(said.contains("replication_factor_min=-1"), "{said}");

@@ -162,7 +162,7 @@ fn peers_become_trusted_and_known() {
     let config = fs::read_to_string(base.join("service.toml")).unwrap();
     assert!(config.contains(&format!("trusted_peers = [\"{PEER}\"]")), "{config}");
     let members = ["init", "-f", "--consensus", "raft", "--peers", "/dnsaddr/cluster.example"];
-    assert!(failed(&run(&base, &members, &[], "")).contains("who the first members are"));
+    assert!(failed(&run(&base, &members, &[], "")).contains("each initial Raft member"));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn choices_that_do_not_exist_are_one_sentence_and_leave_nothing() {
             "error choosing datastore: \"floppy\" is unknown; choose fjall or sled",
         ),
         (&["init", "--format", "xml"], "error choosing format: \"xml\" is unknown; choose toml or json"),
-        (&["init", "ftp://example.org/x"], "ftp: is neither http: nor https:"),
+        (&["init", "ftp://example.org/x"], "the URL scheme must be http or https, not ftp"),
     ] {
         let (_parent, base) = new_base();
         let error = failed(&run(&base, arguments, &[], ""));

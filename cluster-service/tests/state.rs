@@ -207,7 +207,7 @@ fn bad_input_is_pointed_at_and_changes_nothing() {
         (
             "{\"name\":\"nameless\"}".to_owned(),
             &[],
-            "object 1 of the input is not a pin, nothing was changed: cid: this key is missing",
+            "object 1 of the input is not a pin, nothing was changed: cid: a value is required",
         ),
         (
             good.clone(),

@@ -74,7 +74,7 @@ async fn invalid_arguments_are_reported_on_standard_error_before_anything_is_sen
         ("--allocations x", "error decoding allocations: some peer IDs could not be decoded\n"),
         (
             "--expire-in 5",
-            "error parsing expire-in: invalid duration \"5\": it is not made of numbers with units",
+            "error parsing expire-in: invalid duration \"5\": a duration must consist of numbers with units",
         ),
         ("--wait --wait-timeout x", "error parsing wait-timeout: "),
     ] {

@@ -19,7 +19,7 @@ pub struct ConvertError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConvertProblem {
     /// The field is missing.
-    #[error("this key is missing")]
+    #[error("a value is required")]
     Missing,
     /// The text is not a CID.
     #[error("\"{0}\" is not a CID")]

@@ -93,7 +93,7 @@ fn errors_name_their_field() {
     let error = |text: &str| {
         core::Pin::try_from(json::from_slice::<Pin>(text.as_bytes()).unwrap()).unwrap_err().to_string()
     };
-    assert_eq!(error("{}"), "cid: this key is missing");
+    assert_eq!(error("{}"), "cid: a value is required");
     assert_eq!(error(r#"{"cid":"x"}"#), "cid: \"x\" is not a CID");
     assert_eq!(error(r#"{"cid":"bafkqaaa","allocations":["y"]}"#), "allocations: \"y\" is not a peer ID");
     assert_eq!(error(r#"{"cid":"bafkqaaa","origins":["z"]}"#), "origins: \"z\" is not a multiaddress");

@@ -25,7 +25,7 @@ pub enum BuildError {
     #[error(transparent)]
     Host(#[from] HostError),
     /// The HTTP client cannot be made.
-    #[error("cannot make an HTTP client: {0}")]
+    #[error("cannot create an HTTP client: {0}")]
     Connector(#[from] TransportError),
 }
 

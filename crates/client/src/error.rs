@@ -36,10 +36,10 @@ pub enum ClientError {
 #[derive(Debug, thiserror::Error)]
 pub enum AnswerProblem {
     /// The status is neither the expected success nor an error.
-    #[error("its status is {0}")]
+    #[error("the HTTP status is {0}")]
     Status(http::StatusCode),
     /// The body is not the expected JSON.
-    #[error("its body is not the expected JSON ({0})")]
+    #[error("the body is not the expected JSON ({0})")]
     Json(String),
     /// A line or body is longer than the client accepts.
     #[error("a line or body is longer than {limit} bytes")]

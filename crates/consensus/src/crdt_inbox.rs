@@ -99,7 +99,10 @@ impl CrdtInbox {
                 let count = self.counts.unreadable.fetch_add(1, Ordering::Relaxed) + 1;
                 // Log only some of them, or a faulty peer fills the log.
                 if count.is_power_of_two() {
-                    tracing::warn!(target: "crdt", %author, %error, count, "ignored a broadcast of heads that cannot be read");
+                    tracing::warn!(
+                        target: "crdt", %author, %error, count,
+                        "ignored a peer's announcement of pinset changes (CRDT heads): the message is malformed"
+                    );
                 }
                 return Verdict::Reject;
             }

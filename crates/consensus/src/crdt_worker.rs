@@ -160,7 +160,10 @@ impl CrdtWorker {
         // If the store cannot be read, `handle` logs the error.
         let Ok(WalkProgress { walks, merged, missing, .. }) = read else { return };
         if walks > 0 {
-            tracing::info!(target: "crdt", walks, merged, missing, "fetching missing blocks; more may turn up below them");
+            tracing::info!(
+                target: "crdt", walks, merged, missing,
+                "fetching missing blocks of the pinset's DAG; the count may grow, as each block links to older ones"
+            );
         } else if self.was_walking {
             tracing::info!(target: "crdt", merged, "fetched all missing blocks");
         }
@@ -243,15 +246,16 @@ impl CrdtWorker {
                         let (lost, holes) = (lost.len(), holes.len());
                         tracing::warn!(
                             target: "crdt", lost, holes,
-                            "blocks of the pinset's DAG are missing: lost ones were merged before, holes never \
-                             arrived. Fetching both"
+                            "blocks of the pinset's DAG are missing from the store; fetching them from other \
+                             peers (`lost` counts blocks that were stored once, `holes` blocks that never \
+                             arrived)"
                         );
                     }
                     if input == CrdtInput::ClearMark {
                         tracing::info!(
                             target: "crdt",
-                            "deleted the mark that `state crdt mark-dirty` or `mark-clean` had set, as it has \
-                             taken effect: the scan for missing blocks found none, or was skipped at this start"
+                            "`state crdt mark-dirty` or `mark-clean` has taken effect; clearing the mark, so \
+                             that later starts are not affected"
                         );
                     }
                     self.outbox.push_back(input);

@@ -6,13 +6,13 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DurationError {
     /// The text is not a sequence of numbers with units.
-    #[error("it is not made of numbers with units (ns, us, ms, s, m, h)")]
+    #[error("a duration must consist of numbers with units (ns, us, ms, s, m, h)")]
     Form,
     /// The duration is below zero.
-    #[error("it is below zero")]
+    #[error("a duration cannot be negative")]
     Negative,
     /// The duration is longer than Go can hold.
-    #[error("it is longer than 292 years")]
+    #[error("a duration cannot be longer than 292 years")]
     TooLong,
 }
 

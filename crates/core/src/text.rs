@@ -24,13 +24,13 @@ pub enum NotText {
         line: u64,
     },
     /// The text is UTF-16 with an incomplete character.
-    #[error("it is in UTF-16, but damaged: save it again, preferably as UTF-8")]
+    #[error("the text is damaged UTF-16: save the file again, preferably as UTF-8")]
     DamagedUtf16,
     /// The text is UTF-32, which is not supported.
-    #[error("it is in UTF-32: save it as UTF-8")]
+    #[error("the text is in UTF-32: save the file as UTF-8")]
     Utf32,
     /// The file is compressed.
-    #[error("it is compressed by gzip: unpack it first")]
+    #[error("the file is compressed by gzip: unpack it first")]
     Gzip,
 }
 

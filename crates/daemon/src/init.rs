@@ -88,7 +88,9 @@ pub fn init(
     };
     if let Some(url) = &source {
         if options.random_ports || options.custom_secret || !peers.is_empty() {
-            eprintln!("ports, secret and trusted peers come from {url}: the options for them have no effect");
+            eprintln!(
+                "ports, secret and trusted peers come from {url}: command-line options that set these have no effect"
+            );
         }
     } else if let Some(note) = note {
         eprintln!("{note}");

@@ -268,7 +268,7 @@ impl Datastore for FjallStore {
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&self.failure, error))?;
         *writer = synced(last);
         self.gate.reopen(Opened::new(engine));
-        tracing::info!(store = %self.folder.display(), last_commit = last.number, "the store takes writes again");
+        tracing::info!(store = %self.folder.display(), last_commit = last.number, "the store is writable again");
         Ok(())
     }
 

@@ -119,7 +119,7 @@ impl SledStore {
         if let Err(error) = arranged {
             note_disk_error(&self.failure, &error);
             // All data is durable, so this is no failure. The next start reports the error if it persists.
-            tracing::warn!(store = %self.folder.display(), %error, "the store was closed, but the next start will be slow");
+            tracing::warn!(store = %self.folder.display(), %error, "cannot write a checkpoint while closing the store; no data is lost, but the next start will be slow");
         }
     }
 
@@ -194,7 +194,7 @@ impl Datastore for SledStore {
         let opened = Engine::open(&database, self.cache, Arc::clone(&self.lock), true);
         let engine = opened.inspect_err(|error| note_disk_error(&self.failure, error))?;
         self.gate.reopen(Arc::new(engine));
-        tracing::info!(store = %self.folder.display(), "the store takes writes again");
+        tracing::info!(store = %self.folder.display(), "the store is writable again");
         Ok(())
     }
 

@@ -46,7 +46,11 @@ impl Rounds for BlockRelease {
         if let Some(kept) = self.ipfs.kept_blocks()
             && let Err(error) = self.release(kept).await
         {
-            tracing::debug!(target: "adder", %error, "cannot release added blocks now; the IPFS daemon keeps them until a later attempt");
+            tracing::debug!(
+                target: "adder", %error,
+                "cannot release the blocks of earlier uploads for the IPFS daemon's garbage collection; trying \
+                 again later"
+            );
         }
         pause_after(began, LOOK_EVERY)
     }

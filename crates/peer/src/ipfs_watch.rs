@@ -72,6 +72,9 @@ impl<F: FnOnce(&IpfsId) + Send + 'static> Rounds for Querying<F> {
 
 fn log_failure(error: &IpfsError, failures: u32) {
     if failures.is_multiple_of(LOG_EVERY) {
-        tracing::warn!(target: "ipfshttp", %error, "the IPFS daemon does not answer; its pins are retried when it does");
+        tracing::warn!(
+            target: "ipfshttp", %error,
+            "the IPFS daemon does not answer; failed pins are retried once the daemon is back"
+        );
     }
 }

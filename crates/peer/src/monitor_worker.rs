@@ -45,7 +45,7 @@ impl MonitorWorker {
         if let Err(TrySendError::Full(_)) = self.silent.try_send(alert) {
             tracing::warn!(
                 target: "monitor", %peer,
-                "too many peers are silent at once; not reallocating the pins of the peer named here"
+                "not reallocating the pins of an unresponsive peer: too many peers stopped sending pings at once"
             );
         }
     }

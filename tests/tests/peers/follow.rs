@@ -175,7 +175,7 @@ async fn under_the_name_of_gos_program_it_writes_service_json() {
     assert!(error.ends_with("to stop it, run: ipfs-cluster-follow friends stop\n"), "{error}");
     let output = program.run(&[NAME, "nonsense"]).await.unwrap();
     assert_eq!(output.status.code(), Some(3));
-    assert!(program.refused(&["../friends", "info"]).await.unwrap().contains("cannot name a cluster"));
+    assert!(program.refused(&["../friends", "info"]).await.unwrap().contains("is not a valid cluster name"));
 }
 
 /// Number of pins in the first sync that is watched.

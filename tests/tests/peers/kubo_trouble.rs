@@ -217,7 +217,7 @@ async fn pins_recover_after_the_daemon_was_down() {
     one.peer.stop().unwrap();
     one.start_again().await.unwrap();
     // Check the log first, because only its last lines are kept.
-    let waits = "the IPFS daemon does not answer; its pins are retried when it does";
+    let waits = "the IPFS daemon does not answer; failed pins are retried once the daemon is back";
     let is_logged = async || one.peer.log_text().contains(waits);
     assert!(holds_within(LIMIT, is_logged).await, "{}", one.peer.log_text());
     let id = one.client.id().await.unwrap();

@@ -219,9 +219,9 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
             cluster.health(number).await.members.iter().filter(|member| member.role == "voter").count() == 3
         })
         .await;
-    assert!(cluster.peers[lost].log_text().contains("had a vote in the cluster, but its store was empty"));
+    assert!(cluster.peers[lost].log_text().contains("was a voter, but started with an empty store"));
     let log = cluster.peers[other].log_text() + &cluster.peers[(other + 1) % 3].log_text();
-    assert!(log.contains("the store of a voter is empty"), "{log}");
+    assert!(log.contains("a voter came back with an empty store"), "{log}");
     cluster.pin(lost, 6).await.unwrap();
     // Its vote counts: without another peer, it still belongs to a majority.
     cluster.peers[other].kill().unwrap();

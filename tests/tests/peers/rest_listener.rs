@@ -177,7 +177,7 @@ async fn a_peer_refuses_to_start_without_its_certificate_or_log_file() {
     let mut bench = Bench::new(&FILES).await;
     let error = bench.peer.start().unwrap_err().to_string();
     assert!(
-        error.contains("api.restapi.ssl_cert_file: cannot read ") && error.contains("cert.pem"),
+        error.contains("api.restapi: ssl_cert_file: cannot read ") && error.contains("cert.pem"),
         "{error}"
     );
     bench.peer.set_variable("CLUSTER_RESTAPI_SSLKEYFILE", "");

@@ -120,7 +120,7 @@ fn a_dirty_mark_is_checked_and_removed_at_the_next_start() {
     assert!(!is_dirty(&peer));
     mark(&peer, "mark-dirty");
     peer.start().unwrap();
-    until_logged(&peer, "deleted the mark that `state crdt mark-dirty`");
+    until_logged(&peer, "has taken effect; clearing the mark");
     peer.stop().unwrap();
     assert!(!is_dirty(&peer));
 }
@@ -175,8 +175,11 @@ fn config_convert_works_in_both_directions() {
     let output = convert(&["--output", &path("one.toml"), &path("go.json")]);
     printed(&output);
     let logged = text(&output.stderr);
-    assert!(logged.contains("left out: cluster.of_later: unknown key"), "{logged}");
-    assert!(logged.contains("left out: datastore.pebble: "), "{logged}");
+    assert!(
+        logged.contains("left out of the converted configuration: cluster.of_later: unknown key"),
+        "{logged}"
+    );
+    assert!(logged.contains("left out of the converted configuration: datastore.pebble: "), "{logged}");
     let toml = fs::read_to_string(path("one.toml")).unwrap();
     assert!(toml.contains("disable_repinning = false") && !toml.contains("[api.pinsvcapi]"), "{toml}");
 

@@ -67,7 +67,11 @@ impl CopiedHeaders {
                     Ok(answered) => answered.err().map(|error| error.to_string()).unwrap_or_default(),
                     Err(_) => "no answer in time".to_owned(),
                 };
-                tracing::warn!(target: "ipfsproxy", cause, "cannot get headers from the IPFS daemon, using the previous ones");
+                tracing::warn!(
+                    target: "ipfsproxy", cause,
+                    "cannot get the IPFS daemon's HTTP headers to copy into the proxy's responses; using the \
+                     cached ones, if any"
+                );
                 (None, Some(Instant::now() + PAUSE))
             }
         };

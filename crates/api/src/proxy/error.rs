@@ -41,7 +41,9 @@ pub(super) enum ProxyError {
     PipedArguments(&'static str),
     #[error("too many uploads at once: try again when some have finished")]
     Busy,
-    #[error("too many entries for one answer: remove stream-channels=false, or add them in several requests")]
+    #[error(
+        "too many entries for one answer: remove stream-channels=false, or add the files in several requests"
+    )]
     LongAnswer,
     #[error(transparent)]
     Daemon(#[from] ForwardError),

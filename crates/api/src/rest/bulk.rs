@@ -137,7 +137,7 @@ enum ChangeError {
     #[error(transparent)]
     ExpireIn(#[from] PinOptionsError),
     #[error(
-        "\"if_match\" is not an ETag (write it without quotation marks), or is combined with \"if_absent\""
+        "\"if_match\" must be an ETag without its quotation marks, and cannot be combined with \"if_absent\""
     )]
     Precondition,
     #[error("\"idempotency_key\" must have 1 to 255 bytes")]

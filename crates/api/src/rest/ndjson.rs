@@ -125,7 +125,10 @@ where
                 Poll::Pending => return Poll::Pending,
                 Poll::Ready(Some(Ok(page))) => self.page = page.into_iter(),
                 Poll::Ready(Some(Err(error))) => {
-                    tracing::warn!(target: "restapi", error = %ErrorChain(&error), "a client gets an incomplete answer, because a part of it cannot be read");
+                    tracing::warn!(
+                        target: "restapi", error = %ErrorChain(&error),
+                        "cannot read the rest of a streamed response; the client gets an incomplete response"
+                    );
                     self.errors.push(trailer_value(&error));
                     if self.errors.len() >= MAX_ERRORS {
                         self.state = State::Trailer;

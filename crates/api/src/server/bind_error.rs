@@ -16,7 +16,9 @@ pub enum BindError {
         setting: &'static str,
     },
     /// Another address of the same setting includes this one, as 0.0.0.0 includes 127.0.0.1.
-    #[error("{address} is already covered by another address of the same setting: remove one of them")]
+    #[error(
+        "{address} overlaps with another listen address of this API (0.0.0.0 includes 127.0.0.1): remove one of the two"
+    )]
     Covered {
         /// The configured address.
         address: Multiaddr,
@@ -70,7 +72,7 @@ pub enum BindError {
         source: io::Error,
     },
     /// The files for HTTPS cannot be used.
-    #[error("{section}.{source}")]
+    #[error("cannot set up TLS for {section}: {source}")]
     Tls {
         /// The section of the configuration that names the files.
         section: &'static str,

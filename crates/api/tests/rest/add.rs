@@ -202,5 +202,5 @@ async fn an_aborted_upload_ends_with_an_error() {
     read_until(&mut stream, "\"]}\n").await;
     stream.shutdown().await.unwrap();
     let rest = String::from_utf8(read_all(&mut stream).await).unwrap();
-    assert!(rest.contains("X-Stream-Error: the upload broke off: "), "{rest}");
+    assert!(rest.contains("X-Stream-Error: the upload was interrupted: "), "{rest}");
 }

@@ -264,7 +264,7 @@ async fn files_that_cannot_be_used_are_named_with_what_is_wrong() {
         }
         write("key.pem", key);
         let error = bind(&pair).await.unwrap_err().to_string();
-        assert!(error.starts_with("api.restapi.ssl_"), "{error}");
+        assert!(error.starts_with("cannot set up TLS for api.restapi: ssl_"), "{error}");
         assert!(words.iter().all(|word| error.contains(word)), "{words:?}: {error}");
         assert!(!error.contains(first_line), "the key is shown: {error}");
     }

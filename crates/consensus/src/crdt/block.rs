@@ -81,16 +81,16 @@ pub enum BlockError {
     #[error("the block is not a dag-pb node: {0}")]
     Node(&'static str),
     /// A link does not name a block of the DAG.
-    #[error("a link does not name a block of this DAG")]
+    #[error("a link in the block is not a dag-pb CID with a sha2-256 hash")]
     Link,
     /// The priority is above [`MAX_PRIORITY`].
-    #[error("priority {priority} is too great; at most {MAX_PRIORITY} is allowed")]
+    #[error("the block's priority (height in the DAG) is {priority}; at most {MAX_PRIORITY} is allowed")]
     Priority {
         /// Priority of the refused block.
         priority: u64,
     },
     /// The data is not a delta.
-    #[error("the data is not a delta")]
+    #[error("the block's data is not a valid CRDT delta")]
     Delta(#[from] prost::DecodeError),
 }
 

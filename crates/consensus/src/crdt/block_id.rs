@@ -10,7 +10,7 @@ pub struct BlockId(pub [u8; 32]);
 
 /// A CID or text does not name a block of the DAG.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not the name of a dag-pb block with a sha2-256 hash")]
+#[error("the block ID is not the CID of a dag-pb block with a sha2-256 hash")]
 pub struct BlockIdError;
 
 const DAG_PB: u64 = 0x70;

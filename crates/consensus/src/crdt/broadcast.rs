@@ -31,7 +31,7 @@ pub enum BroadcastError {
     #[error("the message is not a list of heads")]
     Protobuf(#[from] prost::DecodeError),
     /// A head does not name a block of the DAG. The whole list is refused then, as Go peers do.
-    #[error("a head does not name a block of this DAG")]
+    #[error("an announced head is not a dag-pb CID with a sha2-256 hash")]
     Head,
 }
 

@@ -113,7 +113,10 @@ impl Client {
         // disk.
         drop(source);
         let to = self.target.peer();
-        tracing::info!(target: "raft", %to, chunks, sent, "sent a snapshot, without the chunks that the other peer had already");
+        tracing::info!(
+            target: "raft", %to, chunks, sent,
+            "sent a snapshot to another member, skipping the chunks that the member already had"
+        );
         let request = Request::Install { vote, applied, chunks, digest: digest.finish() };
         match self.call(request, INSTALL_TIMEOUT).await? {
             Answer::Installed(vote) => Ok(vote),

@@ -80,7 +80,7 @@ pub enum StartRaftError {
     #[error("cannot start Raft: {0}")]
     Raft(#[from] Fatal<TypeConfig>),
     /// The given peers cannot be the first members.
-    #[error("cannot create a cluster with these first members")]
+    #[error("cannot create a Raft cluster from the initial members (consensus.raft.init_peerset)")]
     Initialize(#[source] Box<InitializeError<TypeConfig>>),
     /// Raft has failed and restarts.
     #[error("Raft is not running: {cause}")]
@@ -162,7 +162,11 @@ impl RaftNode {
     /// Creates a cluster with these first members, unless this peer belongs to one already.
     async fn begin(&self, instance: &Instance, members: &[PeerId]) -> Result<(), StartRaftError> {
         if let Some((peer, cluster)) = self.cluster_of_others(members).await {
-            tracing::info!(target: "raft", %peer, %cluster, "one of the other first members already belongs to a cluster; waiting for that cluster's leader to add this peer");
+            tracing::info!(
+                target: "raft", %peer, %cluster,
+                "another initial member (consensus.raft.init_peerset) already belongs to a cluster; waiting for \
+                 that cluster's leader to add this peer"
+            );
             return Ok(());
         }
         let _guard = self.beginning.lock().await;

@@ -216,8 +216,8 @@ impl Runs {
                     self.0.twins.send_replace(Some(peer));
                     tracing::error!(
                         target: "raft", %peer, one = %current, other = %twin,
-                        "two processes run as the same peer (see `peer`), so messages of both are ignored: \
-                         end one of them and restart the other"
+                        "two processes use the same peer ID, so messages from both are ignored: stop one process \
+                         and restart the other"
                     );
                 }
                 Speaker::OneOfTwo(current, twin)

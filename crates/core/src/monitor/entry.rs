@@ -37,14 +37,14 @@ pub enum MetricRefusal {
         len: usize,
     },
     /// The peer already has [`MAX_NAMES`] metrics with other names.
-    #[error("{MAX_NAMES} other metrics of the same peer are stored, and there is no room for more")]
+    #[error("cannot store the metric: the limit of {MAX_NAMES} metrics per peer is reached")]
     TooManyNames,
     /// Metrics of [`MAX_PEERS`] other peers are stored already.
-    #[error("metrics of {MAX_PEERS} other peers are stored, and there is no room for more peers")]
+    #[error("cannot store the metric: the limit of {MAX_PEERS} peers with metrics is reached")]
     TooManyPeers,
     /// The metrics of all peers would become larger than [`MAX_TOTAL_LEN`].
     #[error(
-        "there is no room for the metric: those of all peers may take at most {MAX_TOTAL_LEN} bytes together"
+        "cannot store the metric: the limit of {MAX_TOTAL_LEN} bytes for the metrics of all peers is reached"
     )]
     NoRoom,
 }

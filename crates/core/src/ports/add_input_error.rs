@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddInputError {
     /// The client disconnected or stopped sending.
-    #[error("the upload broke off: {0}")]
+    #[error("the upload was interrupted: {0}")]
     Broken(String),
     /// The content of the upload is not valid.
     #[error("{0}")]

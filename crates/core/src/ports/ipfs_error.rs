@@ -70,7 +70,7 @@ pub enum IpfsError {
     #[error("no blocks")]
     NoBlocks,
     /// This peer could not write down which blocks it is storing on the daemon.
-    #[error("cannot record which blocks are being stored: {cause}")]
+    #[error("cannot update this peer's record of the blocks that it adds to the IPFS daemon: {cause}")]
     Record {
         /// Why the record could not be written.
         cause: String,

@@ -27,7 +27,7 @@ impl RaftLane {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RaftRefusal {
     /// The sender is not a member of this peer's cluster, and is not adding this peer to its own cluster.
-    #[error("it does not count the sender as a member of its cluster")]
+    #[error("the sender is not a member of the receiver's Raft cluster")]
     NotMember,
 }
 

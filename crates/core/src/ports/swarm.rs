@@ -126,7 +126,7 @@ pub enum ConnectError {
         peer: PeerId,
     },
     /// The domain names no peers at the moment.
-    #[error("{domain} leads to no peer: {cause}")]
+    #[error("cannot find peers through the domain {domain}: {cause}")]
     NobodyNamed {
         /// The domain, as `/dnsaddr/<domain>`.
         domain: Multiaddr,
@@ -152,7 +152,7 @@ pub enum ConnectError {
         cause: String,
     },
     /// The peer was removed with `forget`.
-    #[error("peer {peer} was removed on purpose: add it again to connect to it")]
+    #[error("peer {peer} was removed with `peers rm --forget`: add it again to connect to it")]
     Forgotten {
         /// The peer.
         peer: PeerId,

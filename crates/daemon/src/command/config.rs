@@ -50,7 +50,7 @@ fn check(base: &Path, environment: &Environment) -> Result<(), CommandError> {
     let report = Report::of(base, environment)?;
     print(report.text.as_bytes()).map_err(|source| CommandError::Print { source })?;
     for warning in &report.warnings {
-        eprintln!("{}: ignoring {warning}", report.place);
+        eprintln!("ignoring a setting in {}: {warning}", report.place);
     }
     for line in &report.without_effect {
         eprintln!("{line}");
@@ -74,7 +74,7 @@ fn run_convert(base: &Path, options: ConfigConvert) -> Result<(), ConvertError> 
         Some(path) => write(path, text.as_bytes(), force)?,
     }
     for sentence in left_out {
-        eprintln!("left out: {sentence}");
+        eprintln!("left out of the converted configuration: {sentence}");
     }
     if let Some(path) = output {
         eprintln!("configuration written to {}.", path.display());

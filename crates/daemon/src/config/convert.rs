@@ -39,7 +39,9 @@ pub enum ConvertError {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The name of the file ends neither in `.toml` nor in `.json`.
-    #[error("{} ends neither in .toml nor in .json: rename it, so that its name tells its notation", path.display())]
+    #[error(
+        "{} ends neither in .toml nor in .json: rename the file, as the extension determines the format", path.display()
+    )]
     Notation {
         /// The file.
         path: PathBuf,
@@ -52,7 +54,7 @@ pub enum ConvertError {
     },
     /// The other notation cannot express these settings.
     #[error(
-        "{} cannot express these settings: {}; nothing was written. Change their values, or keep the file",
+        "{} cannot express these settings: {}; nothing was written. Change their values, or keep the current format",
         format.file_name(), keys.join(", ")
     )]
     Lost {

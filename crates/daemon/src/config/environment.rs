@@ -40,7 +40,7 @@ impl Environment {
 
 /// Neither a flag nor a variable names the program's folder, and the user has no home folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("cannot find your home folder: name the configuration folder by --config")]
+#[error("cannot find your home folder: give the configuration folder with --config")]
 pub struct NoHome;
 
 /// Finds a program's folder: the given one, else that of `IPFS_CLUSTER_PATH`, else the folder `usual` in the home

@@ -52,7 +52,7 @@ impl KeyType for Option<(SecretText, ApiSecret)> {
     fn read(value: &Value, (): ()) -> Result<Self, Vec<Wrong>> {
         match ApiSecret::parse(text(value)) {
             Ok(secret) => Ok(Some((SecretText::new(text(value)), secret))),
-            Err(error) => wrong("a text that is not valid (not shown)", error.to_string()),
+            Err(error) => wrong("an invalid value (not shown)", error.to_string()),
         }
     }
 

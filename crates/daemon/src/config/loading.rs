@@ -240,7 +240,7 @@ fn read_root(text: &str, place: &str, format: ConfigFormat) -> Result<Node, Conf
 /// Logs keys that are ignored.
 fn log_mistakes(warnings: &[Mistake], place: &str) {
     for warning in warnings {
-        tracing::warn!(target: "config", "{place}: ignoring {warning}");
+        tracing::warn!(target: "config", "ignoring a setting in {place}: {warning}");
     }
 }
 

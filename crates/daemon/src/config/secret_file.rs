@@ -7,26 +7,26 @@ use zeroize::Zeroizing;
 /// Largest file that is read, in bytes. No secret is that long, so a larger file must be the wrong one.
 const LARGEST: u64 = 64 * 1024;
 
-/// Why a file cannot be used, worded as the end of "expected …".
+/// Why a file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SecretFileError {
     /// The file cannot be read.
-    #[error("a readable file ({0})")]
+    #[error("cannot read the file: {0}")]
     Read(#[from] std::io::Error),
     /// Other users can read it.
-    #[error("a file that only its owner can read, but its mode is {mode:04o}; run chmod 0600 on it")]
+    #[error("other users have access to the file, as its mode is {mode:04o}: run chmod 0600 on it")]
     Open {
         /// Permission bits.
         mode: u32,
     },
     /// The file is not text.
-    #[error("a readable text file; {0}")]
+    #[error("cannot read the file as text: {0}")]
     Text(#[from] NotText),
     /// The file is empty.
-    #[error("a file that is not empty")]
+    #[error("the file is empty")]
     Empty,
     /// The file is too large to be a secret.
-    #[error("a file of at most {LARGEST} bytes that contains only the secret")]
+    #[error("the file is larger than the limit of {LARGEST} bytes")]
     Large,
 }
 

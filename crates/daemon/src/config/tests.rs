@@ -212,7 +212,7 @@ fn three_mistakes_are_three_reports_with_key_place_and_remedy() {
             "cluster.secret: found a text that is not a valid secret (found 6 characters, but a cluster secret is 64 \
              hexadecimal digits (32 bytes)); expected 64 hexadecimal digits (32 bytes) (line 2)",
             "cluster.pin_recover_intervall: unknown key; did you mean cluster.pin_recover_interval? (line 3)",
-            "api.restapi.read_timeout: found \"5 minutes\" (it is not made of numbers with units \
+            "api.restapi.read_timeout: found \"5 minutes\" (a duration must consist of numbers with units \
              (ns, us, ms, s, m, h)); expected a duration such as \"5m0s\" or \"200ms\" (line 7)",
         ]
     );

@@ -165,7 +165,8 @@ impl<'a> Walk<'a> {
         match secret_file::read(&base.join(file)) {
             Ok(text) => Some((text.as_str().into(), file_key)),
             Err(error) => {
-                self.reject(&file_key, quote(file), error.to_string());
+                let found = format!("{} ({error})", quote(file));
+                self.reject(&file_key, found, "a private text file that contains only the secret");
                 None
             }
         }

@@ -175,7 +175,10 @@ impl Rounds for Tidying {
     async fn round(&mut self) -> Duration {
         let store = self.0.clone();
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || store.tidy()).await {
-            tracing::debug!(target: "service", %error, "the remains of deleted rows were not removed from the store");
+            tracing::debug!(
+                target: "service", %error,
+                "cannot compact the store to purge deleted rows; trying again later"
+            );
         }
         TIDY_EVERY
     }

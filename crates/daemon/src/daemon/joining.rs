@@ -66,7 +66,9 @@ pub(super) async fn join(peer: Peer, address: Multiaddr, informers: Informers, j
                 tracing::error!(target: "cluster", %address, %error, "cannot join the cluster yet; trying again until it works");
                 is_logged = true;
             }
-            Err(error) => tracing::debug!(target: "cluster", %address, %error, "still cannot join"),
+            Err(error) => {
+                tracing::debug!(target: "cluster", %address, %error, "still cannot join the cluster")
+            }
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     }

@@ -55,8 +55,8 @@ pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
         Ok(_) => tracing::info!(target: "raft", "the pinset is ready to be read"),
         Err(_) if matches!(*state.borrow(), RaftState::Waiting) => tracing::warn!(
             target: "raft",
-            "after {}s, this peer is still not a member of any cluster. It goes on waiting for one to add it. To join \
-             a cluster, start it with --bootstrap and the address of a member",
+            "after {}s, this peer is still not a member of any cluster. It keeps waiting to be added. To join a \
+             cluster, start this peer with --bootstrap and the address of a member",
             limit.as_secs()
         ),
         Err(_) => tracing::error!(
@@ -86,8 +86,8 @@ pub(super) async fn log_twins(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
         let addresses: Vec<String> = network.addresses_of(&peer).iter().map(ToString::to_string).collect();
         tracing::error!(
             target: "cluster", %peer, addresses = addresses.join(", "),
-            "two processes run with one identity, at some of these addresses: end the copy, give it an identity of its \
-             own (`init` in a new folder), and restart the original"
+            "two processes run with one identity (peer ID): find the duplicate among these addresses, stop it, \
+             give it an identity of its own (`init` in a new folder), and restart the original"
         );
     }
 }

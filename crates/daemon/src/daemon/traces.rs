@@ -71,7 +71,10 @@ impl Traces {
 impl Drop for Traces {
     fn drop(&mut self) {
         if let Err(error) = self.provider.shutdown_with_timeout(FLUSH_LIMIT) {
-            tracing::warn!(target: "cluster", %error, "the last traces were not sent");
+            tracing::warn!(
+                target: "cluster", %error,
+                "cannot send the remaining traces to the collector before stopping"
+            );
         }
     }
 }
@@ -118,7 +121,7 @@ impl Export for LoggedExporter {
 enum ExporterError {
     #[error(transparent)]
     Exporter(#[from] ExporterBuildError),
-    #[error("cannot make an HTTP client: {0}")]
+    #[error("cannot create an HTTP client: {0}")]
     Client(#[from] reqwest::Error),
     /// The system refuses a thread, or the thread ended early.
     #[error("cannot start a thread for the HTTP client")]

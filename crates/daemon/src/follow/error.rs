@@ -15,7 +15,7 @@ use std::{io, path::PathBuf, time::Duration};
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     /// The name of the cluster is empty, begins with a dot, or contains `/` or a zero byte.
-    #[error("{name:?} cannot name a cluster here: use a name without /, and without a dot at its beginning")]
+    #[error("{name:?} is not a valid cluster name: use a name that has no / and does not start with a dot")]
     Name {
         /// The name that was given.
         name: String,
@@ -122,7 +122,7 @@ pub enum FollowError {
         cause: String,
     },
     /// A signal stopped the command before the peer had started.
-    #[error("{signal}: stopped before the peer had started")]
+    #[error("received {signal}: stopped before the peer had started")]
     Interrupted {
         /// Name of the signal.
         signal: &'static str,

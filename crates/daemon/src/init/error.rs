@@ -22,7 +22,7 @@ pub enum InitError {
     #[error("choosing format: {0}")]
     Format(UnknownChoice),
     /// The source of the configuration is not a URL.
-    #[error("choosing configuration: its source is not a URL such as https://example.org/service.json: {0}")]
+    #[error("choosing configuration: the source is not a URL such as https://example.org/service.json: {0}")]
     Source(#[from] SourceUrlError),
     /// An address in `--peers` is not valid.
     #[error("parsing --peers: {found:?} is not {expected}", expected = cluster_core::Named::EXPECTED)]
@@ -32,7 +32,7 @@ pub enum InitError {
     },
     /// A domain cannot name the members of a new Raft cluster.
     #[error(
-        "parsing --peers: {found:?} does not say who the first members are: give each with /p2p/<peer ID>"
+        "parsing --peers: {found:?} has no peer ID: the address of each initial Raft member must end in /p2p/<peer ID>"
     )]
     MemberByDomain {
         /// The element of the list that is a domain.

@@ -18,8 +18,9 @@ pub(super) fn run(prepared: &Prepared, mark: Mark) -> Result<(), StateError> {
                 tracing::warn!(
                     target: "service",
                     walks,
-                    "not clean yet: some blocks are still missing. The peer goes on fetching them, and the state \
-                     counts as dirty until it has them"
+                    "the 'clean' mark is set, but some blocks of the pinset's DAG are known to be missing. The \
+                     peer fetches them after its next start; `state crdt info` shows the state as dirty until \
+                     they arrive"
                 );
             }
         }

@@ -64,7 +64,7 @@ pub enum StateError {
     )]
     Configuration(#[source] ChangeConsensusError),
     /// The consensus is not Raft.
-    #[error("this peer's consensus is not raft: there is no majority to lose, and nothing to recover")]
+    #[error("this peer's consensus is not raft: only a Raft peer can be recovered from a lost majority")]
     NoRaft,
     /// Raft's log holds changes that are not applied to the pins yet.
     #[error(
@@ -160,7 +160,9 @@ pub enum StateError {
         limit: usize,
     },
     /// Rows that are derived from the pins, such as indexes and counters, do not match them.
-    #[error("{mismatches} stored rows do not match the pins")]
+    #[error(
+        "the store's indexes or counters are inconsistent: {mismatches} stored rows do not match the pins"
+    )]
     Check {
         /// How many rows do not match.
         mismatches: u64,

@@ -203,7 +203,7 @@ fn cut(scanned: &Scanned) -> Result<(), StoreError> {
             journal = %scanned.path.display(),
             at = scanned.valid_len,
             last_commit = scanned.last.map(|marker| marker.number),
-            "cutting the journal after its last complete batch: what follows was never synced"
+            "truncating the store's journal after its last complete batch: the rest was never synced to disk"
         );
     }
     truncate(&scanned.path, scanned.valid_len)

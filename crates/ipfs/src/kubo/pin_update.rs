@@ -42,7 +42,10 @@ impl Kubo {
         match updated {
             Ok(()) => Updated::Yes,
             Err(error) => {
-                tracing::info!(target: "ipfshttp", %from, to = %request.cid, %error, "cannot make the pin by updating an existing one; making an ordinary pin instead");
+                tracing::info!(
+                    target: "ipfshttp", %from, to = %request.cid, %error,
+                    "`pin update` failed on the IPFS daemon; falling back to `pin add`"
+                );
                 Updated::Failed
             }
         }

@@ -191,7 +191,10 @@ impl Peer {
                         sent > 0
                     }
                     Err(error) => {
-                        tracing::debug!(target: "crdt", %peer, %error, "cannot publish again the pins that a peer has wrong");
+                        tracing::debug!(
+                            target: "crdt", %peer, %error,
+                            "cannot republish the pins and unpins that a Go peer missed"
+                        );
                         false
                     }
                 };

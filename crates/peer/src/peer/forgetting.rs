@@ -46,7 +46,10 @@ impl Peer {
     pub(super) async fn take_back(&self, peer: PeerId) -> Result<(), ApiError> {
         if self.parts().trust.is_forgotten(&peer) {
             self.set_forgotten(peer, false).await?;
-            tracing::info!(target: "cluster", %peer, "accepting a peer again that had been removed for good");
+            tracing::info!(
+                target: "cluster", %peer,
+                "a peer that was removed with `peers rm --forget` was added again, and may connect"
+            );
         }
         self.parts().network.allow(peer);
         Ok(())

@@ -83,7 +83,8 @@ impl Peer {
         if moved + short > 0 {
             tracing::info!(
                 target: "cluster", peer = %lost, moved, short,
-                "reallocated pins of a lost peer; `moved` pins went to other peers, `short` pins have too few peers"
+                "reallocated pins of a lost peer (`moved` counts pins given to other peers, `short` pins that \
+                 remain under-replicated)"
             );
         }
         Ok(reallocated)

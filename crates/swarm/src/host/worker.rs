@@ -323,7 +323,7 @@ impl Worker {
                     self.shared.counters.punched_holes.increase();
                 }
                 Err(error) => {
-                    tracing::debug!(target: "swarm", %peer, %error, "cannot connect directly, without a relay")
+                    tracing::debug!(target: "swarm", %peer, %error, "hole punching failed: the connection to the peer still goes through a relay")
                 }
             },
             BehaviourEvent::Autonat(autonat::Event::StatusChanged { new, .. }) => self.on_reachability(&new),
@@ -335,7 +335,10 @@ impl Worker {
     /// as Go does. While it cannot, it looks for relays itself.
     fn on_reachability(&mut self, status: &NatStatus) {
         let reachable = status.is_public();
-        tracing::info!(target: "swarm", reachable, "checked whether other peers can connect to this peer from the internet (see `reachable`)");
+        tracing::info!(
+            target: "swarm", reachable,
+            "this peer's reachability from the internet (AutoNAT status) has changed"
+        );
         let behaviour = self.swarm.behaviour_mut();
         behaviour.wan.set_mode(Some(if reachable { kad::Mode::Server } else { kad::Mode::Client }));
         behaviour.serve_as_relay(reachable);

@@ -192,7 +192,10 @@ async fn write_answers(
 fn push(outbox: &mut Outbox<Room>, Done { number, answer, room }: Done) -> Result<(), ServeError> {
     match answer {
         Ok(answer) if answer.len() > MAX_RAFT_MESSAGE => {
-            tracing::error!(target: "raft", bytes = answer.len(), "a defect: an answer to another member is too long to be sent; closing its stream");
+            tracing::error!(
+                target: "raft", bytes = answer.len(),
+                "a reply to another member is too long to be sent; closing the stream. This is a bug: please report it"
+            );
             return Err(ServeError::TooLong { bytes: answer.len() });
         }
         Ok(answer) => outbox.push(number, Kind::Answer, &answer, room),

@@ -70,7 +70,7 @@ pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -
         // Remove the line end.
         array.pop();
         if array.len() > WHOLE_LIMIT {
-            let text = "too many entries for one answer: remove stream-channels=false, or add them in several requests";
+            let text = "too many entries for one answer: remove stream-channels=false, or add the files in several requests";
             return answer(StatusCode::BAD_REQUEST, text);
         }
     }

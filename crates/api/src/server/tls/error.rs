@@ -66,6 +66,6 @@ pub enum TlsError {
         source: rustls::Error,
     },
     /// The TLS library cannot be set up.
-    #[error("ssl_cert_file: TLS cannot be set up: {0}")]
+    #[error("the TLS library reports an error: {0}")]
     Library(rustls::Error),
 }

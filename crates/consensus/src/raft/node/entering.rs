@@ -96,10 +96,10 @@ impl RaftNode {
     async fn vote_again(&self) {
         tracing::warn!(
             target: "raft",
-            "this peer had a vote in the cluster, but its store was empty: it votes again once it has caught up"
+            "this peer was a voter, but started with an empty store: it does not vote until it has caught up"
         );
         while let Err(error) = self.add_member(self.config.local, CATCH_UP_TIMEOUT).await {
-            tracing::info!(target: "raft", %error, "this peer has not got its vote back yet; trying again");
+            tracing::info!(target: "raft", %error, "cannot make this peer a voter again yet; trying again");
             tokio::time::sleep(RETRY_PAUSE * 5).await;
         }
         tracing::info!(target: "raft", "this peer has caught up and votes again");
@@ -168,7 +168,10 @@ pub(super) async fn enter(node: Arc<RaftNode>) {
             let known = *met.borrow_and_update();
             if let Some((leader, cluster)) = known.filter(|_| node.caller.identity.get().is_none()) {
                 let Err(cause) = node.enter(leader, cluster).await else { continue };
-                tracing::info!(target: "raft", %leader, %cause, "this peer cannot enter the cluster yet; trying again");
+                tracing::info!(
+                    target: "raft", %leader, %cause,
+                    "this peer cannot join the leader's cluster yet; trying again"
+                );
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
             // Never fails: the sender lives as long as the node.

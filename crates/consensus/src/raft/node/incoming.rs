@@ -104,7 +104,11 @@ impl RaftNode {
 
     /// Logs a request that no correct member sends.
     fn complain(&self, from: PeerId, cause: &str) {
-        tracing::error!(target: "raft", peer = %from, "refused an impossible request: {cause}. The member that sent it may have faulty RAM or a bug");
+        tracing::error!(
+            target: "raft", peer = %from,
+            "refused a request that violates the Raft protocol: {cause}. The member that sent it may have faulty \
+             RAM or a bug"
+        );
     }
 
     async fn handle(&self, from: PeerId, request: Request) -> Answer {
@@ -275,7 +279,7 @@ impl Instance {
             Ok(Ok(Some(spool))) => spool,
             Ok(Ok(None)) => return Answer::Failed("the snapshot is not whole".to_owned()),
             Ok(Err(error)) => {
-                tracing::error!(target: "raft", %error, "cannot install a snapshot that arrived");
+                tracing::error!(target: "raft", %error, "cannot install the snapshot received from the leader");
                 return Answer::Failed(error.to_string());
             }
             Err(error) => return Answer::Failed(error.to_string()),

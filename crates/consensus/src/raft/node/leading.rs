@@ -112,7 +112,10 @@ impl RaftNode {
             return Answer::Failed("the store of the peer that asked is not empty any more".to_owned());
         }
         if instance.voters().contains(&peer) {
-            tracing::warn!(target: "raft", %peer, "the store of a voter is empty: it loses its vote until it has caught up");
+            tracing::warn!(
+                target: "raft", %peer,
+                "a voter came back with an empty store: that member does not vote until it has caught up"
+            );
         }
         match self.change_now(instance, MemberChange::Demote(peer)).await {
             Answer::Changed(_) => Answer::Welcome,
@@ -357,10 +360,10 @@ impl Instance {
     /// it.
     async fn complete_change(&self) {
         let none = ChangeMembers::AddVoterIds(BTreeSet::<NodeId>::new());
-        tracing::info!(target: "raft", "completing a change of the members that an earlier leader had begun");
+        tracing::info!(target: "raft", "completing a membership change that an earlier leader had begun");
         if let Err(error) = self.raft.change_membership(none, true).await {
             let error: RaftError<TypeConfig, _> = error;
-            tracing::debug!(target: "raft", %error, "cannot complete the change of the members yet");
+            tracing::debug!(target: "raft", %error, "cannot complete the membership change yet");
         }
     }
 }

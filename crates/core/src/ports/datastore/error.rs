@@ -52,7 +52,7 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// An earlier write failed; writes are refused until recovery succeeds.
-    #[error("the store at {path} takes no writes because an earlier one failed ({cause}): try again later")]
+    #[error("the store at {path} is read-only because a write failed ({cause}): try again later")]
     ReadOnly {
         /// Folder of the store.
         path: PathBuf,

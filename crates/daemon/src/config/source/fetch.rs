@@ -70,7 +70,7 @@ pub enum FetchError {
     #[error("the response is compressed with gzip, but cannot be unpacked: {0}")]
     Damaged(std::io::Error),
     /// The system cannot start a thread.
-    #[error("cannot start a thread to fetch it: {0}")]
+    #[error("cannot start a thread to fetch the configuration: {0}")]
     Thread(std::io::Error),
 }
 

@@ -18,7 +18,7 @@ pub enum SourceUrlError {
     #[error("{0}")]
     Form(String),
     /// Neither HTTP nor HTTPS.
-    #[error("{scheme}: is neither http: nor https:")]
+    #[error("the URL scheme must be http or https, not {scheme}")]
     Scheme {
         /// The scheme.
         scheme: String,

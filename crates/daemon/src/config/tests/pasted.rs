@@ -68,7 +68,7 @@ fn passwords_in_a_file_are_lines_or_json_and_an_empty_secret_is_none() {
         ("me:x\nme:\"pa55w0rd\"", "on its line 2"),
         ("{\"me\":\n pa55w0rd}", "on its line 2"),
         ("{}", "no user"),
-        ("\n", "a file that is not empty"),
+        ("\n", "the file is empty"),
     ] {
         let error = load(text, users).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("pa55w0rd"), "{error}");
@@ -78,7 +78,7 @@ fn passwords_in_a_file_are_lines_or_json_and_an_empty_secret_is_none() {
     let config = load(&format!("{first}\n{second}\n"), secret).unwrap();
     assert_eq!(*config.cluster.secret.unwrap().expose_hex(), SECRET);
     // An empty secret would open the private network.
-    assert!(load("", secret).unwrap_err().to_string().contains("a file that is not empty"));
+    assert!(load("", secret).unwrap_err().to_string().contains("the file is empty"));
 }
 
 #[test]
