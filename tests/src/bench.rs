@@ -1,4 +1,4 @@
-//! The benchmark: it loads real peer processes, and also measures what the machine itself can do.
+//! The benchmark: puts real peer processes under load, and measures the machine's own limits as a baseline.
 
 mod cluster;
 mod connection;

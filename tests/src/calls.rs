@@ -1,11 +1,11 @@
-//! Writes the bytes of calls between peers (reference/wire-protocol.md#rpc), independently of the code under test.
+//! Encodes peer-to-peer RPC messages (reference/wire-protocol.md#rpc), independently of the code under test.
 
 use cluster_client::Cid;
 
-/// What a method takes.
+/// The argument type of an RPC method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Argument {
-    /// Nothing: the caller closes its side.
+    /// No argument: the caller closes its side of the stream.
     Nothing,
     /// The empty struct.
     Empty,
@@ -21,22 +21,22 @@ pub enum Argument {
     Pin,
     /// A path to pin.
     Path,
-    /// A filter of statuses, which lets all pass.
+    /// A status filter that matches every status.
     Filter,
-    /// A text.
+    /// A string.
     Text,
-    /// Texts.
+    /// Strings.
     Texts,
 }
 
-/// A method of Go's peers.
+/// An RPC method of Go IPFS Cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Method {
     /// Service and name, joined by a dot.
     pub name: &'static str,
     /// Whether arguments and replies are streams.
     pub streams: bool,
-    /// What it takes.
+    /// The method's argument type.
     pub argument: Argument,
 }
 
@@ -48,7 +48,7 @@ const fn streaming(name: &'static str, argument: Argument) -> Method {
     Method { name, streams: true, argument }
 }
 
-/// Every method of Go's peers.
+/// All RPC methods of Go IPFS Cluster.
 pub const METHODS: [Method; 55] = [
     unary("Cluster.Alerts", Argument::Empty),
     unary("Cluster.BandwidthByProtocol", Argument::Empty),
@@ -108,7 +108,7 @@ pub const METHODS: [Method; 55] = [
 ];
 
 impl Method {
-    /// Writes a call about a CID or a peer, given as its binary ID.
+    /// Encodes a call of this method. The argument is built from `cid` or from `peer`, a binary peer ID.
     pub fn call(&self, cid: &Cid, peer: &[u8]) -> Vec<u8> {
         let cid_bytes = raw(&cid.to_bytes());
         let argument = match self.argument {
@@ -150,25 +150,26 @@ impl Method {
     }
 }
 
-/// Writes a pin on all peers that never expires.
+/// Encodes a pin that is allocated to all peers and never expires.
 pub fn pin(cid: &Cid) -> Vec<u8> {
     let everywhere = [text("rn"), vec![0xff], text("rx"), vec![0xff]].concat();
     let data = [text("t"), vec![2], text("d"), vec![0xff]].concat();
     [vec![0x85], everywhere, text("c"), raw(&cid.to_bytes()), data].concat()
 }
 
-/// Writes the start of a call to `Service.Method` (reference/wire-protocol.md#ends-of-calls). A reply repeats it.
+/// Encodes the header of a call to `Service.Method` (reference/wire-protocol.md#ends-of-calls). The reply echoes this
+/// header.
 pub fn call_to(name: &str) -> Vec<u8> {
     let (service, method) = name.split_once('.').unwrap_or((name, ""));
     [&[0x82][..], &text("Name"), &text(service), &text("Method"), &text(method)].concat()
 }
 
-/// Writes a text of less than 64 KiB.
+/// Encodes a string shorter than 64 KiB.
 pub fn text(text: &str) -> Vec<u8> {
     raw(text.as_bytes())
 }
 
-/// Writes less than 64 KiB of bytes, in the same encoding as a text.
+/// Encodes a byte string shorter than 64 KiB, in the same format as [`text`].
 pub fn raw(bytes: &[u8]) -> Vec<u8> {
     match u8::try_from(bytes.len()) {
         Ok(length) if length < 32 => [&[0xa0 | length], bytes].concat(),

@@ -1,17 +1,17 @@
-//! CIDs computed from a counter: version 1, raw, sha2-256. So every pin is new, and any CID can be computed again.
+//! Generates unique, reproducible CIDs (version 1, raw, sha2-256) from a seed and an index.
 
 use sha2::{Digest, Sha256};
 
-/// Length of the text of such a CID.
+/// Length of a generated CID in string form.
 pub(crate) const CID_LENGTH: usize = 59;
 
-/// The text of a CID, without allocation.
+/// A CID in string form, stored without a heap allocation.
 pub(crate) type CidText = [u8; CID_LENGTH];
 
 const PREFIX: [u8; 4] = [0x01, 0x55, 0x12, 0x20];
 const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
 
-/// Returns the hash in CID number `index` of the sequence `seed`.
+/// Returns the digest of the CID generated from `seed` and `index`.
 pub(crate) fn digest(seed: u64, index: u64) -> [u8; 32] {
     let mut input = [0u8; 16];
     input[..8].copy_from_slice(&seed.to_be_bytes());
@@ -39,7 +39,7 @@ pub(crate) fn text_of(digest: &[u8; 32]) -> CidText {
     text
 }
 
-/// Writes the CID of number `index` of the sequence `seed` as text.
+/// Returns the string form of the CID generated from `seed` and `index`.
 pub(crate) fn text(seed: u64, index: u64) -> CidText {
     text_of(&digest(seed, index))
 }

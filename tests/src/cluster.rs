@@ -19,7 +19,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Pause between two checks of a condition.
+/// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(20);
 
 /// One peer with its IPFS daemon.
@@ -67,7 +67,7 @@ impl Cluster {
     /// Starts IPFS daemons and peers. `environment` sets variables for every peer.
     ///
     /// # Errors
-    /// When one of them does not start, or they do not see each other in time.
+    /// When a process fails to start, or the peers do not see each other in time.
     pub async fn start(count: usize, environment: &[(&str, &str)]) -> Result<Self> {
         Self::start_with(&KuboBinary::find_or_build(None)?, count, environment).await
     }
@@ -75,7 +75,7 @@ impl Cluster {
     /// Does the same as [`Cluster::start`] with a given `ipfs` program.
     ///
     /// # Errors
-    /// The same.
+    /// See [`Cluster::start`].
     pub async fn start_with(binary: &KuboBinary, count: usize, environment: &[(&str, &str)]) -> Result<Self> {
         Self::start_with_consensus(binary, "crdt", count, environment).await
     }
@@ -83,7 +83,7 @@ impl Cluster {
     /// Does the same as [`Cluster::start_with`] with a given consensus: `crdt` or `raft`.
     ///
     /// # Errors
-    /// The same.
+    /// See [`Cluster::start`].
     pub async fn start_with_consensus(
         binary: &KuboBinary,
         consensus: &str,
@@ -138,7 +138,7 @@ impl Cluster {
     /// Waits until every running member sees `count` members.
     ///
     /// # Errors
-    /// When that does not happen in time.
+    /// On timeout.
     pub async fn until_all_see(&self, count: usize) -> Result<()> {
         self.converge("members are seen", async |member| {
             let seen = member.client.id().await?.cluster_peers.unwrap_or_default().len();
@@ -147,10 +147,11 @@ impl Cluster {
         .await
     }
 
-    /// Waits until `look` returns `true` for every running member. Its text describes what it saw.
+    /// Waits until `look` returns `true` for every running member. `look` also returns a description of the member's
+    /// state, for the error message.
     ///
     /// # Errors
-    /// When that does not happen in time. The error has the text and the log of each member.
+    /// On timeout. The error includes each member's description and log.
     pub async fn converge<F>(&self, what: &str, look: F) -> Result<()>
     where
         F: AsyncFn(&Member) -> Result<(bool, String)>,
@@ -182,10 +183,11 @@ impl Cluster {
         }
     }
 
-    /// Waits until every running member reports these statuses of a CID, one for each member in order.
+    /// Waits until every running member reports the statuses `wanted` for `cid`. `wanted[i]` is the status on member
+    /// `i`.
     ///
     /// # Errors
-    /// When that does not happen in time.
+    /// On timeout.
     pub async fn until_statuses(&self, cid: &Cid, wanted: &[TrackerStatus]) -> Result<()> {
         self.converge(&format!("statuses of {cid}"), async |member| {
             let seen = self.statuses(member, cid).await?;
@@ -194,7 +196,7 @@ impl Cluster {
         .await
     }
 
-    /// Asks one member for the status of a CID on each member, in order.
+    /// Asks `member` for the cluster-wide status of `cid`. Returns one entry per member, in the order of `members`.
     ///
     /// # Errors
     /// When it does not answer.
@@ -242,7 +244,7 @@ impl Cluster {
     /// Runs `cluster-ctl` against one member and returns what it prints.
     ///
     /// # Errors
-    /// When it cannot be run or fails; the error has its output.
+    /// When it cannot be run or fails; the error includes its output.
     pub fn ctl(&self, number: usize, arguments: &[&str]) -> Result<String> {
         let mut command = std::process::Command::new(Programs::build()?.ctl);
         let output = command.args(["--host", self.members[number].peer.rest()]).args(arguments).output()?;
@@ -268,7 +270,7 @@ pub async fn pinset(client: &Client) -> Result<BTreeMap<String, String>> {
     Ok(all)
 }
 
-/// Lists the statuses that pass a filter, on all peers, as one peer reports them.
+/// Asks one peer for the cluster-wide statuses that match `filter`.
 ///
 /// # Errors
 /// When the peer does not answer.

@@ -20,16 +20,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Name that the followers have for their cluster.
+/// The cluster name passed to `cluster-follow`.
 pub const NAME: &str = "friends";
 
-/// Columns of the terminal of [`Follower::start_on_terminal`].
+/// Width of the terminal that [`Follower::start_on_terminal`] opens.
 pub const COLUMNS: u16 = 100;
 
-/// Pause between two checks of a condition.
+/// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(50);
 
-/// The program with its folder and IPFS daemon (a [`Kubo`] or a [`MockKubo`]).
+/// A `cluster-follow` setup: the executable, its folder and its IPFS daemon (a [`Kubo`] or a [`MockKubo`]).
 #[derive(Debug)]
 pub struct Follower<D> {
     /// The program.
@@ -81,7 +81,7 @@ impl<D> Follower<D> {
         self.variables.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Returns a folder that is removed with this value.
+    /// Returns the temporary folder, which is deleted when `self` is dropped.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
@@ -147,7 +147,7 @@ impl<D> Follower<D> {
         Ok(Running { child, log })
     }
 
-    /// Starts a command on a new terminal, as a person does.
+    /// Starts a command on a new pseudo-terminal, as if it were run interactively.
     ///
     /// # Errors
     /// When there is no terminal, or the command cannot be started.
@@ -163,15 +163,15 @@ impl<D> Follower<D> {
         let mut command = self.command(arguments);
         command.env("TERM", "xterm").stdout(terminal.try_clone()?).stderr(terminal);
         let child = command.spawn()?;
-        // The copy ends with an error when the last process closes the terminal.
+        // `io::copy` fails, and so ends the thread, when the last process closes the terminal.
         std::thread::spawn(move || io::copy(&mut File::from(watcher), &mut shown));
         Ok(Running { child, log })
     }
 
-    /// Waits until `holds` is true of the output of `list`. The follower must be running.
+    /// Waits until the output of the `list` command satisfies `holds`. The follower must be running.
     ///
     /// # Errors
-    /// When it ends, or that does not happen in time.
+    /// When the follower exits, or on timeout.
     pub async fn until_listed(
         &self,
         running: &mut Running,
@@ -202,18 +202,18 @@ pub struct Running {
 }
 
 impl Running {
-    /// Returns what it printed.
+    /// Returns the follower's output so far.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// When the log file cannot be read.
     pub fn log(&self) -> Result<String> {
         Ok(text(&fs::read(&self.log)?))
     }
 
-    /// Waits until it has printed `wanted`.
+    /// Waits until the follower has printed `wanted`.
     ///
     /// # Errors
-    /// When it ends, or does not print that in time.
+    /// When the follower exits, or on timeout.
     pub async fn until_logged(&mut self, wanted: &str) -> Result<()> {
         let deadline = Instant::now() + LIMIT;
         while !self.log()?.contains(wanted) {
@@ -224,7 +224,7 @@ impl Running {
         Ok(())
     }
 
-    /// Waits for its end and returns the exit code.
+    /// Waits for the follower to exit, and returns its exit code.
     ///
     /// # Errors
     /// When it does not end in time.
@@ -248,22 +248,22 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Errors do not matter: it may have ended already.
+        // Ignore errors: the process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Reads what a process printed.
+/// Converts process output to a string, replacing invalid UTF-8.
 pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Returns a configuration for followers, as the operators of a cluster publish it: that of a trusted peer, with the
+/// Returns the configuration that an operator would publish for followers: the configuration of `trusted`, with that
 /// peer's ID and address added.
 ///
 /// # Errors
-/// When the peer's configuration cannot be read, or has no place for these keys.
+/// When the peer's configuration cannot be read, or lacks the keys for the ID and the address.
 pub fn published<D>(trusted: &OnePeer<D>) -> Result<String> {
     let file = fs::read_to_string(trusted.peer.base().join("service.toml"))?;
     let key = |name: &str, value: &str| format!("\n{name} = [\"{value}\"] #");
@@ -278,7 +278,7 @@ pub fn published<D>(trusted: &OnePeer<D>) -> Result<String> {
     Ok(text.replacen("[cluster]\n", &format!("[cluster]{}\n", known.trim_end_matches(" #")), 1))
 }
 
-/// Returns the same configuration as a `service.json` of Go IPFS Cluster, with a section for one of its datastores.
+/// Like [`published`], but in the `service.json` format of Go IPFS Cluster, with a section for a Go datastore.
 ///
 /// # Errors
 /// When the peer cannot convert it.

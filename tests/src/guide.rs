@@ -12,24 +12,24 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Longest wait for anything that must happen at some time.
+/// Timeout for conditions that must eventually hold.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Pause between two checks of a condition.
+/// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(50);
 
-/// The commands of one fenced block of the language `sh`.
+/// A fenced `sh` code block of a guide.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
-    /// Whether they need the programs of Go IPFS Cluster: the word `go` follows the language.
+    /// Whether the commands need Go IPFS Cluster. Marked by `go` after `sh` on the opening fence.
     pub needs_go: bool,
-    /// Whether it is a single command that keeps running: the word `daemon` follows the language.
+    /// Whether the block is a single long-running command. Marked by `daemon` after `sh` on the opening fence.
     pub is_daemon: bool,
     /// The commands.
     pub text: String,
 }
 
-/// The blocks of one section of a guide. They are taken in order.
+/// The code blocks of one section of a guide, which a test consumes in order.
 #[derive(Debug)]
 pub struct Section {
     title: String,
@@ -37,7 +37,7 @@ pub struct Section {
 }
 
 impl Section {
-    /// Reads the section of a guide under a heading of the second level.
+    /// Parses the section of `guide` under the heading `## <title>`.
     ///
     /// # Errors
     /// When there is no such section, or one of its blocks is not `sh`.
@@ -81,7 +81,7 @@ impl Section {
     /// Takes the next block, which must contain `part`.
     ///
     /// # Errors
-    /// When there is none, or it does not contain that: the guide has changed and its test must follow.
+    /// When no block is left or the next one lacks `part`. The guide has then changed, and its test needs updating.
     pub fn next(&mut self, part: &str) -> Result<Block> {
         let block =
             self.blocks.pop_front().with_context(|| format!("{:?} ends before {part:?}", self.title))?;
@@ -94,10 +94,10 @@ impl Section {
         Ok(block)
     }
 
-    /// Ends the section.
+    /// Checks that all blocks of the section have been consumed.
     ///
     /// # Errors
-    /// When a block was not taken.
+    /// When a block is left.
     pub fn end(self) -> Result<()> {
         ensure!(
             self.blocks.is_empty(),
@@ -109,7 +109,7 @@ impl Section {
     }
 }
 
-/// Puts the programs that a guide uses into a folder. `cluster-ctl` there calls the peer whose address is in `REST`.
+/// Installs a guide's programs into `folder`. The installed `cluster-ctl` connects to the address in `$REST`.
 ///
 /// # Errors
 /// When the folder cannot be written.
@@ -125,7 +125,7 @@ pub fn lay_out_programs(folder: &Path, service: &Path, ctl: &Path, go_service: O
     Ok(())
 }
 
-/// Stands for one machine of a guide: a working folder, environment variables, and at most one running peer.
+/// Simulates one machine in a guide: a working directory, environment variables, and at most one running peer.
 #[derive(Debug)]
 pub struct Machine {
     folder: PathBuf,
@@ -182,7 +182,7 @@ impl Machine {
     /// Runs a block and returns what it printed.
     ///
     /// # Errors
-    /// When it fails; the error has its output.
+    /// When it fails; the error includes its output.
     pub fn run(&self, block: &Block) -> Result<String> {
         ensure!(!block.is_daemon, "{:?} keeps running; start it instead", block.text);
         let (status, printed) = self.try_run(&block.text)?;
@@ -193,7 +193,7 @@ impl Machine {
     /// Runs a block again and again until it succeeds.
     ///
     /// # Errors
-    /// When it does not in time; the error has its last output.
+    /// On timeout. The error includes the last output.
     pub fn run_until(&self, block: &Block) -> Result<String> {
         let deadline = Instant::now() + LIMIT;
         loop {
@@ -205,10 +205,10 @@ impl Machine {
         }
     }
 
-    /// Starts the peer of a block and waits until its API listens. Sets the variable `PID` to its process ID.
+    /// Runs a block that starts a peer, and waits until the API listens. Sets `$PID` to the peer's process ID.
     ///
     /// # Errors
-    /// When a peer is running already, or this one ends or does not listen. The error has its log.
+    /// When a peer is running already, or this one ends or does not listen. The error includes its log.
     pub fn start(&mut self, block: &Block) -> Result<()> {
         ensure!(self.daemon.is_none(), "a peer is running already");
         ensure!(
@@ -235,7 +235,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Waits for the end of the peer after the guide told it to stop.
+    /// Waits for the peer to exit, after a command of the guide has told it to stop.
     ///
     /// # Errors
     /// When it does not end in time, or fails.
@@ -265,7 +265,7 @@ impl Machine {
 impl Drop for Machine {
     fn drop(&mut self) {
         if let Some(mut child) = self.daemon.take() {
-            // Nothing can be done about a process that the system will not end.
+            // Ignore errors: nothing more can be done if the kill fails.
             let _ = child.kill();
             let _ = child.wait();
         }

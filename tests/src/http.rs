@@ -16,14 +16,14 @@ pub struct Connection {
     stream: BufReader<TcpStream>,
 }
 
-/// A complete answer.
+/// A complete HTTP response.
 #[derive(Debug)]
 pub struct Response {
     /// HTTP status.
     pub status: u16,
     /// The body.
     pub body: Vec<u8>,
-    /// Names, in lower case, and values.
+    /// Header names (lowercase) and values.
     pub headers: Vec<(String, String)>,
     /// The `X-Stream-Error` trailer, unless it is empty.
     pub stream_error: Option<String>,
@@ -53,7 +53,7 @@ impl Connection {
     /// Sets how long to wait for an answer.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// When the socket option cannot be set.
     pub fn set_timeout(&self, timeout: Duration) -> Result<()> {
         Ok(self.stream.get_ref().set_read_timeout(Some(timeout))?)
     }
@@ -84,7 +84,7 @@ impl Connection {
         Ok(self.stream.get_mut().write_all(&[head.as_bytes(), body].concat())?)
     }
 
-    /// Reads the status of an answer; [`Connection::read_rest`] must follow.
+    /// Reads the status line of a response. Call [`Connection::read_rest`] next.
     ///
     /// # Errors
     /// When the answer is not HTTP or comes too late.
@@ -94,7 +94,7 @@ impl Connection {
         status.and_then(|status| status.parse().ok()).with_context(|| format!("no status line: {line:?}"))
     }
 
-    /// Reads the rest of an answer.
+    /// Reads the headers and body of a response, after [`Connection::read_status`].
     ///
     /// # Errors
     /// As [`Connection::read_status`].
@@ -153,7 +153,7 @@ impl Connection {
     /// Does the same as [`Connection::request_with_body`], with more headers.
     ///
     /// # Errors
-    /// The same.
+    /// See [`Connection::request_with_body`].
     pub fn request_with_headers(
         &mut self,
         method: &str,

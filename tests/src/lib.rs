@@ -1,7 +1,7 @@
 //! Tests and tools that run whole processes. These modules start and control them:
 //!
 //! - [`bench`]: the benchmark, for our peers and those of Go IPFS Cluster, and its stand-in IPFS daemon.
-//! - [`calls`]: the bytes of calls between peers, written independently of the code under test.
+//! - [`calls`]: encodes RPC messages between peers, independently of the code under test.
 //! - [`cluster`]: several peers, each with its own IPFS daemon.
 //! - [`follower`]: `cluster-follow` with its own IPFS daemon.
 //! - [`guide`]: runs the commands of a guide.
@@ -9,8 +9,8 @@
 //! - [`mixed`]: clusters of Go peers and ours.
 //! - [`one_peer`]: one peer with one IPFS daemon and a client.
 //! - [`powercut`]: power cuts and `kill -9` for real peers.
-//! - [`protobuf`]: the bytes of gossip and of requests for blocks, also written independently.
-//! - [`raft_storm`]: kills and network partitions for peers that agree by Raft.
+//! - [`protobuf`]: encodes gossip and block requests, independently of the code under test.
+//! - [`raft_storm`]: kills and network partitions for a Raft cluster.
 //! - [`replay`]: replays recorded messages of a Go peer.
 
 pub mod bench;

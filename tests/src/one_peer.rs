@@ -19,10 +19,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Longest wait for anything that must happen at some time. Only a failing test waits that long.
+/// Timeout for conditions that must eventually hold. Only a failing test waits this long.
 pub const LIMIT: Duration = Duration::from_secs(60);
 
-/// Pause between two checks of a condition.
+/// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(10);
 
 /// A peer, its IPFS daemon (a [`Kubo`] or a [`MockKubo`]), a client, and their temporary folder.
@@ -46,7 +46,7 @@ impl OnePeer<Kubo> {
     /// Starts a real Kubo and a peer. `environment` sets variables for the peer.
     ///
     /// # Errors
-    /// When one of them does not start.
+    /// When the Kubo or the peer fails to start.
     pub async fn with_kubo(environment: &[(&str, &str)]) -> Result<Self> {
         let kubo = Kubo::start(&KuboBinary::find_or_build(None)?)?;
         let api = kubo.api().to_owned();
@@ -74,7 +74,7 @@ impl OnePeer<MockKubo> {
     /// Starts a mock IPFS daemon and a peer. `environment` sets variables for the peer.
     ///
     /// # Errors
-    /// When one of them does not start.
+    /// When the mock or the peer fails to start.
     pub async fn with_mock(environment: &[(&str, &str)]) -> Result<Self> {
         let mock = MockKubo::start().await?;
         let api = mock.api();
@@ -107,7 +107,7 @@ impl<D> OnePeer<D> {
         self.folder.path().join(name)
     }
 
-    /// Pins a CID and waits until that is stored.
+    /// Pins a CID and waits until the peer has stored the change.
     ///
     /// # Errors
     /// When the peer refuses.
@@ -116,7 +116,7 @@ impl<D> OnePeer<D> {
         Ok(())
     }
 
-    /// Unpins a CID and waits until that is stored.
+    /// Unpins a CID and waits until the peer has stored the change.
     ///
     /// # Errors
     /// When the peer refuses.
@@ -135,10 +135,10 @@ impl<D> OnePeer<D> {
         statuses.next().with_context(|| format!("no status of {cid}"))
     }
 
-    /// Waits until a CID has a status on this peer.
+    /// Waits until `cid` has the status `wanted` on this peer.
     ///
     /// # Errors
-    /// When it does not have it in time. The error has the peer's log.
+    /// On timeout. The error includes the peer's log.
     pub async fn until(&self, cid: &Cid, wanted: TrackerStatus) -> Result<PinInfoShort> {
         let deadline = Instant::now() + LIMIT;
         loop {
@@ -153,10 +153,10 @@ impl<D> OnePeer<D> {
         }
     }
 
-    /// Waits until all CIDs have a status on this peer.
+    /// Waits until all `cids` have the status `wanted` on this peer.
     ///
     /// # Errors
-    /// When one does not have it in time.
+    /// On timeout.
     pub async fn until_all(&self, cids: &[Cid], wanted: TrackerStatus) -> Result<()> {
         for cid in cids {
             self.until(cid, wanted).await?;
@@ -184,7 +184,7 @@ impl<D> OnePeer<D> {
     }
 }
 
-/// Returns the port in the multiaddress that a variable of the peer's environment holds.
+/// Returns the port of the multiaddress in the peer's environment variable `variable`.
 ///
 /// # Errors
 /// When the variable is not set or has no port.
@@ -207,7 +207,7 @@ pub async fn client_of(peer: &Service) -> Result<Client> {
 /// Returns the path `/ipfs/<CID>`.
 ///
 /// # Errors
-/// Never: every CID has one.
+/// Never: every CID forms a valid path.
 pub fn ipfs_path(cid: &Cid) -> Result<IpfsPath> {
     Ok(IpfsPath::parse(&format!("/ipfs/{cid}"))?)
 }
@@ -215,17 +215,17 @@ pub fn ipfs_path(cid: &Cid) -> Result<IpfsPath> {
 /// Makes the CID of a block that no IPFS daemon has.
 ///
 /// # Errors
-/// Never: there is one for every number.
+/// Never: every number yields a valid CID.
 pub fn made_up_cid(number: u64) -> Result<Cid> {
     let mut digest = [0; 32];
     digest[..8].copy_from_slice(&number.to_be_bytes());
     Ok(Cid::try_from([&[1, 0x55, 0x12, 32][..], &digest].concat())?)
 }
 
-/// Makes a CID that contains its content, so that every IPFS daemon has it at once. The text may have 100 bytes.
+/// Returns an identity CID that inlines `text` (up to 100 bytes), so that any IPFS daemon can pin it without fetching.
 ///
 /// # Errors
-/// When the text is much longer.
+/// When `text` is too long for a CID.
 pub fn identity_cid(text: &str) -> Result<Cid> {
     let len = u8::try_from(text.len())?;
     Ok(Cid::try_from([&[1, 0x55, 0, len][..], text.as_bytes()].concat())?)

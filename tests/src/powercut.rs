@@ -1,5 +1,5 @@
-//! Tests real peers with power cuts and `kill -9`, and a toy store with known faults, to show that power cuts find
-//! them.
+//! Tests real peers with simulated power cuts and `kill -9`. A toy store with deliberate bugs shows that the simulation
+//! detects such bugs.
 
 mod cluster_workload;
 mod kills;

@@ -1,6 +1,6 @@
 //! Writes Protocol Buffers, the encoding of gossip, heads and block requests, independently of the code under test.
 
-/// Writes a number in as many bytes as it needs.
+/// Encodes a number as a varint.
 pub fn varint(mut number: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
     while number >= 0x80 {
@@ -11,17 +11,17 @@ pub fn varint(mut number: u64) -> Vec<u8> {
     bytes
 }
 
-/// Writes a message after its length, as it is sent on a stream.
+/// Prefixes a message with its length, for sending on a stream.
 pub fn framed(message: &[u8]) -> Vec<u8> {
     [&varint(message.len() as u64)[..], message].concat()
 }
 
-/// Writes a field that holds bytes, a text or a message.
+/// Encodes a length-delimited field: bytes, a string or a message.
 pub fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
     [&[number << 3 | 2][..], &framed(bytes)].concat()
 }
 
-/// Returns the binary CID of a block of the DAG that does not exist.
+/// Returns the binary CID of a nonexistent DAG block.
 pub fn missing_block(number: u64) -> Vec<u8> {
     [&[1, 0x70, 0x12, 32][..], &number.to_be_bytes(), &[0xdd; 24]].concat()
 }

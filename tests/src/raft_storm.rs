@@ -1,4 +1,4 @@
-//! Tests peers that agree by Raft with `kill -9` and network partitions while clients pin and unpin. It checks that
+//! Tests a Raft cluster under `kill -9` and network partitions while clients pin and unpin. Checks that
 //!
 //! - the answers that clients got are linearizable, for each pin,
 //! - a new leader is elected in time,

@@ -1,5 +1,5 @@
-//! Replays a recorded session of a Go peer to a fresh peer of ours. Ours must arrive at the same pinset, and report the
-//! same statuses of the Go peer as the Go peer itself did.
+//! Replays a recorded session of a Go peer to a new peer of ours. Our peer must end up with the same pinset, and must
+//! report the Go peer's pin statuses exactly as recorded.
 
 use crate::{http::Connection, one_peer::client_of};
 use anyhow::{Context, Result, ensure};
@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Longest wait for anything that must happen at some time.
+/// Timeout for conditions that must eventually hold.
 const LIMIT: Duration = Duration::from_secs(60);
 
 const POLL: Duration = Duration::from_millis(50);
@@ -24,7 +24,7 @@ pub fn recorded() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("vectors/live-session.json")
 }
 
-/// Returns the API's path for the status of a CID on the called peer alone.
+/// Returns the REST path for the local status of `cid`.
 pub fn status_path(cid: &str) -> String {
     format!("/pins/{cid}?local=true")
 }
@@ -59,7 +59,7 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
     let pinset = response("/allocations")?;
     until(async || {
         same_lines("GET /allocations", &get(peer, "/allocations")?, pinset.lines())?;
-        // The pinset may look complete before all blocks are merged, so check that too.
+        // The pinset may look complete before all blocks are merged, so check the block counts too.
         let health: Value = serde_json::from_str(&get(peer, "/health/crdt")?)?;
         let found = (&health["blocks_merged"], &health["blocks_missing"], &health["dirty"]);
         let wanted = (&session.blocks.len().into(), &0.into(), &false.into());
@@ -96,11 +96,12 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
     Ok(player.requests())
 }
 
-/// Compares the status of a CID that a peer reported itself with the one that our peer reports for it.
+/// Checks that the pin status reported by `peer` itself (`own`) matches its entry in our peer's response (`gathered`).
 fn same_status(peer: &str, own: &Value, gathered: &Value) -> Result<()> {
     let [mut said, mut reported] = [own, gathered].map(|status| status["peer_map"][peer].clone());
     if said["status"] == "remote" {
-        // For a single CID, peers outside its allocations are not asked, so the time is that of our request.
+        // Ignore timestamps: a peer to which the pin is not allocated is not queried, so its entry carries the time of
+        // our request.
         said["timestamp"].take();
         reported["timestamp"].take();
     }

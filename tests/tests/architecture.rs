@@ -96,7 +96,7 @@ fn crates_import_only_what_the_map_allows() {
 
 #[test]
 fn core_depends_on_no_runtime_network_or_engine() {
-    // Without a filter, cargo needs the crates of all platforms, which are not downloaded.
+    // Filter by the host platform: otherwise cargo needs other platforms' dependencies, which are not downloaded.
     let rustc = Command::new("rustc").arg("-vV").output().unwrap();
     let rustc = String::from_utf8(rustc.stdout).unwrap();
     let host = rustc.lines().find_map(|line| line.strip_prefix("host: ")).unwrap();

@@ -44,7 +44,7 @@ fn anchors(page: &str) -> BTreeSet<String> {
     headings.map(anchor).collect()
 }
 
-/// Finds each `start` in a text, and returns the characters after it for which `belongs` is true.
+/// For each occurrence of `start` in `text`, yields the following run of characters that satisfy `belongs`.
 fn after<'a>(text: &'a str, start: &'a str, belongs: fn(char) -> bool) -> impl Iterator<Item = &'a str> {
     text.match_indices(start).map(move |(at, _)| {
         let rest = &text[at + start.len()..];

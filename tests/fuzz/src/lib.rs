@@ -1,4 +1,4 @@
-//! The fuzz targets: one for each format that comes from outside. The `fuzzing` modules of the crates implement them.
+//! The fuzz targets: one for each format of untrusted input. Each crate implements its targets in its `fuzzing` module.
 //! Each target has a folder of seeds in `corpus`.
 
 /// A fuzz target: its name, and the function that reads the fuzzer's input. A panic is a bug.

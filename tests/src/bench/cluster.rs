@@ -9,16 +9,17 @@ use crate::cluster::random_secret;
 use anyhow::{Context, Result, bail};
 use std::time::Duration;
 
-/// Longest wait until all peers see each other. Gossip between Go peers has a heartbeat of 10 s, and they first send to
-/// the peers that they know.
+/// Timeout for all peers to see each other. It is long because Go peers have a gossip heartbeat of 10 s, and at first
+/// only send to the peers that they already know.
 const MEET_LIMIT: Duration = Duration::from_secs(300);
 /// Pause between two checks of which peers a peer sees.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
-/// Pins in one block when a cluster is filled in batches.
+/// Number of pins per CRDT block when batching is on.
 pub(crate) const BATCH: u64 = 200;
-/// Age at which a batch is written though it is not full. It is long, so that a slow machine does not make more blocks.
+/// Age at which a partial batch is written. It is long, so that batches fill up even on a slow machine.
 const BATCH_AGE: &str = "10s";
-/// Room for every pin of a load. Pins are acknowledged before their batch is written, and a full queue refuses pins.
+/// Capacity of the batching queue, enough for a whole load run. Pins are acknowledged before their batch is written, so
+/// a smaller queue could fill up and refuse pins.
 const BATCH_QUEUE: &str = "10000000";
 
 /// How many pins the peers of a cluster put into a block.
@@ -30,7 +31,7 @@ pub(crate) enum Blocks {
     Batched,
 }
 
-/// What the peers of one cluster share.
+/// The settings shared by all peers of a cluster.
 #[derive(Debug)]
 pub(crate) struct Cluster<'a> {
     stage: &'a Stage<'a>,
@@ -49,7 +50,7 @@ impl<'a> Cluster<'a> {
         Ok(Self { stage, environment })
     }
 
-    /// Sets an environment variable for all its peers.
+    /// Sets an environment variable for all peers of the cluster.
     pub(crate) fn set(&mut self, name: &'static str, value: String) {
         self.environment.push((name, value));
     }
@@ -60,7 +61,7 @@ impl<'a> Cluster<'a> {
         self.peer_of(self.stage.suite, others, delay).await
     }
 
-    /// Does the same as [`Cluster::peer`], for any suite.
+    /// Like [`Cluster::peer`], but the peer runs the programs of `suite` (ours or Go's).
     pub(crate) async fn peer_of(
         &self,
         suite: &Suite,
@@ -113,7 +114,7 @@ async fn until_sees(daemon: &mut Daemon, count: usize) -> Result<()> {
     }
 }
 
-/// Stops the peers in order, the last one first.
+/// Stops the peers gracefully, in reverse order.
 pub(crate) async fn stop(peers: Vec<RunningPeer>) -> Result<()> {
     for (number, one) in peers.into_iter().enumerate().rev() {
         one.daemon.stop().await.with_context(|| format!("stopping peer {number}"))?;

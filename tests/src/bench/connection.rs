@@ -6,7 +6,7 @@ use std::ops::Range;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// What the reader expects next of a response's body.
+/// Parser state while reading a response body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Body {
     Length(u64),
@@ -63,7 +63,7 @@ impl Connection {
         Ok((status, body))
     }
 
-    /// Sends a request and reads the answer's head; the body follows through [`Self::piece`].
+    /// Sends a request and reads the response headers. Read the body with [`Self::piece`].
     pub(crate) async fn send(&mut self, request: &[u8]) -> Result<u16> {
         if self.closing {
             bail!("the server closed the connection after the previous answer");
@@ -72,7 +72,7 @@ impl Connection {
         self.head().await
     }
 
-    /// Returns where the next piece of the body lies, `None` at its end.
+    /// Reads the next piece of the body and returns its range in the buffer, or `None` at the end of the body.
     pub(crate) async fn piece(&mut self) -> Result<Option<Range<usize>>> {
         loop {
             match self.body {
@@ -113,7 +113,7 @@ impl Connection {
         }
     }
 
-    /// Borrows the bytes of a piece.
+    /// Returns the bytes of a range returned by [`Self::piece`].
     pub(crate) fn bytes(&self, piece: Range<usize>) -> &[u8] {
         &self.buffer[piece]
     }
@@ -123,7 +123,7 @@ impl Connection {
         self.stream_error.take()
     }
 
-    /// Takes the tag of the pin in the last answer, if it had one.
+    /// Takes the `ETag` header of the last response, if it had one.
     pub(crate) fn take_etag(&mut self) -> Option<String> {
         self.etag.take()
     }

@@ -1,4 +1,4 @@
-//! The stub and the empty handler as child processes, and the calls that control the stub.
+//! Runs the stub IPFS daemon and the no-op HTTP server ("empty handler") as child processes, and controls the stub.
 
 use super::connection::{Connection, get, post};
 use super::process::{Process, within};
@@ -9,12 +9,12 @@ use tokio::process::Command;
 
 /// First argument that makes this program act as the stand-in IPFS daemon.
 pub(crate) const SERVE_STUB: &str = "serve-stub";
-/// First argument that makes this program act as the empty handler.
+/// First argument that makes this program run as the no-op HTTP server.
 pub(crate) const SERVE_EMPTY: &str = "serve-empty";
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A running stub or empty handler.
+/// A child process that runs the stub IPFS daemon or the no-op HTTP server.
 #[derive(Debug)]
 pub(crate) struct Server {
     process: Process,
@@ -27,7 +27,7 @@ impl Server {
         Self::start(&[SERVE_STUB, "--with-stdin", "--delay", &delay.to_string()])
     }
 
-    /// Starts the empty handler.
+    /// Starts the no-op HTTP server.
     pub(crate) fn empty() -> Result<Self> {
         Self::start(&[SERVE_EMPTY])
     }
@@ -42,7 +42,7 @@ impl Server {
         Ok(Self { process, address })
     }
 
-    /// Returns where it listens.
+    /// Returns the server's listen address.
     pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
@@ -57,12 +57,12 @@ impl Server {
         self.fetch(&post(&format!("/delay?micros={}", (delay * 1e3) as u64))).await.map(drop)
     }
 
-    /// Makes the stub treat the first `count` CIDs of a sequence as pinned.
+    /// Makes the stub treat the first `count` CIDs generated from `seed` as pinned.
     pub(crate) async fn preload(&self, seed: u64, count: u64) -> Result<()> {
         self.fetch(&post(&format!("/preload?seed={seed}&first=0&count={count}"))).await.map(drop)
     }
 
-    /// Returns how often the stub was called with `call`.
+    /// Returns how many requests the stub has received for the RPC endpoint `call`.
     pub(crate) async fn calls(&self, call: &str) -> Result<u64> {
         let stats: serde_json::Value = serde_json::from_slice(&self.fetch(&get("/stats")).await?)?;
         Ok(stats["calls"][call].as_u64().unwrap_or(0))

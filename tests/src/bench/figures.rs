@@ -1,29 +1,29 @@
-//! All figures, the bar that each must reach, and the samples taken.
+//! The figures that the benchmark reports, their targets ("bars"), and the recorded samples.
 
 use super::median::median;
 use super::suite::Side;
 use super::sync_probe::SyncProbes;
 use std::collections::BTreeMap;
 
-/// Synced appends a second on the machine for which the bars were set.
+/// Synced appends per second on the reference machine, for which the targets were set.
 pub(crate) const BAR_SYNC_RATE: f64 = 5_032.0;
 
-/// What a figure has to reach.
+/// The target value of a benchmark figure.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Bar {
-    /// At least this.
+    /// A lower bound.
     AtLeast(f64),
-    /// At least this on a disk with [`BAR_SYNC_RATE`]; on others it scales with their rate.
+    /// A lower bound for a disk that syncs at [`BAR_SYNC_RATE`]. It is scaled to the measured sync rate.
     AtLeastBySync(f64),
-    /// At most this.
+    /// An upper bound.
     AtMost(f64),
-    /// No bar: the figure is for information.
+    /// No target: the figure is only informational.
     None,
 }
 
 impl Bar {
-    /// Returns the value to reach on a disk with this many synced appends a second. `None` when there is no bar, or
-    /// when it scales with the rate and the rate is unknown.
+    /// Returns the target for a disk with `sync_rate` synced appends per second. Returns `None` if there is no target,
+    /// or if the target depends on `sync_rate` and the rate is unknown.
     pub(crate) fn value(self, sync_rate: Option<f64>) -> Option<f64> {
         match self {
             Self::AtLeast(value) | Self::AtMost(value) => Some(value),
@@ -32,8 +32,8 @@ impl Bar {
         }
     }
 
-    /// Compares `found` with the bar: 1 means exactly at the bar, more is better. Infinite when a figure that must be
-    /// low is 0.
+    /// Scores `found` against the target: 1 is exactly on target, higher is better. The score is infinite if the target
+    /// is an upper bound and `found` is 0.
     pub(crate) fn ratio(self, found: f64, sync_rate: Option<f64>) -> Option<f64> {
         let value = self.value(sync_rate)?;
         Some(match self {
@@ -46,21 +46,21 @@ impl Bar {
 
 macro_rules! figures {
     ($($name:ident: $title:literal, $unit:literal, $bar:expr;)*) => {
-        /// Everything that is measured, in the order of the table.
+        /// A measured quantity. The variants are in the order of the report's rows.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub(crate) enum Figure { $(#[doc = $title] $name,)* }
 
         impl Figure {
-            /// All figures, in the order of the table.
+            /// All figures, in report order.
             pub(crate) const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// Returns its title in the table.
+            /// Returns the figure's title in the report.
             pub(crate) fn title(self) -> &'static str { match self { $(Self::$name => $title,)* } }
 
             /// Returns its unit.
             pub(crate) fn unit(self) -> &'static str { match self { $(Self::$name => $unit,)* } }
 
-            /// Returns its bar.
+            /// Returns the figure's target.
             pub(crate) fn bar(self) -> Bar { match self { $(Self::$name => $bar,)* } }
         }
     };
@@ -179,18 +179,18 @@ impl Results {
         self.notes.push(format!("{}: {text}", side.title()));
     }
 
-    /// Prints a result of the disk's probe and keeps it.
+    /// Prints and records a measurement of the disk's sync rate.
     pub(crate) fn probed(&mut self, rate: f64) {
         println!("       - append + fdatasync of 256 B: {rate:.0}/s");
         self.probes.add(rate);
     }
 
-    /// Returns the probes of the disk.
+    /// Returns the measurements of the disk's sync rate.
     pub(crate) fn probes(&self) -> &SyncProbes {
         &self.probes
     }
 
-    /// Prints the failure of a measure and keeps it for the report.
+    /// Prints why a benchmark failed, and records the message for the report.
     pub(crate) fn fail(&mut self, side: Side, text: &str) {
         eprintln!("  {:<4} FAILED {text}", side.title());
         self.failures.push(format!("{}: {text}", side.title()));
@@ -211,7 +211,7 @@ impl Results {
         &self.notes
     }
 
-    /// Returns what failed.
+    /// Returns the failure messages.
     pub(crate) fn failures(&self) -> &[String] {
         &self.failures
     }

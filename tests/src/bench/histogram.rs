@@ -1,4 +1,4 @@
-//! Latencies in buckets of at most 1.6 % width: constant memory for millions of samples.
+//! A latency histogram with a relative error of at most 1.6 %. Its size does not depend on the number of samples.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub(crate) struct Histogram {
 }
 
 impl Histogram {
-    /// Makes an empty one.
+    /// Creates an empty histogram.
     pub(crate) fn new() -> Self {
         Self { counts: vec![0; BUCKETS], total: 0, greatest: 0 }
     }
@@ -39,7 +39,7 @@ impl Histogram {
         self.greatest = self.greatest.max(other.greatest);
     }
 
-    /// Returns how many were counted.
+    /// Returns the number of recorded samples.
     pub(crate) fn len(&self) -> u64 {
         self.total
     }

@@ -9,7 +9,7 @@ use std::path::Path;
 /// One in this many pins has metadata.
 pub(crate) const DESCRIBED: u64 = 10;
 
-/// Writes pins 0 to `count` of the sequence `seed`, one JSON object a line; every tenth is in the group `bench`.
+/// Writes `count` pins generated from `seed`, one JSON object per line. Every tenth has the metadata `group=bench`.
 pub(crate) fn write(path: &Path, seed: u64, count: u64) -> Result<()> {
     let file = File::create(path).with_context(|| format!("creating {}", path.display()))?;
     let mut out = BufWriter::with_capacity(1 << 20, file);

@@ -1,4 +1,4 @@
-//! What the machine itself can do, measured in the same run: figures can only be compared with it in mind.
+//! Measures the limits of the machine itself, as a baseline for the other figures of the same run.
 
 use super::control::Server;
 use super::load::{Load, Until};
@@ -12,19 +12,19 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// The machine and its limits.
 #[derive(Debug)]
 pub(crate) struct Limits {
-    /// Appends of 256 B with fdatasync a second, before the loads.
+    /// Appends of 256 B per second, each followed by `fdatasync`, measured before the benchmarks run.
     pub(crate) sync_rate: f64,
     lines: Vec<String>,
 }
 
 impl Limits {
-    /// Describes the machine, a line for each thing.
+    /// Returns the lines of the report that describe the machine.
     pub(crate) fn lines(&self) -> &[String] {
         &self.lines
     }
 }
 
-/// Measures the disk and the generator.
+/// Measures the speed of the disk and of the load generator.
 pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
     let time = Duration::from_secs_f64(if settings.quick { 0.7 } else { 3.0 });
     let sync_rate = sync_probe::probe(settings, time)?;

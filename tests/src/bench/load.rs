@@ -1,4 +1,4 @@
-//! The load: a closed loop of pin requests over a fixed number of connections, each for a CID never seen before.
+//! A closed-loop load generator: sends pin requests over a fixed number of connections, each request for a new CID.
 
 use super::connection::{Connection, get};
 use super::histogram::Histogram;
@@ -13,25 +13,25 @@ use std::time::{Duration, Instant};
 const STALL: Duration = Duration::from_secs(1);
 /// When no connection gets an answer for this long, the load gives up.
 const DEAD: Duration = Duration::from_secs(180);
-/// Buffer of a connection. The longest header line must fit.
+/// Read buffer size per connection. The longest header line must fit.
 const BUFFER: usize = 8 * 1024;
 
-/// What to send.
+/// The parameters of a load run.
 #[derive(Debug, Clone)]
 pub(crate) struct Load {
     /// The peer's REST API.
     pub(crate) api: SocketAddr,
     /// Connections, each with one request in flight.
     pub(crate) connections: usize,
-    /// Sequence of CIDs.
+    /// Seed from which the CIDs are generated.
     pub(crate) seed: u64,
-    /// Number of the first CID.
+    /// Index of the first CID in the generated sequence.
     pub(crate) first: u64,
-    /// When it ends.
+    /// When to stop sending.
     pub(crate) until: Until,
-    /// Time at the beginning whose answers are not counted.
+    /// Warm-up period, during which responses are not counted.
     pub(crate) warm_up: Duration,
-    /// Whether to keep the numbers of all acknowledged CIDs.
+    /// Whether to collect the indexes of acknowledged CIDs in [`Outcome::acked`].
     pub(crate) remember: bool,
     /// Read every n-th pin on another connection, right after its acknowledgement.
     pub(crate) check_every: Option<u64>,
@@ -49,30 +49,30 @@ pub(crate) enum Until {
 /// The result of a load.
 #[derive(Debug)]
 pub(crate) struct Outcome {
-    /// Latencies of the counted acknowledgements.
+    /// Latencies of the requests acknowledged after the warm-up.
     pub(crate) latency: Histogram,
-    /// The time after the warm-up.
+    /// Duration of the run, excluding the warm-up.
     pub(crate) elapsed: Duration,
-    /// Requests that were refused or failed, also because the connection was lost.
+    /// Number of refused or failed requests, including connection errors.
     pub(crate) errors: u64,
-    /// The first of these errors.
+    /// The message of the first error.
     pub(crate) first_error: Option<String>,
     /// Gaps of more than a second without any answer.
     pub(crate) stalls: u64,
-    /// The longest gap.
+    /// The longest time without any response.
     pub(crate) longest_gap: Duration,
-    /// Numbers of the acknowledged CIDs, if they were to be remembered.
+    /// Indexes of the acknowledged CIDs, if [`Load::remember`] was set.
     pub(crate) acked: Vec<u64>,
-    /// One more than the greatest number sent.
+    /// Index of the first unused CID.
     pub(crate) next: u64,
     /// Pins read right after their acknowledgement.
     pub(crate) checked: u64,
-    /// How many of these were not found.
+    /// How many of the `checked` pins were not found.
     pub(crate) unreadable: u64,
 }
 
 impl Outcome {
-    /// Returns counted acknowledgements a second.
+    /// Returns the acknowledgements per second, excluding the warm-up.
     pub(crate) fn rate(&self) -> f64 {
         self.latency.len() as f64 / self.elapsed.as_secs_f64().max(1e-9)
     }
@@ -192,7 +192,7 @@ impl Running {
                 Err(_) => {}
             }
         }
-        // The time from the last answer to the end is a gap too.
+        // Also detect a stall between the last response and the end of the run.
         let end = self.shared.end.unwrap_or_else(Instant::now).min(Instant::now());
         self.shared.note_answer(end);
         Ok(gather(&self.shared, shares))
@@ -385,7 +385,7 @@ mod tests {
         assert_eq!((outcome.latency.len(), outcome.errors, outcome.next), (1000, 0, 1005));
     }
 
-    /// Refuses pins whose number ends in 7, and knows no pin when one is requested.
+    /// A fake peer that refuses pins whose index ends in 7, and reports every pin as not found.
     #[derive(Debug, Clone)]
     struct Forgetful;
 

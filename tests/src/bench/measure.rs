@@ -1,4 +1,4 @@
-//! The measures. Each can run alone.
+//! The individual benchmarks ("measures"). Each can be run on its own.
 
 mod acks;
 mod agreed;
@@ -29,7 +29,7 @@ use super::stage::Stage;
 use anyhow::Result;
 
 impl Measure {
-    /// Runs the measure on a suite.
+    /// Runs this benchmark against the programs in `stage.suite`.
     pub(crate) async fn run(self, stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
         match self {
             Self::Limits => Ok(()),

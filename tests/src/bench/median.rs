@@ -1,4 +1,4 @@
-//! The median, which stands for several samples.
+//! Computes the median of repeated measurements.
 
 /// Returns the median; `None` when there are no values.
 pub(crate) fn median(values: &[f64]) -> Option<f64> {

@@ -1,4 +1,4 @@
-//! One peer of a suite: a temporary folder made by the suite's `init`, and the daemon that runs on it.
+//! A benchmarked peer, ours or Go's: a temporary folder set up by `init`, and the daemon that runs on it.
 
 use super::connection::{Connection, get};
 use super::process::{Process, within};
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-/// A Go 1.1.6 daemon that is told to stop earlier than this after its start may hang for ever.
+/// Minimum uptime before a daemon is stopped. A Go 1.1.6 daemon may hang if it is stopped sooner.
 const YOUNG: Duration = Duration::from_secs(2);
 
 const INIT_LIMIT: Duration = Duration::from_secs(60);
@@ -78,7 +78,7 @@ impl Peer {
         Ok((peer, began.elapsed()))
     }
 
-    /// Returns whose program it runs.
+    /// Returns which implementation the peer runs.
     pub(crate) fn side(&self) -> Side {
         self.suite.side
     }
@@ -97,12 +97,12 @@ impl Peer {
         Ok(format!("/ip4/127.0.0.1/tcp/{}/p2p/{id}", self.swarm))
     }
 
-    /// Makes it join these multiaddresses (`--bootstrap`) whenever it starts.
+    /// Sets the multiaddresses that are passed to `--bootstrap` on every start.
     pub(crate) fn join(&mut self, addresses: Vec<String>) {
         self.joined = addresses;
     }
 
-    /// Sets an environment variable for its next starts.
+    /// Sets an environment variable, effective from the peer's next start.
     pub(crate) fn set(&mut self, name: &'static str, value: String) {
         self.environment.push((name, value));
     }
@@ -112,7 +112,7 @@ impl Peer {
         self.folder.path().join("peer")
     }
 
-    /// Returns a file name in its temporary folder, beside its data.
+    /// Returns the path of a scratch file next to the peer's data folder.
     pub(crate) fn scratch(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -182,8 +182,8 @@ impl Daemon {
         self.began.elapsed()
     }
 
-    /// Waits until `GET /allocations/{cid}` is answered with `status`, and with the CID if that is 200. Returns the
-    /// time since the daemon's start.
+    /// Polls `GET /allocations/{cid}` until it returns `status`; a 200 response must also contain the CID. Returns the
+    /// time since the daemon was started.
     pub(crate) async fn first_answer(&mut self, cid: &CidText, status: u16) -> Result<Duration> {
         let cid = cids::as_str(cid);
         let request = get(&format!("/allocations/{cid}"));
@@ -204,7 +204,7 @@ impl Daemon {
                 Ok(Err(error)) => last = error.to_string(),
                 Err(_) => break,
             }
-            // The whole thread sleeps: the runtime's timer is coarser, and nothing else runs meanwhile.
+            // Use a blocking sleep: Tokio's timer is too coarse, and no other task needs to run.
             std::thread::sleep(TRY_PAUSE);
         }
         bail!(
@@ -218,7 +218,7 @@ impl Daemon {
         self.process.check_alive()
     }
 
-    /// Stops it in order, but not before it has run for [`YOUNG`].
+    /// Stops the daemon gracefully, once it has run for at least [`YOUNG`].
     pub(crate) async fn stop(self) -> Result<()> {
         tokio::time::sleep(YOUNG.saturating_sub(self.began.elapsed())).await;
         self.process.stop(STOP_LIMIT).await

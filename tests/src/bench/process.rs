@@ -11,13 +11,13 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tokio::process::{Child, Command};
 
-/// A Go 1.1.6 daemon panics with this text when it is stopped while it reads: it closes its store first. That counts as
-/// an orderly stop, because the store is written completely.
+/// A Go 1.1.6 daemon panics with this message if it closes its store during a read at shutdown. This still counts as a
+/// clean shutdown, because the store has been written completely.
 const GO_STOP_PANIC: &str = "panic: pebble: closed";
 
 /// How much of a child's output is kept for error messages.
 const TAIL: usize = 8 * 1024;
-/// Longest wait for the rest of an ended child's output: a process it left behind may hold the pipe open.
+/// Timeout for draining the output of an exited child. A grandchild process may still hold the pipe open.
 const DRAIN_LIMIT: Duration = Duration::from_secs(1);
 
 /// Waits for a future, at most for `limit`. `what` completes the error "timed out after … waiting for …".
@@ -52,13 +52,14 @@ impl Process {
         let id = child.id().with_context(|| format!("{name} ended at once"))?;
         let tail = Arc::<Mutex<VecDeque<u8>>>::default();
         let kept = Arc::clone(&tail);
-        // A thread and not a task: a child that logs much must not wait for the thread of the load generator.
+        // Drain the output on a thread: a task would share the load generator's thread, and could stall a verbose
+        // child.
         let drain = std::thread::spawn(move || drain(reader, &kept));
         Ok(Self { child, id, name: name.to_owned(), tail, drain: Some(drain) })
     }
 
-    /// Starts this program as one of its own servers, and returns the first line that it prints. The server ends when
-    /// its standard input does.
+    /// Runs this executable as a helper server, and returns the process and its first line of output. The server exits
+    /// when its standard input is closed.
     pub(crate) fn start_server(mut command: Command, name: &str) -> Result<(Self, String)> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
         let mut child = command.spawn().with_context(|| format!("starting {name}"))?;
@@ -78,7 +79,7 @@ impl Process {
         self.id
     }
 
-    /// Fails, with the end of its output, when the child has ended.
+    /// Returns an error with the child's last output if the child has exited.
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         match self.child.try_wait().context("checking on a child process")? {
             None => Ok(()),
@@ -86,13 +87,13 @@ impl Process {
         }
     }
 
-    /// Waits for its end.
+    /// Waits for the child to exit.
     pub(crate) async fn wait(&mut self, limit: Duration) -> Result<ExitStatus> {
         let what = format!("the end of {}", self.name);
         within(limit, &what, self.child.wait()).await?.context("waiting for a child")
     }
 
-    /// Waits for its end and fails unless it succeeded.
+    /// Waits for the child to exit, and fails unless it exited successfully.
     pub(crate) async fn wait_success(&mut self, limit: Duration) -> Result<()> {
         let status = self.wait(limit).await?;
         if !status.success() {
@@ -101,7 +102,7 @@ impl Process {
         Ok(())
     }
 
-    /// Signals it to stop in order and waits for its end.
+    /// Sends SIGTERM and waits for the child to exit.
     pub(crate) async fn stop(mut self, limit: Duration) -> Result<()> {
         self.signal(Signal::TERM)?;
         let status = self.wait(limit).await?;
@@ -127,7 +128,7 @@ impl Process {
         kill_process(pid, signal).with_context(|| format!("signalling {}", self.name))
     }
 
-    /// Returns the end of the output of a child that has ended.
+    /// Returns the last output of an exited child.
     fn last_output(&self) -> String {
         let deadline = Instant::now() + DRAIN_LIMIT;
         while self.drain.as_ref().is_some_and(|drain| !drain.is_finished()) && Instant::now() < deadline {
@@ -140,7 +141,7 @@ impl Process {
 
 fn drain(mut reader: PipeReader, kept: &Mutex<VecDeque<u8>>) {
     let mut buffer = vec![0; 64 * 1024];
-    // An error means the pipe is gone, like its end.
+    // Treat a read error as EOF.
     while let Ok(read @ 1..) = reader.read(&mut buffer) {
         let mut tail = kept.lock().unwrap_or_else(PoisonError::into_inner);
         tail.extend(&buffer[read.saturating_sub(TAIL)..read]);
@@ -176,7 +177,7 @@ mod tests {
         assert!(std::fs::exists(&status).unwrap());
         drop(child);
         let deadline = std::time::Instant::now() + Duration::from_secs(20);
-        // It is killed at once, but stays a zombie until it is reaped.
+        // The child is killed immediately, but stays a zombie until it is reaped.
         while std::fs::read_to_string(&status).is_ok_and(|stat| !stat.contains(") Z ")) {
             assert!(std::time::Instant::now() < deadline, "the child still runs");
             tokio::task::yield_now().await;

@@ -78,7 +78,7 @@ pub(crate) struct PssWatch {
 }
 
 impl PssWatch {
-    /// Starts watching. It reads the size only once a second, because the kernel visits all pages for it.
+    /// Starts sampling the PSS. Samples only once per second, because each read makes the kernel walk all pages.
     pub(crate) fn start(pid: u32) -> Self {
         let peak_kib = Arc::<AtomicU64>::default();
         let peak = Arc::clone(&peak_kib);

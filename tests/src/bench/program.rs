@@ -18,7 +18,8 @@ use tokio::signal::unix::{SignalKind, signal};
 /// Exit status of a run that a signal ended.
 const INTERRUPTED: u8 = 130;
 
-/// Runs the benchmark. It starts itself again as stub and as empty handler; the first argument says so.
+/// Runs the benchmark, or the helper server that the first argument selects. The benchmark re-executes itself to start
+/// these servers.
 pub fn main() -> ExitCode {
     let mut arguments = std::env::args_os();
     let program = arguments.next();
@@ -35,8 +36,8 @@ pub fn stub_main() -> ExitCode {
     run(serve_stub(StubArguments::parse()))
 }
 
-/// Runs a program until it ends or a signal comes. Either way everything that it owns is dropped before this process
-/// ends, so child processes are killed.
+/// Runs `program` until it completes or a signal arrives. Either way the future is dropped before the process exits,
+/// which kills its child processes.
 fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
     let result = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -1,4 +1,4 @@
-//! A small HTTP/1.1 server with keep-alive: only what the stub and the empty handler need.
+//! A minimal HTTP/1.1 server with keep-alive, for the stub IPFS daemon and [`EmptyHandler`].
 
 use anyhow::{Context, Result, bail};
 use std::future::Future;
@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Most bytes of a request's head.
+/// Maximum size of the request line and headers, in bytes.
 const HEAD_LIMIT: usize = 64 * 1024;
 
 /// A request without its body, which the server discards.
@@ -155,7 +155,7 @@ fn parse(head: &str) -> Result<(Request, usize)> {
     Ok((Request { path: path.to_owned(), query: query.to_owned() }, body))
 }
 
-/// Answers every request at once. A load against it shows what the load generator itself costs.
+/// Responds to every request immediately. Used to measure the overhead of the load generator itself.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EmptyHandler;
 

@@ -171,7 +171,7 @@ pub(crate) enum Consensus {
 }
 
 impl Consensus {
-    /// Returns the name that `init` takes.
+    /// Returns the value for `init --consensus`.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Crdt => "crdt",
@@ -190,17 +190,17 @@ pub(crate) enum SeedBy {
 }
 
 impl Settings {
-    /// Returns what the command line says, else the default of this kind of run.
+    /// Returns `given` if set, and otherwise the default for a full or a `--quick` run.
     fn pick<T>(&self, given: Option<T>, full: T, quick: T) -> T {
         given.unwrap_or(if self.quick { quick } else { full })
     }
 
-    /// Returns the length of one load.
+    /// Returns the duration of one load run.
     pub(crate) fn load_time(&self) -> Duration {
         seconds(self.pick(self.seconds, 10.0, 2.0))
     }
 
-    /// Returns the time before counting begins.
+    /// Returns the warm-up period, during which responses are not counted.
     pub(crate) fn warm_up_time(&self) -> Duration {
         seconds(self.pick(self.warm_up, 1.0, 0.3))
     }
@@ -225,17 +225,17 @@ impl Settings {
         self.pick(self.kills, 24, 3)
     }
 
-    /// Returns how many pins are timed from one peer to another.
+    /// Returns the number of pins whose replication latency is measured.
     pub(crate) fn replicated(&self) -> u64 {
         self.pick(self.replicated, 200, 20)
     }
 
-    /// Returns how many pins a cluster holds when they are written in batches.
+    /// Returns the pinset size for cluster benchmarks with batching.
     pub(crate) fn held(&self) -> u64 {
         self.pick(self.held, 100_000, 2_000)
     }
 
-    /// Returns how many pins a cluster holds when each has a block of its own.
+    /// Returns the pinset size for cluster benchmarks with one block per pin.
     pub(crate) fn chained(&self) -> u64 {
         self.pick(self.chained, 10_000, 300)
     }
@@ -260,7 +260,7 @@ impl Settings {
         seconds(self.pick(None, 10.0, 2.0))
     }
 
-    /// Returns what to measure, in the order of the list.
+    /// Returns the selected benchmarks, in the declaration order of [`Measure`].
     pub(crate) fn measures(&self) -> Vec<Measure> {
         let mut measures = if self.all { Measure::value_variants().to_vec() } else { self.measures.clone() };
         measures.sort_unstable();

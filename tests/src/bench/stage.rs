@@ -1,4 +1,4 @@
-//! What a measure runs on: a suite's programs, the settings, and the peers made from them.
+//! The context of a benchmark: the programs under test, the settings, and helpers that create peers.
 
 use super::control::Server;
 use super::figures::Results;
@@ -13,14 +13,14 @@ use anyhow::{Context, Result, bail};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// Longest `state import` or `state export`.
+/// Timeout for `state import` and `state export`.
 pub(crate) const TRANSFER_LIMIT: Duration = Duration::from_secs(1800);
 /// Longest wait until a peer is idle.
 const SETTLE_LIMIT: Duration = Duration::from_secs(3600);
 /// A peer that uses less than this share of one core counts as idle.
 const RESTING: f64 = 0.1;
 
-/// A suite, the settings, and the large pinset once it has been made.
+/// The context of a benchmark: the programs under test, the settings, and a lazily created large pinset.
 #[derive(Debug)]
 pub(crate) struct Stage<'a> {
     /// The programs to measure.
@@ -36,24 +36,24 @@ pub(crate) struct Stage<'a> {
 /// A running daemon with its own stand-in IPFS daemon.
 #[derive(Debug)]
 pub(crate) struct RunningPeer {
-    /// The daemon. It is declared first, so that it ends before its folder and its stand-in.
+    /// The daemon. Declared first, so that it is dropped before `peer` and `stub`.
     pub(crate) daemon: Daemon,
-    /// Its folder.
+    /// The peer's folder and settings.
     pub(crate) peer: Peer,
-    /// The stand-in.
+    /// The stub IPFS daemon.
     pub(crate) stub: Server,
 }
 
 /// A stopped peer with a large pinset.
 #[derive(Debug)]
 pub(crate) struct Large {
-    /// Its folder.
+    /// The peer's folder and settings.
     pub(crate) peer: Peer,
-    /// The stand-in, which knows all its pins.
+    /// The stub IPFS daemon, which already holds all of the peer's pins.
     pub(crate) stub: Server,
-    /// How many pins it has.
+    /// The number of pins.
     pub(crate) count: u64,
-    /// Whether it has run until it was idle since it was filled.
+    /// Whether the peer has finished the background work caused by adding the pins.
     pub(crate) settled: bool,
 }
 
@@ -66,12 +66,12 @@ impl Stage<'_> {
         Ok(RunningPeer { daemon, peer, stub })
     }
 
-    /// Returns a load on a peer, with the times and the seed of the settings.
+    /// Returns a [`Load`] aimed at `peer`, with the durations and the seed taken from the settings.
     pub(crate) fn load(&self, peer: &Peer, connections: usize) -> Load {
         Load { api: peer.api(), connections, ..self.load_template() }
     }
 
-    /// Returns the same load without a peer; the caller sets `api`.
+    /// Like [`Self::load`], but the caller must set `api`.
     pub(crate) fn load_template(&self) -> Load {
         Load {
             api: SocketAddr::from(([127, 0, 0, 1], 0)),
@@ -158,7 +158,7 @@ pub(crate) async fn settle(daemon: &mut Daemon) -> Result<()> {
     Ok(())
 }
 
-/// Says whether the tracker still has work.
+/// Returns whether the tracker still has work.
 pub(crate) async fn queued(daemon: &Daemon) -> Result<bool> {
     let path = "/pins?local=true&filter=queued,pinning,unpinning";
     let (status, body) = daemon.fetch(path, Duration::from_secs(300)).await?;

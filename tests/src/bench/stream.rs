@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 const BUFFER: usize = 256 * 1024;
 
-/// Times and length of a long answer.
+/// Timing and line count of a streamed response.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Timing {
     /// Time to the first byte of the body, or to the end when there is none.
     pub(crate) first_byte: Duration,
-    /// Time to the end.
+    /// Time to the end of the body.
     pub(crate) total: Duration,
     /// Lines of the body.
     pub(crate) lines: u64,

@@ -1,7 +1,7 @@
 //! A stand-in IPFS daemon. It answers the RPC calls that a cluster peer makes (reference/behaviour.md#calls-to-ipfs),
 //! after a fixed delay.
 //!
-//! These calls control it, and are answered at once:
+//! These control endpoints respond without delay:
 //!
 //! - `GET /stats` returns the number of pins and of each call.
 //! - `POST /delay?micros=N` changes the delay.

@@ -5,17 +5,17 @@ use anyhow::{Context, Result, bail};
 use cluster_testkit::service::Programs;
 use std::path::PathBuf;
 
-/// Which project's programs they are.
+/// The implementation being measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Side {
-    /// This project's.
+    /// This project.
     Ours,
-    /// IPFS Cluster's own, written in Go.
+    /// Go IPFS Cluster.
     Go,
 }
 
 impl Side {
-    /// Returns the column's title.
+    /// Returns the title of this implementation's column in the report.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Ours => "ours",
@@ -27,7 +27,7 @@ impl Side {
 /// A daemon and the command-line client that belongs to it.
 #[derive(Debug, Clone)]
 pub(crate) struct Suite {
-    /// Which project's programs they are.
+    /// The implementation that the programs belong to.
     pub(crate) side: Side,
     /// The daemon's program.
     pub(crate) service: PathBuf,
@@ -35,7 +35,7 @@ pub(crate) struct Suite {
     pub(crate) ctl: PathBuf,
 }
 
-/// Finds the programs of the suites that the settings name. Builds ours first, unless the settings say otherwise.
+/// Locates the executables of the selected implementations. Builds ours first, unless the settings disable the build.
 pub(crate) fn find(settings: &Settings) -> Result<Vec<Suite>> {
     let mut suites = Vec::new();
     if settings.only != Some(super::settings::Only::Go) {
@@ -82,7 +82,7 @@ impl Suite {
                     program.display()
                 );
             }
-            // They run in other folders, where a relative path would not be found.
+            // The programs run in other working directories, so their paths must be absolute.
             *program = std::path::absolute(&program).context("finding a program's absolute path")?;
         }
         Ok(self)

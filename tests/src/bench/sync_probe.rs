@@ -1,7 +1,7 @@
-//! Measures how often a second the disk syncs a small append, before and after the loads that depend on it.
+//! Measures the disk's sync rate (small synced appends per second), before and after disk-bound benchmarks.
 //!
-//! A single probe says little: on a shared disk the rate can change tenfold within seconds. So every probe is kept, and
-//! bars that scale with the rate are only applied if the probes agree.
+//! A single probe is unreliable: on a shared disk the rate can change tenfold within seconds. So all probes are kept,
+//! and targets that scale with the sync rate apply only if the probes agree.
 
 use super::median::median;
 use super::settings::Settings;
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// The disk counts as steady if its probes differ by at most this share of their median.
 const STEADY: f64 = 0.25;
 
-/// For `time`, appends 256 B and syncs them again and again. Returns how often a second that was possible.
+/// Repeatedly appends and syncs 256 B for the duration `time`. Returns the syncs per second.
 pub(crate) fn probe(settings: &Settings, time: Duration) -> Result<f64> {
     let mut file = match &settings.dir {
         Some(dir) => tempfile::tempfile_in(dir),
@@ -29,17 +29,18 @@ pub(crate) fn probe(settings: &Settings, time: Duration) -> Result<f64> {
     Ok(count as f64 / began.elapsed().as_secs_f64())
 }
 
-/// All probes of a run.
+/// All sync rates measured during a run.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SyncProbes(Vec<f64>);
 
 impl SyncProbes {
-    /// Keeps one more.
+    /// Records a measured sync rate.
     pub(crate) fn add(&mut self, rate: f64) {
         self.0.push(rate);
     }
 
-    /// Returns the rate that scales the bars. `None` if the probes disagree: then any rate would be arbitrary.
+    /// Returns the median sync rate, by which disk-bound targets are scaled. Returns `None` if the probes vary too
+    /// much.
     pub(crate) fn steady_rate(&self) -> Option<f64> {
         let middle = median(&self.0)?;
         (self.greatest() - self.least() <= STEADY * middle).then_some(middle)

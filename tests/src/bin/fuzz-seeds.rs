@@ -1,5 +1,5 @@
-//! `cargo fuzz-seeds`: writes the fuzzer's seeds, mostly from recorded messages of both suites, one file each. The
-//! tests read the seeds too.
+//! `cargo fuzz-seeds`: writes the seed corpus, one file per seed. Most seeds are recorded messages of Go peers and
+//! ours. The tests read the seeds too.
 //!
 //! It replaces files of the same name and keeps all others, so inputs that the fuzzer found stay.
 
@@ -54,7 +54,8 @@ impl Corpus {
         Ok(())
     }
 
-    /// Writes the delta in each block. A block is Protobuf: first its links, then one field with the delta.
+    /// Writes the delta of each recorded block as a seed. A block is Protobuf: its links, then one field with the
+    /// delta.
     fn deltas(&self) -> Result<()> {
         for vector in self.read("crdt-blocks")? {
             let block = bytes(&vector, "hex")?;
@@ -70,8 +71,8 @@ impl Corpus {
         Ok(())
     }
 
-    /// Writes recorded calls, replies (each behind the names of service and method, which the target reads first), and
-    /// the values in both.
+    /// Writes recorded RPC calls, replies and their payloads as seeds. Each reply is prefixed with the service and
+    /// method names, which the fuzz target reads first.
     fn calls(&self, file: &str) -> Result<()> {
         for vector in self.read(file)? {
             let (name, call, reply) = (name(&vector)?, bytes(&vector, "hex")?, bytes(&vector, "reply_hex")?);
@@ -81,7 +82,7 @@ impl Corpus {
                 continue;
             };
             let success = method.success();
-            // The header is a map with one field, which holds the names.
+            // The reply header is a map with a single field, which holds the service and method names.
             let names = &success[1 + text("Service").len()..];
             self.write("rpc_reply", name, &[names, &reply].concat())?;
             if let Some(argument) = call.strip_prefix(names).filter(|argument| !argument.is_empty()) {
@@ -104,7 +105,7 @@ impl Corpus {
         Ok(())
     }
 
-    /// Writes inputs of which there are no recordings.
+    /// Writes synthetic seeds for the formats that have no recorded messages.
     fn by_hand(&self) -> Result<()> {
         let peer = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
         let addresses = [
@@ -140,7 +141,7 @@ impl Corpus {
         self.requests()
     }
 
-    /// Writes queries, bulk changes, lines of imports and answers, and configurations.
+    /// Writes seeds for query strings, bulk changes, import files, API responses and configuration files.
     fn requests(&self) -> Result<()> {
         let peer = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
         let cid = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";

@@ -75,7 +75,7 @@ fn next(names: &Mutex<impl Iterator<Item = String>>) -> Option<String> {
     names.lock().unwrap_or_else(PoisonError::into_inner).next()
 }
 
-/// Runs a target with its inputs below `found` and `seeds`, and returns a summary.
+/// Runs a fuzz target on its corpus folders under `found` and `seeds`, and returns a summary.
 fn fuzz(program: &Path, name: &str, [found, seeds]: [&PathBuf; 2], seconds: u64) -> Result<String> {
     let found = found.join(name);
     fs::create_dir_all(&found)?;
@@ -108,7 +108,7 @@ fn build(root: &Path, target: &Path) -> Result<PathBuf> {
         .current_dir(root)
         .env("RUSTC_WORKSPACE_WRAPPER", std::env::current_exe()?)
         .env(IS_COMPILER, "1")
-        // An incremental build would divide a crate into several code units; libFuzzer needs one.
+        // An incremental build would split a crate into several codegen units; libFuzzer needs a single one.
         .env("CARGO_INCREMENTAL", "0")
         .status()
         .context("cannot start cargo")?;

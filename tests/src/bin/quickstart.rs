@@ -24,10 +24,10 @@ const FILE: &str = "architecture.md";
 /// How long a pin may take.
 const PIN_LIMIT: Duration = Duration::from_secs(120);
 
-/// Changes made while one peer is down.
+/// Number of changes made while one peer is down.
 const MISSED: u64 = 500;
 
-/// How long a restarted peer may need to get them.
+/// Timeout for the restarted peer to catch up on the changes that it missed.
 const CATCH_UP: Duration = Duration::from_secs(30);
 
 /// Shows three peers with three Kubos at work.
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
 }
 
 async fn show(arguments: &Arguments) -> Result<()> {
-    // First, because this is the only step that fails when something is not installed.
+    // Look for Kubo first, to fail early if it is not installed.
     step("looking for Kubo");
     let binary = KuboBinary::find_anywhere(arguments.ipfs.as_deref())?;
     step("building the programs");
@@ -170,7 +170,7 @@ async fn show_leadership(cluster: &mut Cluster) -> Result<()> {
 
 fn step(text: &str) {
     println!("» {text}");
-    // A closed terminal is no reason to stop.
+    // Ignore the error: keep running even if the terminal was closed.
     let _ = std::io::stdout().flush();
 }
 
@@ -189,7 +189,7 @@ async fn watch_until_pinned(cluster: &Cluster, cid: &Cid) -> Result<()> {
         if line != last {
             let (start, end) = if live { ("\r\x1b[K", "") } else { ("", "\n") };
             print!("{start}    {:>6} ms  {line}{end}", started.elapsed().as_millis());
-            // As in `step`.
+            // Ignore the error: keep running even if the terminal was closed.
             let _ = std::io::stdout().flush();
             last = line;
         }

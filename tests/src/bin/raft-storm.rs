@@ -1,4 +1,4 @@
-//! `cargo raft-storm`: tests peers that agree by Raft with kills and network partitions.
+//! `cargo raft-storm`: tests a Raft cluster under kills and network partitions.
 
 #[cfg(target_os = "linux")]
 fn main() -> anyhow::Result<std::process::ExitCode> {

@@ -20,18 +20,18 @@ use std::{
 };
 use tokio::sync::{Mutex, MutexGuard};
 
-/// Longest wait for anything that must happen at some time. It is long, because gossip has a heartbeat of 10 s, and a
-/// machine with two processors runs a dozen daemons.
+/// Timeout for conditions that must eventually hold. It is long, because the gossip heartbeat is 10 s and a dozen
+/// daemons may share two cores.
 pub const LIMIT: Duration = Duration::from_secs(120);
 
-/// Pause between two checks of a condition.
+/// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(300);
 
 /// Lets only one test at a time have a mixed cluster: a small machine cannot run more daemons.
 static TURN: Mutex<()> = Mutex::const_new(());
 
-/// Peers of both families, their Kubos and machines. Fields are dropped in their order, so the machines go after what
-/// runs on them.
+/// A cluster of Go peers and ours, with their Kubos and network namespaces. Field order matters: `machines` must be
+/// dropped after the processes that run in the namespaces.
 #[derive(Debug)]
 pub struct MixedCluster {
     /// The peers, in the order in which they were started.
@@ -42,7 +42,7 @@ pub struct MixedCluster {
     pub ctls: [PathBuf; 2],
     secret: String,
     folder: tempfile::TempDir,
-    /// The network namespaces in which they run.
+    /// The network namespaces in which the peers and Kubos run.
     pub machines: TwoSides,
     _turn: MutexGuard<'static, ()>,
 }
@@ -94,7 +94,7 @@ impl MixedCluster {
             let base = cluster.folder.path().join(&name);
             let requests = cluster.folder.path().join(format!("{name}.requests"));
             if family == Family::Go {
-                // Only the end of its log is kept; logged requests would crowd out everything else.
+                // Log HTTP requests to a file: only the tail of the peer's log is kept, and they would fill it.
                 variables.push(("CLUSTER_RESTAPI_HTTPLOGFILE", requests.to_str().unwrap_or_default()));
             }
             let mut service = Service::init(program, &base, cluster.kubos[kubo].api(), &variables)?;
@@ -138,7 +138,7 @@ impl MixedCluster {
         format!("/ip4/{address}/tcp/9096/p2p/{id}")
     }
 
-    /// Returns the numbers of the peers of one family.
+    /// Returns the indexes of the peers that run the implementation `family`.
     pub fn of(&self, family: Family) -> Vec<usize> {
         (0..self.peers.len()).filter(|number| self.peers[*number].family == family).collect()
     }
@@ -148,10 +148,10 @@ impl MixedCluster {
         self.peers.iter().filter(|peer| peer.service.pid().is_some())
     }
 
-    /// Calls `look` for every running peer until `holds` is true of all results, and returns them.
+    /// Polls every running peer with `look` until the results satisfy `holds`, and returns those results.
     ///
     /// # Errors
-    /// When that does not happen in time. The error has the results and the logs.
+    /// On timeout. The error includes the results and the logs.
     pub async fn converge<T: Debug>(
         &self,
         what: &str,
@@ -187,7 +187,7 @@ impl MixedCluster {
     /// Waits until every running peer sees `count` members.
     ///
     /// # Errors
-    /// When that does not happen in time.
+    /// On timeout.
     pub async fn until_all_see(&self, count: usize) -> Result<()> {
         self.converge(&format!("all see {count} members"), LIMIT, MixedPeer::members, |seen| {
             seen.iter().all(|n| *n == count)
@@ -196,10 +196,10 @@ impl MixedCluster {
         .map(drop)
     }
 
-    /// Waits until all running peers list the same pinset, byte for byte, and `holds` is true of it.
+    /// Waits until all running peers list byte-identical pinsets that satisfy `holds`.
     ///
     /// # Errors
-    /// When that does not happen in time. The error lists the differences.
+    /// On timeout. The error lists the differences.
     pub async fn until_equal(
         &self,
         limit: Duration,
@@ -234,10 +234,10 @@ impl MixedCluster {
         }
     }
 
-    /// Waits until all running peers report these statuses of a CID, one for each peer in order.
+    /// Waits until every running peer reports the statuses `wanted` for `cid`. `wanted[i]` is the status on peer `i`.
     ///
     /// # Errors
-    /// When that does not happen in time.
+    /// On timeout.
     pub async fn until_statuses(&self, cid: &Cid, wanted: &[TrackerStatus]) -> Result<()> {
         let look = async |peer: &MixedPeer| {
             let info = peer.client.status(cid, cluster_client::Scope::Cluster).await?;
@@ -271,7 +271,7 @@ impl MixedCluster {
     /// Stops all peers and compares what they export; returns the number of entries.
     ///
     /// # Errors
-    /// When a peer does not stop orderly, exports something else than the first one, or has a damaged store.
+    /// When a peer does not shut down cleanly, the exports differ, or a store is damaged.
     pub fn stop_and_compare(&mut self) -> Result<usize> {
         let mut exports = Vec::new();
         for peer in &mut self.peers {
@@ -296,7 +296,7 @@ impl MixedCluster {
     }
 }
 
-/// Returns the family of each peer, in the order in which they start: Go and ours in turn while there are both.
+/// Returns each peer's implementation, in start order. Go peers and ours alternate until one kind runs out.
 fn families(plan: &Plan) -> Vec<Family> {
     let (mut go, mut ours) = (plan.go, plan.ours);
     let mut order = Vec::new();

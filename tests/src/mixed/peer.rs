@@ -12,7 +12,7 @@ use cluster_client::{
 use cluster_testkit::service::Service;
 use std::{collections::BTreeMap, fmt, path::Path, process::Command, time::Instant};
 
-/// Which program a peer runs.
+/// The implementation that a peer runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Family {
     /// Go IPFS Cluster.
@@ -23,15 +23,15 @@ pub enum Family {
 
 /// One peer with a client of its REST API.
 pub struct MixedPeer {
-    /// Which suite's program it runs.
+    /// The implementation that the peer runs.
     pub family: Family,
-    /// Its name, which begins with the family.
+    /// The peer's name, prefixed with its implementation, such as `go-`.
     pub name: String,
     /// The peer.
     pub service: Service,
     /// A client of the peer.
     pub client: Client,
-    /// The number of the Kubo that it uses.
+    /// Index of the peer's Kubo in `MixedCluster::kubos`.
     pub kubo: usize,
 }
 
@@ -93,7 +93,7 @@ impl MixedPeer {
     /// When the peer does not answer.
     pub fn pinset(&self) -> Result<BTreeMap<String, String>> {
         let response = self.get("/allocations")?;
-        // Both suites answer 204 when there are no pins.
+        // Both implementations respond with 204 when there are no pins.
         ensure!(matches!(response.status, 200 | 204), "{}: status {}", self.name, response.status);
         let lines = String::from_utf8(response.body)?;
         let mut pins = BTreeMap::new();
@@ -122,7 +122,7 @@ impl MixedPeer {
     /// Runs a command-line client against the peer and returns what it prints.
     ///
     /// # Errors
-    /// When it cannot be run or fails; the error has its output.
+    /// When it cannot be run or fails; the error includes its output.
     pub fn ctl(&self, ctl: &Path, arguments: &[&str]) -> Result<String> {
         let output = Command::new(ctl).args(["--host", self.service.rest()]).args(arguments).output()?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -134,15 +134,15 @@ impl MixedPeer {
     /// Exports the state of the stopped peer and returns the lines, sorted.
     ///
     /// # Errors
-    /// When that fails.
+    /// When `state export` fails.
     pub fn export(&self) -> Result<Vec<String>> {
         let mut output = self.service.command(&["state", "export"])?;
         let mut error = String::from_utf8_lossy(&output.stderr);
         let closed_too_soon =
             ["bloomCached", "panic: pebble: closed"].iter().any(|said| error.contains(said));
         if self.family == Family::Go && closed_too_soon {
-            // Go's export closes its store while background work (a Bloom filter, a repair) may still read it. If so,
-            // it panics. A second try mostly works.
+            // Go's export panics if it closes the store while background work (a Bloom filter, a repair) is still
+            // reading. A retry usually succeeds.
             output = self.service.command(&["state", "export"])?;
             error = String::from_utf8_lossy(&output.stderr);
         }

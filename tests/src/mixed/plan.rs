@@ -11,13 +11,13 @@ const INTERVALS: [(&str, &str); 7] = [
     ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "1s"),
 ];
 
-/// The first bytes of the machines' addresses when these are private ones.
+/// The first three octets of the peers' IP addresses in a private network.
 const PRIVATE: [u8; 3] = [10, 77, 0];
-/// The same when they are to look like public ones. They exist only in the tests' network namespaces.
+/// The first three octets of public-looking IP addresses. They exist only in the tests' network namespaces.
 const PUBLIC: [u8; 3] = [5, 5, 5];
 
-/// Which peers there are, and what is special about them. While there are both, Go peers and ours are started in turn.
-/// Each joins the one before it, so each family also joins the other.
+/// The peers of a mixed cluster and their settings. Go peers and ours start alternately, and each joins the previous
+/// peer, so that joining is tested in both directions.
 #[derive(Debug, Clone)]
 pub struct Plan {
     pub(super) go: usize,
@@ -57,7 +57,7 @@ impl Plan {
         self
     }
 
-    /// Leaves all intervals as `init` sets them.
+    /// Keeps the default intervals from `init` instead of shortening them.
     #[must_use]
     pub fn usual_intervals(mut self) -> Self {
         self.variables.clear();
@@ -93,7 +93,7 @@ impl Plan {
         self
     }
 
-    /// Adds a machine with a Kubo and without a peer.
+    /// Adds a network namespace that runs a Kubo but no peer.
     #[must_use]
     pub fn spare(mut self) -> Self {
         self.spare += 1;
@@ -101,7 +101,7 @@ impl Plan {
         self
     }
 
-    /// Gives the machines addresses that look like public ones.
+    /// Gives the network namespaces public-looking IP addresses.
     #[must_use]
     pub fn public(mut self) -> Self {
         self.network = PUBLIC;

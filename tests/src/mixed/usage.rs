@@ -6,7 +6,7 @@ use std::{fmt, fs};
 /// The swarm port 9096 of every peer, as `/proc/<pid>/net/tcp` writes it.
 const SWARM_PORT: &str = ":2388";
 
-/// What a process uses at one time.
+/// A snapshot of a process's resource usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Usage {
     /// Resident memory in KiB.
@@ -20,10 +20,10 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Measures a process, which must be the only peer in its network namespace: connections are counted there.
+    /// Measures a process. Connections are counted per network namespace, so no other peer may share its namespace.
     ///
     /// # Errors
-    /// When it is gone.
+    /// When the process has exited.
     pub fn of(pid: u32) -> Result<Self> {
         let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
         let number = |name: &str| {

@@ -1,7 +1,7 @@
-//! Three peers that agree by Raft and lose power at the same time.
+//! A workload in which three Raft peers lose power at the same time.
 //!
-//! One recording covers all three, because their folders are below the same root. A disk that is rebuilt from it holds
-//! all three stores, cut at the same point in time.
+//! The peers' folders share a root folder, so one system-call recording covers all three. A disk rebuilt from the
+//! recording holds the three stores as of the same instant.
 
 use super::{
     load::{Clock, put_load},
@@ -29,13 +29,13 @@ use std::{
 
 const PEERS: usize = 3;
 
-/// How long peers may take until all of them answer reads, while they are traced or start on rebuilt disks.
+/// Timeout for all peers to start serving reads, even under system-call tracing or after a simulated power cut.
 const START_LIMIT: Duration = Duration::from_secs(180);
 
 /// How long killed peers may take to end.
 const END_LIMIT: Duration = Duration::from_secs(20);
 
-/// A shell script that starts all peers and ends with them. Its first argument is the program, the others are the
+/// A shell script that starts all peers and waits for them to exit. Its arguments are the executable, then the peers'
 /// folders.
 const LAUNCHER: &str = r#"
 program=$1; shift
@@ -75,7 +75,7 @@ impl ClusterWorkload {
         *self.ports.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Makes the command that starts the three peers of a root, on free ports.
+    /// Builds the command that starts the three peers under `root`, on free ports.
     fn launch(&self, root: &Path) -> Result<Command> {
         let ids = (0..PEERS).map(|number| id_of(&Self::folder(root, number))).collect::<Result<Vec<_>>>()?;
         let swarm: [u16; PEERS] = free_ports()?;
@@ -92,7 +92,7 @@ impl ClusterWorkload {
                 ("CLUSTER_LISTENMULTIADDRESS", loopback(swarm[number])),
                 ("CLUSTER_PEERADDRESSES", others.join(",")),
                 ("CLUSTER_RAFT_INITPEERSET", ids.join(",")),
-                // Nobody listens there: the test is about the pinset, not about Kubo.
+                // A closed port: the test is about the pinset, not about Kubo.
                 ("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1".to_owned()),
                 ("CLUSTER_MDNSINTERVAL", "0s".to_owned()),
                 ("CLUSTER_ENABLEPORTMAPPING", "false".to_owned()),
@@ -111,7 +111,7 @@ impl ClusterWorkload {
         Ok(command)
     }
 
-    /// Reads the pinset of each peer of a root; all must be the same. Then checks each store with `state check`.
+    /// Reads the pinsets of the peers under `root`, which must be equal. Then runs `state check` on each store.
     fn read_all(&self, root: &Path) -> Result<State> {
         let mut peers = Peers::start(self.launch(root)?)?;
         let states = (|| {
@@ -151,7 +151,7 @@ impl Workload for ClusterWorkload {
         "three peers with Raft".to_owned()
     }
 
-    /// In every second round, the peers ran before and were killed. So the recording includes their recovery.
+    /// In every other round, runs and kills the peers first, so that the recording includes crash recovery.
     fn prepare(&self, root: &Path, round: usize, seed: u64) -> Result<State> {
         let secret = random_secret()?;
         for number in 0..PEERS {
@@ -194,12 +194,12 @@ impl Workload for ClusterWorkload {
     }
 }
 
-/// The peers of one root; they are killed when this is dropped.
+/// The shell that runs the three peers. Dropping this kills them all.
 struct Peers(Child);
 
 impl Peers {
     fn start(mut command: Command) -> Result<Self> {
-        // A process group of their own, so that all of them, and nothing else, can be killed at once.
+        // Use a new process group, so that one signal kills all peers and nothing else.
         command.process_group(0).stdout(Stdio::null()).stderr(Stdio::null());
         Ok(Self(command.spawn().context("cannot start the peers")?))
     }
@@ -213,10 +213,10 @@ impl Peers {
 
     fn kill(&mut self) -> Result<()> {
         let group = i32::try_from(self.0.id()).ok().and_then(Pid::from_raw).context("no process group")?;
-        // An error means that they have ended already.
+        // An error means that the peers have already exited.
         let _ = kill_process_group(group, Signal::KILL);
         self.0.wait()?;
-        // The peers are children of the shell, so wait for the end of their process group instead.
+        // `wait` only covers the shell. The peers are its children, so poll until the process group is gone.
         let deadline = Instant::now() + END_LIMIT;
         while test_kill_process_group(group).is_ok() {
             ensure!(Instant::now() < deadline, "killed peers did not end in time");

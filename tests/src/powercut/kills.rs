@@ -1,5 +1,5 @@
-//! Kills a peer under load with `kill -9`. The same rules as for power cuts judge what it still knows, by the answers
-//! that its clients got.
+//! Kills a peer under load with `kill -9`, then checks its pinset against the responses that its clients received. The
+//! rules are the same as for power cuts.
 
 use super::{
     load::{CLIENTS, Clock, Done, Plan, work},
@@ -18,15 +18,15 @@ use std::{
 
 /// How often a peer is killed before a new one with an empty folder takes its place.
 const KILLS_PER_FOLDER: usize = 20;
-/// A kill comes after a random number of acknowledged operations, at most this many.
+/// Upper bound on the random number of operations that are acknowledged before each kill.
 const MOST_BEFORE: u64 = 400;
-/// How long these operations may take.
+/// Timeout for the operations that precede a kill.
 const LOAD_LIMIT: Duration = Duration::from_secs(120);
 
-/// How often to kill, and the seed.
+/// Options for [`kill_often`].
 #[derive(Debug, Clone)]
 pub struct KillOptions {
-    /// Kills.
+    /// Number of times to kill the peer.
     pub kills: usize,
     /// Seed of all random choices.
     pub seed: u64,
@@ -35,7 +35,7 @@ pub struct KillOptions {
 /// The results of the kills.
 #[derive(Debug, Clone, Default)]
 pub struct KillSummary {
-    /// The workload.
+    /// Name of the workload.
     pub name: String,
     /// Seed of all random choices.
     pub seed: u64,
@@ -68,11 +68,10 @@ impl fmt::Display for KillSummary {
     }
 }
 
-/// Kills a peer again and again while 16 clients pin and unpin, and checks after each kill what it still
-/// knows.
+/// Repeatedly kills a peer while 16 clients pin and unpin, and checks its pinset after each kill.
 ///
 /// # Errors
-/// When the check cannot be done. Wrong states are no error here; they are in the summary.
+/// When the check cannot be run. Lost or wrong pins are reported in the summary instead.
 pub fn kill_often(program: &PeerProgram, options: &KillOptions) -> Result<KillSummary> {
     let mut summary = KillSummary { name: program.name(), seed: options.seed, ..KillSummary::default() };
     while summary.kills < options.kills && summary.failures.is_empty() {
@@ -111,8 +110,8 @@ pub fn kill_often(program: &PeerProgram, options: &KillOptions) -> Result<KillSu
     Ok(summary)
 }
 
-/// Starts the peer, puts load on it, and kills it after `after` answers. Returns all operations and the time at the
-/// end.
+/// Starts the peer under load, and kills it once `after` operations are acknowledged. Returns all operations and the
+/// final value of the logical clock.
 fn one_kill(
     program: &PeerProgram,
     root: &Path,

@@ -8,7 +8,7 @@ use cluster_testkit::{
 };
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-/// Connections that are busy at the same time.
+/// Number of concurrent client connections.
 pub(super) const CLIENTS: usize = 16;
 /// How many CIDs all connections share, so that some operations conflict.
 const SHARED: u64 = 6;
@@ -66,7 +66,7 @@ impl Request {
         }
     }
 
-    /// Describes the request and its answer for the check of the pinset.
+    /// Combines the request and its outcome into an [`Operation`], against which the pinset is later checked.
     pub(super) fn operation(&self, requested: u64, answer: Answer) -> Result<Operation> {
         let digest = cids::parse(self.cid.as_bytes()).context("the CID is not a generated one")?;
         let mut needles = vec![digest.to_vec()];
@@ -77,11 +77,11 @@ impl Request {
     }
 }
 
-/// Says what the status of an answer to a pin or unpin means.
+/// Maps the HTTP status of a pin or unpin to its outcome.
 pub(super) fn answer_of(status: u16, at: u64) -> Answer {
     match status {
         200 => Answer::Done(at),
-        // These promise that nothing has changed.
+        // A 4xx status guarantees that nothing was changed.
         400..=499 => Answer::Refused(at),
         _ => Answer::Unknown,
     }
@@ -108,7 +108,7 @@ impl Clock {
 /// The operations of one client, and the error that ended it, if any.
 pub(super) type Done = (Vec<Operation>, Option<anyhow::Error>);
 
-/// Sends `count` requests of `plan` over one connection. An error ends it earlier.
+/// Sends `count` requests from `plan` over one connection, stopping at the first error.
 pub(super) fn work(port: u16, plan: &mut Plan, count: usize, clock: &Clock) -> Done {
     let mut operations = Vec::new();
     let mut connection = match Connection::open(port) {
@@ -154,7 +154,7 @@ fn exchange(connection: &mut Connection, request: &Request, clock: &Clock) -> Re
     if matches!(answer, Answer::Done(_)) {
         clock.acknowledged.fetch_add(1, Ordering::SeqCst);
     }
-    // The status counts even if the connection breaks before the end of the answer.
+    // The status line decides the outcome, even if the connection breaks during the rest of the response.
     let rest = connection.read_rest(status);
     match (answer, rest) {
         (Answer::Unknown, Ok(response)) => {

@@ -1,4 +1,4 @@
-//! Starts a peer on a folder and reads its pins: to fill the folder, and to check it after a kill or a power cut.
+//! Runs a peer on a folder, either to populate its store or to read its pins back after a kill or a power cut.
 
 use crate::http::{Connection, Response};
 use anyhow::{Context as _, Result, bail, ensure};
@@ -36,7 +36,7 @@ pub enum Engine {
 }
 
 impl Engine {
-    /// Returns the name as `init` takes it.
+    /// Returns the engine's name as passed to `init`.
     fn name(self) -> &'static str {
         match self {
             Self::Fjall => "fjall",
@@ -54,7 +54,7 @@ pub struct PeerProgram {
 }
 
 impl PeerProgram {
-    /// Uses [`Programs::service_to_test`].
+    /// Locates the executable with [`Programs::service_to_test`].
     ///
     /// # Errors
     /// When the build fails.
@@ -79,7 +79,7 @@ impl PeerProgram {
         Ok(())
     }
 
-    /// Makes a command of the program for a folder, without the subcommand. Its API will listen at `port`.
+    /// Builds a `cluster-service` command, without a subcommand, for the peer in `root` with its API on `port`.
     fn command(&self, root: &Path, port: u16) -> Result<Command> {
         let mut command = Command::new(&self.program);
         command.arg("--config").arg(root).stdin(Stdio::null());
@@ -88,7 +88,7 @@ impl PeerProgram {
         command.env("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", loopback(0));
         command.env("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", loopback(0));
         command.env("CLUSTER_LISTENMULTIADDRESS", loopback(swarm));
-        // Nobody listens there: the test is about the pinset, not about Kubo.
+        // A closed port: the test is about the pinset, not about Kubo.
         command.env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1");
         command.env("CLUSTER_ENABLEPORTMAPPING", "false");
         command.env("IPFS_CLUSTER_LOG_LEVEL", "warn");
@@ -138,8 +138,8 @@ impl PeerProgram {
         Ok(())
     }
 
-    /// Starts a peer and reads all pins, and checks the store. With `check_first`, the check is the first to open the
-    /// store after the kill; else the peer is.
+    /// Starts a peer to read all pins, and runs `state check`. If `check_first` is set, `state check` runs first, and
+    /// so has to open the crashed store before the peer has recovered it.
     pub(super) fn read_back(&self, root: &Path, check_first: bool) -> Result<State> {
         if check_first {
             self.check(root)?;
@@ -211,7 +211,7 @@ pub(super) fn pins_of(response: &Response) -> Result<State> {
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        // Errors do not matter: it may have ended already.
+        // Ignore errors: the process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

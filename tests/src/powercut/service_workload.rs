@@ -18,7 +18,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a traced peer may need until its first answer.
+/// Startup timeout for a peer whose system calls are being traced.
 const START_LIMIT: Duration = Duration::from_secs(120);
 
 /// A peer that gets pins and unpins over 16 connections.
@@ -43,7 +43,7 @@ impl Workload for ServiceWorkload {
         self.program.name()
     }
 
-    /// In every second round, the peer ran before and was killed. So the recording includes its recovery.
+    /// In every other round, runs and kills the peer first, so that the recording includes crash recovery.
     fn prepare(&self, root: &Path, round: usize, seed: u64) -> Result<State> {
         self.program.init(root)?;
         if round.is_multiple_of(2) {

@@ -8,15 +8,15 @@ use std::collections::HashMap;
 /// The state of one connection.
 #[derive(Debug, Default)]
 struct Exchange {
-    /// The part of a request that the peer has read so far, and where it began.
+    /// The request bytes that the peer has read so far. `began` is the position of the first read in the recording.
     heard: Vec<u8>,
     began: Position,
     /// A complete request that the peer has not answered yet.
     waiting: Option<(Request, Position)>,
 }
 
-/// Finds all pins and unpins that a recorded peer got. An operation counts as answered from the beginning of the write
-/// that sends the answer.
+/// Extracts all pin and unpin requests from a recording. A request counts as answered as soon as the peer starts
+/// writing the response.
 pub(super) fn operations(recording: &Recording) -> Result<Vec<Operation>> {
     let mut operations = Vec::new();
     let mut exchanges: HashMap<&str, Exchange> = HashMap::new();
@@ -56,7 +56,7 @@ fn hear(exchange: &mut Exchange, io: &StreamIo) {
     exchange.heard.clear();
 }
 
-/// Says whether one of the two is a prefix of the other.
+/// Returns whether either slice is a prefix of the other.
 fn is_beginning(heard: &[u8], start: &[u8]) -> bool {
     heard.iter().zip(start).all(|(one, other)| one == other)
 }

@@ -1,5 +1,5 @@
-//! A tiny key-value store with optional faults. The power-cut tests must find each fault, and nothing in the store
-//! without one.
+//! A tiny key-value store with selectable bugs. The power-cut tests must detect each bug, and must pass when none is
+//! selected.
 
 use anyhow::{Context as _, Result};
 use cluster_testkit::powercut::State;
@@ -28,7 +28,7 @@ pub enum Fault {
 /// Executes the commands `put KEY VALUE` and `remove KEY`, one on each line of `input`. Answers `ok KEY`.
 ///
 /// # Errors
-/// When its file fails.
+/// On an I/O error.
 pub(super) fn serve(root: &Path, fault: Fault, input: impl BufRead, mut output: impl Write) -> Result<()> {
     let path = root.join(LOG);
     let valid = records(&read(&path)?, fault).1;
@@ -68,7 +68,7 @@ fn read(path: &Path) -> Result<Vec<u8>> {
     }
 }
 
-/// Reads records up to the first invalid one, and returns where that one begins.
+/// Replays records up to the first invalid one. Returns the resulting state and the length of the valid prefix.
 fn records(bytes: &[u8], fault: Fault) -> (State, usize) {
     let (mut state, mut valid) = (State::new(), 0);
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {

@@ -23,7 +23,8 @@ pub struct ToyWorkload {
 }
 
 impl ToyWorkload {
-    /// Makes a workload with a fault. `program` is this crate's `powercut`, which contains the toy store.
+    /// Creates a workload whose store has the bug `fault`. `program` is the `powercut` binary, which runs the toy
+    /// store.
     pub fn new(program: PathBuf, fault: Fault, requests: usize) -> Self {
         Self { program, fault, requests }
     }
@@ -68,7 +69,7 @@ impl Workload for ToyWorkload {
     fn operations(&self, recording: &Recording) -> Result<Vec<Operation>> {
         let mut operations = Vec::new();
         let mut waiting = VecDeque::new();
-        // A line may come in pieces. The first piece counts as the time of the request.
+        // A request line may span several reads. The request is timed by the first read.
         let (mut heard, mut began) = (Vec::new(), None);
         for io in recording.streams() {
             match (io.direction, io.descriptor) {

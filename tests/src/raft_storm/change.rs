@@ -1,4 +1,4 @@
-//! Pins whose options all follow from one number. So a pin that mixes two changes can be recognised.
+//! Derives all options of a pin from one number, so that a pin with options from two different writes can be detected.
 
 use crate::cids;
 use anyhow::{Context as _, Result, ensure};
@@ -38,10 +38,10 @@ pub(super) fn options(number: Name) -> String {
     )
 }
 
-/// Returns the number of a pin that a peer lists.
+/// Recovers the number from which a listed pin's options were derived.
 ///
 /// # Errors
-/// When its options do not all follow from the same number.
+/// When the options were not all derived from the same number.
 pub(super) fn number_of(pin: &Value) -> Result<Name> {
     let name = pin["name"].as_str().context("a pin without a name")?;
     let number: Name = name.parse().with_context(|| format!("a pin that no client made: {pin}"))?;

@@ -23,12 +23,12 @@ use std::{
 
 /// How long a client waits for an answer: longer than a peer should ever take.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How often a client tries a change with an idempotency key.
+/// Maximum number of attempts for a change that has an idempotency key.
 const ATTEMPTS: usize = 60;
 /// Longest pause between two requests of a client, in milliseconds.
 const MOST_PAUSE: u64 = 30;
 
-/// What all clients share.
+/// State shared by all clients.
 #[derive(Debug)]
 pub(super) struct Load<'a> {
     pub(super) seed: u64,
@@ -40,7 +40,7 @@ pub(super) struct Load<'a> {
     numbers: AtomicU64,
 }
 
-/// What an answer says.
+/// The outcome and entity tag parsed from a response.
 struct Answer {
     outcome: Outcome,
     etag: Option<String>,
@@ -203,7 +203,7 @@ fn headers(request: Request, tag: Option<&str>) -> Vec<(&'static str, String)> {
 /// Reads the outcome from an answer.
 ///
 /// # Errors
-/// When a peer must never give such an answer.
+/// When the response is one that a correct peer never sends.
 fn understand(request: Request, response: &Response, repeated: bool) -> Result<Answer> {
     let etag = response.headers.iter().find(|(name, _)| name == "etag").map(|(_, value)| value.clone());
     let text = String::from_utf8_lossy(&response.body);
@@ -227,7 +227,7 @@ fn understand(request: Request, response: &Response, repeated: bool) -> Result<A
         (412, _) => Outcome::Differs,
         (429 | 503 | 504, _) => Outcome::NotDone,
         (500, _) if text.contains("the outcome is not known") => Outcome::Nothing,
-        // The change breaks a rule of the pinset.
+        // Any other 500 means that the pinset rejected the change as invalid.
         (500, _) => Outcome::NotDone,
         (status, _) => bail!("unexpected answer: {status} {text}"),
     };

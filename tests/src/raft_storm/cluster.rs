@@ -1,4 +1,4 @@
-//! The peers. Where the system allows network namespaces, each runs in its own, called its machine here.
+//! The Raft cluster under test. Each peer runs in its own network namespace ("machine"), if the system allows it.
 
 use super::{links::Links, options::StormOptions, rest_apis::RestApis};
 use crate::cluster::random_secret;
@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Peers, each with a mock IPFS daemon. Fields are dropped in their order, so the machines go last.
+/// The peers, each with a mock IPFS daemon. Field order matters: the network namespaces must outlive the peers.
 pub(super) struct Cluster {
     pub(super) peers: Vec<Service>,
     /// During a partition, which of its two sides each peer is on.
@@ -62,7 +62,7 @@ impl Cluster {
             // Frequent metrics, so that a restarted peer can soon allocate pins.
             ("CLUSTER_MONITORPINGINTERVAL", "1s".to_owned()),
             ("CLUSTER_DISK_METRICTTL", "5s".to_owned()),
-            // Only clients may change pins, so that every change is in their records.
+            // Disable repinning, so that every change of a pin appears in the clients' history.
             ("CLUSTER_DISABLEREPINNING", "true".to_owned()),
         ];
         let mut address = Ipv4Addr::LOCALHOST;
@@ -101,7 +101,7 @@ impl Cluster {
         Ok(RestApis::new(self.peers.iter().map(Service::socket).collect::<Result<_>>()?))
     }
 
-    /// Returns the number of a peer.
+    /// Returns the index of the peer with this ID.
     pub(super) fn number_of(&self, id: &str) -> Option<usize> {
         self.peers.iter().position(|peer| peer.id() == id)
     }
@@ -110,7 +110,7 @@ impl Cluster {
         self.peers[peer].pid().is_some()
     }
 
-    /// Lists the running peers that are on the same side as `peer`, itself included.
+    /// Lists the running peers that no partition separates from `peer`, including `peer` itself.
     pub(super) fn reachable_from(&self, peer: usize) -> Vec<usize> {
         let side = |peer: usize| self.is_right.as_ref().map(|is_right| is_right[peer]);
         (0..self.peers.len()).filter(|other| self.runs(*other) && side(*other) == side(peer)).collect()
@@ -124,8 +124,8 @@ impl Cluster {
         self.is_right.is_some()
     }
 
-    /// Says since when these peers, which are on one side, have been connected, if a link between them was ever cut.
-    /// The time may be in the future.
+    /// Returns the time, possibly in the future, by which all connections among `peers` have recovered from earlier
+    /// partitions. Returns `None` if no link between them was ever cut. `peers` must not be partitioned now.
     pub(super) fn connected_since(&self, peers: &[usize]) -> Option<Instant> {
         self.links.connected_since(peers)
     }

@@ -41,7 +41,7 @@ impl<'a> Watch<'a> {
         Self { connections: Connections::new(apis, TIMEOUT) }
     }
 
-    /// Asks one peer.
+    /// Queries one peer's Raft state.
     ///
     /// # Errors
     /// When it does not answer.
@@ -79,8 +79,8 @@ impl<'a> Watch<'a> {
         is_majority.then_some(Leadership { leader: *leader, term: *term, followers })
     }
 
-    /// Returns the followers that lost their leader in a fault, if they are a majority and still connected with each
-    /// other. Then they must elect a new leader.
+    /// Returns the followers that a fault has left without their leader, provided they form a connected majority and so
+    /// must elect a new one.
     pub(super) fn left_without_leader(&self, cluster: &Cluster, before: &Leadership) -> Option<Vec<usize>> {
         let left = |peer: usize| -> Vec<usize> {
             let reachable = cluster.reachable_from(peer);
@@ -95,8 +95,8 @@ impl<'a> Watch<'a> {
             .find(|left| left.len() >= majority && !cluster.reachable_from(left[0]).contains(&before.leader))
     }
 
-    /// Waits until one of `left` reports a leader of a later term on its own side, and returns the time; `None` when
-    /// that does not happen in time.
+    /// Waits until a peer in `left` reports a reachable leader with a later term, and returns when that happened.
+    /// Returns `None` on timeout.
     pub(super) fn until_new_leader(
         &mut self,
         cluster: &Cluster,

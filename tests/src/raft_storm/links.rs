@@ -2,15 +2,15 @@
 
 use std::{collections::BTreeMap, time::Instant};
 
-/// Links between peers that were cut. When a link works again, TCP does not notice at once: it sends lost packets again
-/// after pauses that double. So the outage of a connection lasts at most twice as long as the cut.
+/// Tracks outages of the links between peers. TCP retransmits with exponential back-off, so a connection recovers some
+/// time after its link does. Its outage lasts at most twice as long as the partition.
 #[derive(Debug, Default)]
 pub(super) struct Links(BTreeMap<(usize, usize), Outage>);
 
 #[derive(Debug)]
 struct Outage {
     since: Instant,
-    /// When the connections surely work again; `None` while the link is cut.
+    /// The latest time by which TCP will have recovered; `None` while the link is cut.
     ends: Option<Instant>,
 }
 
@@ -20,7 +20,7 @@ impl Links {
         for (one, side) in is_right.iter().enumerate() {
             for (other, _) in is_right.iter().enumerate().skip(one + 1).filter(|(_, other)| *other != side) {
                 let link = self.0.entry((one, other)).or_insert(Outage { since: now, ends: Some(now) });
-                // An outage that has not ended yet continues.
+                // Start a new outage only if the previous one has ended; otherwise extend it.
                 if link.ends.is_some_and(|ends| ends <= now) {
                     link.since = now;
                 }
@@ -36,8 +36,8 @@ impl Links {
         }
     }
 
-    /// Says since when these peers can surely reach each other, if a link between them was ever cut. The time may be in
-    /// the future.
+    /// Returns the time, possibly in the future, by which all connections among `peers` have recovered. Returns `None`
+    /// if no link between them was ever cut.
     pub(super) fn connected_since(&self, peers: &[usize]) -> Option<Instant> {
         let between = self.0.iter().filter(|((one, other), _)| peers.contains(one) && peers.contains(other));
         between.filter_map(|(_, link)| link.ends).max()
@@ -62,7 +62,7 @@ mod tests {
         links.cut(&[false, false, true], at(15));
         links.reconnect(at(20));
         assert_eq!(links.connected_since(&[0, 1, 2]), Some(at(30)));
-        // A cut after the outage begins a new one.
+        // A cut after the outage has ended starts a new outage.
         links.cut(&[true, false, true], at(31));
         links.cut(&[false, true, true], at(31));
         links.reconnect(at(32));

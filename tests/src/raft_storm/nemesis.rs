@@ -1,5 +1,5 @@
-//! Makes the faults: kills and partitions, which may overlap. After a fault that takes the leader from a majority, it
-//! also times the election.
+//! Injects faults: kills and partitions, which may overlap. When a fault leaves a majority without its leader, the
+//! election that follows is timed.
 
 use super::{
     cluster::Cluster,
@@ -14,12 +14,12 @@ use std::time::{Duration, Instant};
 
 /// After this many election time-outs, stop waiting for a new leader.
 const TIMEOUTS: u32 = 20;
-/// How long to wait, before a fault, for a leader with enough followers to replace it.
+/// How long to wait, before injecting a fault, until the leader has enough followers to elect a successor.
 const SETTLING: Duration = Duration::from_secs(8);
-/// Pause between two checks of which restarts and reconnections are due.
+/// Interval for checking whether a peer is due to restart or a partition is due to heal.
 const POLL: Duration = Duration::from_millis(5);
 
-/// Makes the faults.
+/// The fault injector.
 pub(super) struct Nemesis<'a> {
     cluster: &'a mut Cluster,
     apis: &'a RestApis,
@@ -47,10 +47,10 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Makes all faults. Then restarts and reconnects all peers.
+    /// Injects all faults, then restarts and reconnects all peers.
     ///
     /// # Errors
-    /// When a peer ends without being killed, or the system refuses a fault.
+    /// When a peer exits on its own, or a fault cannot be injected.
     pub(super) fn run(mut self, summary: &mut StormSummary) -> Result<()> {
         let (mut kills, mut partitions) = (self.options.kills, self.options.partitions);
         if !self.cluster.has_machines() {
@@ -58,7 +58,8 @@ impl<'a> Nemesis<'a> {
         }
         while kills + partitions > 0 {
             self.pause(50, 1000)?;
-            // Until an election was timed, only kill leaders that can be replaced: a run must time at least one.
+            // A run must time at least one election. Until it has, only kill leaders whose followers can elect a
+            // successor.
             let is_first = summary.elections.is_empty();
             if self.dice.chance(60) || is_first {
                 self.settle()?;
@@ -90,7 +91,8 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Kills one peer or, rarely, all of them; returns how many. Mostly kills none if the rest would not be a majority.
+    /// Kills one peer or, rarely, all of them, and returns the number killed. Usually skips the kill if it would leave
+    /// the cluster without a majority.
     fn kill(&mut self, before: Option<&Leadership>, most: usize, is_first: bool) -> Result<usize> {
         let count = self.cluster.peers.len();
         let running: Vec<usize> = (0..count).filter(|peer| self.cluster.runs(*peer)).collect();
@@ -129,8 +131,8 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// After a fault, waits for a new leader if there must be one, and records how long that took. Sometimes it does
-    /// not wait, so that the next fault hits during the election.
+    /// Times the election, if the last fault forces one. Sometimes returns without waiting, so that the next fault hits
+    /// during the election.
     fn observe(
         &mut self,
         before: &Leadership,
@@ -149,7 +151,8 @@ impl<'a> Nemesis<'a> {
         match self.watch.until_new_leader(self.cluster, before, &left, until) {
             Some(at) => {
                 let mut took = at - began;
-                // Voters cannot elect anybody while old cuts still keep them apart, so do not count that time.
+                // Exclude the time during which the voters' connections were still recovering from an earlier
+                // partition.
                 let connected = self.cluster.connected_since(&left).filter(|connected| *connected > began);
                 if took > timeout * BOUND
                     && let Some(connected) = connected
@@ -174,7 +177,8 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Waits a while for a leader whose followers are a majority even without it: only then they can replace it.
+    /// Waits up to [`SETTLING`] until the leader's followers form a majority by themselves, and so could elect a
+    /// successor.
     fn settle(&mut self) -> Result<()> {
         let until = Instant::now() + SETTLING;
         let majority = self.cluster.peers.len() / 2 + 1;
@@ -189,7 +193,8 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Waits for a random time between `least` and `most` milliseconds, and does what is due meanwhile.
+    /// Waits a random time between `least` and `most` milliseconds, while performing scheduled restarts and
+    /// reconnections.
     fn pause(&mut self, least: u64, most: u64) -> Result<()> {
         let until = Instant::now() + Duration::from_millis(least + self.dice.below(most - least));
         while Instant::now() < until {
@@ -198,7 +203,7 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Starts peers and reconnects the network where that is due, then sleeps for [`POLL`].
+    /// Performs the restarts and reconnections that are due, then sleeps for [`POLL`].
     fn tick(&mut self) -> Result<()> {
         let now = Instant::now();
         for peer in 0..self.returns.len() {

@@ -1,19 +1,19 @@
-//! The options of a storm.
+//! The options of a `raft-storm` run.
 
 use std::time::Duration;
 
-/// The options of a storm.
+/// The options of a `raft-storm` run.
 #[derive(Debug, Clone)]
 pub struct StormOptions {
     /// Number of peers.
     pub peers: usize,
     /// How often to kill a peer with -9.
     pub kills: usize,
-    /// How often to divide the network.
+    /// Number of network partitions to inject.
     pub partitions: usize,
     /// Number of clients that send requests at the same time.
     pub clients: usize,
-    /// `consensus.raft.election_timeout`, and `heartbeat_timeout`.
+    /// The value for both `election_timeout` and `heartbeat_timeout` in `consensus.raft`.
     pub election_timeout: Duration,
     /// Seed of all random choices.
     pub seed: u64,

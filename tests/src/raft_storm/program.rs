@@ -37,7 +37,7 @@ struct Arguments {
     verbose: bool,
 }
 
-/// Runs the command. It succeeds if all checks did.
+/// Runs `raft-storm`. The exit code is 0 only if all checks pass.
 ///
 /// # Errors
 /// When a check cannot be done.
@@ -60,6 +60,6 @@ fn run(arguments: Arguments) -> Result<bool> {
     println!("raft storm: seed {}", options.seed);
     let summary = storm(&options)?;
     println!("{summary}");
-    // The summary names both.
+    // Failures and late elections were already printed in the summary.
     Ok(summary.failures.is_empty() && summary.late_elections() == 0)
 }

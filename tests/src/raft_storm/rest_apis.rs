@@ -36,7 +36,7 @@ impl RestApis {
 pub(super) struct Connections<'a> {
     apis: &'a RestApis,
     timeout: Duration,
-    /// For each peer its connection, and how often the peer had been killed when it was opened.
+    /// By peer index: the peer's kill count when the connection was opened, and the connection.
     open: BTreeMap<usize, (u64, Connection)>,
 }
 
@@ -45,13 +45,13 @@ impl<'a> Connections<'a> {
         Self { apis, timeout, open: BTreeMap::new() }
     }
 
-    /// Returns a connection to a peer. While it works, the caller gives it back with [`Self::keep`].
+    /// Takes a pooled connection to `peer`, or opens one. After use, return it with [`Self::keep`] unless it failed.
     ///
     /// # Errors
     /// When nobody listens there.
     pub(super) fn to(&mut self, peer: usize) -> Result<(u64, Connection)> {
         let kills = self.apis.kills[peer].load(Ordering::SeqCst);
-        // Do not use a connection to a killed process: it would be unknown whether a request arrived.
+        // Never reuse a connection from before a kill: the request would fail with an unknown outcome.
         if let Some(open) = self.open.remove(&peer).filter(|(before, _)| *before == kills) {
             return Ok(open);
         }

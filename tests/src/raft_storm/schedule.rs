@@ -11,14 +11,13 @@ use std::{
 
 /// Number of pins that all clients share at a time.
 const SHARED: u64 = 6;
-/// Most requests for one pin. The check searches for an order that explains all of them, which takes exponentially
-/// longer with more requests.
+/// Maximum number of requests per pin. The linearizability check takes time exponential in this number.
 const MOST_CALLS: usize = 16;
-/// Most changes of one pin whose outcome is unknown, for the same reason.
+/// Maximum number of changes with an unknown outcome per pin, to keep the linearizability check fast.
 const MOST_UNKNOWN: usize = 3;
 
-/// The pins in use. Each slot has one: some slots are shared by all clients, and each client has one of its own. After
-/// [`MOST_CALLS`] requests a slot gets a new pin. The old one must not change any more.
+/// The pins that clients currently work on, one per slot. Some slots are shared, and each client also has a private
+/// slot. After [`MOST_CALLS`] requests, a slot's pin is replaced by a new one and must never change again.
 #[derive(Debug, Default)]
 pub(super) struct Slots(Mutex<Pins>);
 
@@ -27,7 +26,7 @@ struct Pins {
     next: usize,
     /// The present pin of each slot.
     current: BTreeMap<u64, usize>,
-    /// What is known of each pin.
+    /// The usage record of each pin.
     used: BTreeMap<usize, Used>,
 }
 
@@ -35,7 +34,7 @@ struct Pins {
 struct Used {
     calls: usize,
     unknown: usize,
-    /// Name and entity tag in the last answer that had them.
+    /// The pin's name and entity tag, from the latest response that included them.
     known: Option<(Name, String)>,
 }
 
@@ -83,7 +82,7 @@ impl Slots {
     }
 }
 
-/// A randomly chosen kind of request, without its number.
+/// A randomly chosen kind of request. [`Wish::request`] turns it into a concrete request.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wish {
     kind: Kind,
@@ -113,7 +112,7 @@ impl Wish {
         Self { kind, condition, has_id: dice.chance(60) && !matches!(kind, Kind::Read) }
     }
 
-    /// Makes the request. `number` becomes the name of the pin, and the idempotency key if there is to be one.
+    /// Builds the request. `number` is used as the pin's name and, if `has_id` is set, as the idempotency key.
     pub(super) fn request(self, number: u64) -> Request {
         let id = self.has_id.then_some(number);
         match self.kind {

@@ -1,4 +1,4 @@
-//! Runs a whole storm: starts the peers, makes the faults under load, and checks the results.
+//! A complete `raft-storm` run: starts the peers, injects faults under load, and checks the results.
 
 use super::{
     client::Load,
@@ -17,7 +17,7 @@ use std::{
 /// How long clients continue after all peers are healthy again.
 const CALM: Duration = Duration::from_secs(1);
 
-/// Starts peers, makes faults while clients send requests, and checks everything.
+/// Starts the peers, injects faults while clients send requests, and checks the results.
 ///
 /// # Errors
 /// When the peers cannot be started. All other failures are in the summary.

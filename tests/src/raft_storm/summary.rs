@@ -1,4 +1,4 @@
-//! Counts and failures of a storm.
+//! Statistics and failures of a `raft-storm` run.
 
 use crate::http::Response;
 use cluster_testkit::raft_simulator::{Outcome, Request};
@@ -15,7 +15,7 @@ pub(super) struct Tally {
     pub(super) unknown: usize,
     pub(super) reads: usize,
     pub(super) repeated: usize,
-    /// How often each unsuccessful answer came, by method, status and the beginning of the text.
+    /// Counts of error responses, keyed by method, status and the start of the message.
     pub(super) answers: BTreeMap<String, usize>,
     pub(super) failures: Vec<String>,
 }
@@ -34,14 +34,14 @@ impl Tally {
     pub(super) fn answered(&mut self, method: &str, response: &Response) {
         if response.status != 200 {
             let text = String::from_utf8_lossy(&response.body);
-            // Group similar answers: the rest of the text names pins and peers.
+            // Strip digits and truncate, so that messages that differ only in CIDs and peer IDs are counted together.
             let text: String = text.trim().chars().filter(|char| !char.is_ascii_digit()).take(100).collect();
             *self.answers.entry(format!("{method} {} {text}", response.status)).or_default() += 1;
         }
     }
 }
 
-/// The results of a storm.
+/// The results of a `raft-storm` run.
 #[derive(Debug, Clone, Default)]
 pub struct StormSummary {
     /// Seed of all random choices.
@@ -56,9 +56,10 @@ pub struct StormSummary {
     pub partitions: usize,
     /// Whether there were no partitions because the system does not allow network namespaces.
     pub are_partitions_skipped: bool,
-    /// How long each election took, from a fault that took the leader from a connected majority.
+    /// Duration of each election, measured from the fault that left a connected majority without a leader.
     pub elections: Vec<Duration>,
-    /// How many of these were timed from the end of an earlier network outage, because voters were still disconnected.
+    /// Number of elections timed from the end of an earlier network outage rather than from the fault, because the
+    /// voters were still disconnected.
     pub after_outage: usize,
     /// Elections that were not timed, because the next fault came at once.
     pub interrupted: usize,
@@ -66,7 +67,7 @@ pub struct StormSummary {
     pub acknowledged: usize,
     /// Changes that were certainly not made.
     pub refused: usize,
-    /// Changes whose outcome is unknown, repetitions included.
+    /// Changes whose outcome the client did not learn, including retries.
     pub unknown: usize,
     /// Changes that were repeated after they had been acknowledged.
     pub repeated: usize,
@@ -76,12 +77,11 @@ pub struct StormSummary {
     pub pins: usize,
     /// Pins that exist at the end.
     pub left: usize,
-    /// Pins whose answers no order of the requests explains: an acknowledged change was lost, or a refused one was
-    /// made.
+    /// Number of pins whose history is not linearizable: an acknowledged change was lost, or a refused one was applied.
     pub unexplained: usize,
-    /// How often each unsuccessful answer came.
+    /// Counts of error responses, by kind.
     pub answers: BTreeMap<String, usize>,
-    /// Duration of the faults.
+    /// Duration of the fault injection phase.
     pub took: Duration,
     /// Descriptions of all failures.
     pub failures: Vec<String>,

@@ -24,13 +24,13 @@ const LIMIT: Duration = Duration::from_secs(90);
 /// How long a peer may take to list all pins.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
-/// How many unexplained histories are reported in full.
+/// Maximum number of non-linearizable histories to report in full.
 const MOST_REPORTED: usize = 5;
 
 /// Waits until all peers are voters, follow the same leader and answer reads.
 ///
 /// # Errors
-/// When that does not happen in time.
+/// On timeout.
 pub(super) fn until_all_healthy(cluster: &mut Cluster, apis: &RestApis) -> Result<()> {
     let deadline = Instant::now() + LIMIT;
     let mut watch = Watch::new(apis);
@@ -52,7 +52,7 @@ pub(super) fn until_all_healthy(cluster: &mut Cluster, apis: &RestApis) -> Resul
     }
 }
 
-/// Does all checks. Stops the peers for the last one.
+/// Runs all checks. The last check stops the peers.
 ///
 /// # Errors
 /// When a check cannot be done. Failed checks are in the summary.
@@ -64,8 +64,8 @@ pub(super) fn judge(
 ) -> Result<()> {
     let mut connections = Connections::new(apis, TIMEOUT);
     let mut seen = Vec::new();
-    // Strong reads first: after one, also the peer's own store is up to date, so ordinary reads must list the same
-    // pins.
+    // Do the strong reads first. They bring each peer's store up to date, so the ordinary reads that follow must list
+    // the same pins.
     for query in ["?consistency=strong", ""] {
         for peer in 0..apis.count() {
             seen.push((peer, query, list(&mut connections, peer, query)?));
@@ -96,8 +96,8 @@ fn list(connections: &mut Connections<'_>, peer: usize, query: &str) -> Result<B
     }
 }
 
-/// Checks for each pin that some order of the requests explains all answers that clients got, and its final state. The
-/// final state takes part as one more read, after all others.
+/// Checks that each pin's history of requests and responses is linearizable. The pin's final state is treated as one
+/// last read.
 fn explain(load: &Load<'_>, lines: &BTreeSet<String>, summary: &mut StormSummary) {
     let mut left: BTreeMap<String, Name> = BTreeMap::new();
     for line in lines {
@@ -168,7 +168,7 @@ mod tests {
 
     const SEED: u64 = 5;
 
-    /// Returns a pin on all peers, as a peer lists it.
+    /// Returns the JSON line that a peer would list for a pin allocated to all peers.
     fn line(key: usize, number: Name) -> String {
         let expiry = format!("2100-01-01T00:00:{number:02}Z");
         json!({
@@ -178,7 +178,7 @@ mod tests {
         .to_string()
     }
 
-    /// Checks a story: the outcomes that clients saw, and the pins that exist at the end.
+    /// Runs the linearizability check on the client history `story` and the final pinset `left`.
     fn found(story: &[(usize, Request, Outcome)], left: &[String]) -> StormSummary {
         let apis = RestApis::new(Vec::new());
         let load = Load::new(SEED, &apis);

@@ -59,7 +59,7 @@ async fn until_metrics(cluster: &MixedCluster) {
     }
 }
 
-/// Returns pin options: each kind alone, and all together. `expire_at` is for those that expire.
+/// Returns the pin options to test: each option alone, then all combined. Expiring pins use `expire_at`.
 pub(crate) fn matrix(cluster: &MixedCluster, expire_at: Timestamp) -> Vec<PinOptions> {
     let peers = &cluster.peers;
     let chosen = |of: &[usize]| Some(of.iter().map(|n| PeerText::from(peers[*n].service.id())).collect());
@@ -98,8 +98,8 @@ pub(crate) fn matrix(cluster: &MixedCluster, expire_at: Timestamp) -> Vec<PinOpt
     ]
 }
 
-/// Makes pins with all options through one peer. All peers must list the same bytes, with the requested options.
-/// Returns the number of pins.
+/// Pins with each set of options through peer `number`, and checks that all peers list byte-identical pins with those
+/// options. Returns the number of pins.
 async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
     let peer = &cluster.peers[number];
     let mut requested: BTreeMap<String, (PinOptions, Pin)> = BTreeMap::new();
@@ -110,7 +110,7 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
         let stored = peer.pin(&cid, &options).await.unwrap();
         requested.insert(cid.to_string(), (options, stored));
     }
-    // An update takes over the options of the old pin that it does not set itself.
+    // An update inherits any unset options from the old pin.
     let replaced = identity_cid(&format!("option 2 by {number}")).unwrap();
     let options = PinOptions {
         name: "the next".into(),
@@ -129,7 +129,7 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
         let listed: Pin = serde_json::from_str(&pins[cid]).unwrap();
         assert_eq!(listed.allocations, stored.allocations, "{} about {cid}", peer.name);
         let mut wanted = Clone::clone(options);
-        // Without replication factors, the cluster's own apply: by default all peers. `user_allocations` is not stored.
+        // Unset replication factors fall back to the cluster default, all peers. `user_allocations` is not stored.
         if wanted.replication_factor_min == 0 {
             (wanted.replication_factor_min, wanted.replication_factor_max) = (-1, -1);
         }
@@ -153,7 +153,7 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
     requested.len()
 }
 
-/// Makes pins through a peer of each family with the other family's command-line client. Returns their number.
+/// Pins through a Go peer with our CLI, and through our peer with Go's CLI. Returns the number of pins.
 fn pinned_by_command(cluster: &MixedCluster) -> usize {
     let [go_ctl, our_ctl] = &cluster.ctls;
     let pairs = [(Family::Go, our_ctl), (Family::Ours, go_ctl)];
@@ -183,7 +183,7 @@ fn pinned_by_command(cluster: &MixedCluster) -> usize {
     2 * pairs.len()
 }
 
-/// Pins content that only one Kubo has, through a peer of the other family. Returns the number of pins.
+/// Adds content to a Go peer's Kubo and pins it through our peer, and vice versa. Returns the number of pins.
 async fn real_content(cluster: &MixedCluster) -> usize {
     let sides = [Family::Go, Family::Ours].map(|family| cluster.of(family)[0]);
     for (from, to) in [(sides[0], sides[1]), (sides[1], sides[0])] {
@@ -217,8 +217,8 @@ fn commands_agree(cluster: &MixedCluster) {
         let arguments = [&["--enc", "json"], arguments].concat();
         compare(cluster, &arguments, |text| same_json(text).unwrap());
     }
-    // `health graph` draws a graph that marks the peer that answered. So compare the drawings of both clients for each
-    // peer, and compare only the underlying data between peers.
+    // The output of `health graph` marks the queried peer, so it differs between peers. Compare the two clients' output
+    // per peer, and only the underlying data across peers.
     let mut graphs = Vec::new();
     for peer in &cluster.peers {
         let [go, ours] =
@@ -261,7 +261,7 @@ fn compare(cluster: &MixedCluster, arguments: &[&str], form: impl Fn(&str) -> Ve
     println!("both clients print the same for all peers: {}", arguments.join(" "));
 }
 
-/// Unpins some pins of each peer through a peer of the other family.
+/// Removes some of the pins made through Go peers by calling our peers, and vice versa.
 async fn unpinned_by_the_others(cluster: &MixedCluster) {
     let mut gone = Vec::new();
     for (number, peer) in cluster.peers.iter().enumerate() {

@@ -5,26 +5,26 @@ use cluster_testkit::dice::Dice;
 use cluster_tests::one_peer::identity_cid;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// CIDs that only one peer pins and unpins. Its last acknowledged change must be in the pinset.
+/// Number of CIDs per peer that only this peer changes. The pinset must reflect the last acknowledged change of each.
 const OWN: usize = 25;
 
-/// CIDs that all peers pin and unpin. The only certain thing is that all peers must agree on them.
+/// Number of CIDs that all peers change. Their final state is unpredictable, but must be the same on all peers.
 const SHARED: usize = 40;
 
 /// One request to a peer.
 #[derive(Debug, Clone)]
 pub(crate) struct Operation {
-    /// What to pin or unpin.
+    /// The CID to pin or unpin.
     pub(crate) cid: Cid,
     /// The name to pin it with; `None` unpins.
     pub(crate) name: Option<String>,
-    /// Both replication factors.
+    /// The value for both the minimum and the maximum replication factor.
     pub(crate) factor: i32,
 }
 
 /// The record of all operations.
 pub(crate) struct Book {
-    /// For each peer its own CIDs, with the names that each may have; `None` means that it may be absent.
+    /// For each peer, the CIDs that only it changes, with their allowed pin names. `None` allows the pin to be absent.
     own: Vec<BTreeMap<Cid, BTreeSet<Option<String>>>>,
     shared: Vec<Cid>,
     /// All operations in order: the peer's number, the operation, and whether it was acknowledged.
@@ -59,8 +59,8 @@ impl Book {
         Operation { cid: *cid, name, factor }
     }
 
-    /// Records whether an operation was acknowledged. Returns whether it may be refused: an unpin of a shared CID may,
-    /// because another peer may have unpinned it.
+    /// Records whether an operation was acknowledged. Returns `true` if a refusal is acceptable, which is the case when
+    /// unpinning a shared CID: another peer may have unpinned it first.
     pub(crate) fn note(&mut self, peer: usize, operation: &Operation, is_acknowledged: bool) -> bool {
         self.history.push((peer, operation.clone(), is_acknowledged));
         let may = self.own[peer].get_mut(&operation.cid);
@@ -100,7 +100,7 @@ impl Book {
         lines
     }
 
-    /// Lists the peer's own CIDs whose state in the pinset contradicts the acknowledgements.
+    /// Lists the CIDs changed only by `peer` whose state in `pins` contradicts the changes that it acknowledged.
     pub(crate) fn lost(&self, peer: usize, pins: &BTreeMap<String, String>) -> Vec<String> {
         let mut lost = Vec::new();
         for (cid, may) in &self.own[peer] {

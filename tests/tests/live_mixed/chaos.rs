@@ -1,5 +1,5 @@
-//! Random pins and unpins through peers of both families, while peers of both are killed and restarted at random. A
-//! seed decides everything. At the end all peers must agree, and all changes that ours acknowledged must be there.
+//! Sends random pins and unpins to Go peers and ours, while peers are killed and restarted at random. All choices
+//! derive from a seed. In the end all peers must agree, and no change acknowledged by our peers may be lost.
 
 use crate::{book::Book, number, settled::until_settled_within};
 use anyhow::{Context, Result, ensure};
@@ -9,22 +9,22 @@ use cluster_tests::mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan};
 use rustix::process::{Pid, Signal, kill_process};
 use std::time::{Duration, Instant};
 
-/// Operations of one seed.
+/// Number of operations per seed.
 const OPERATIONS: usize = 1000;
 
-/// Longest waits after the operations.
+/// Timeouts for the cluster to converge after the last operation.
 #[derive(Clone, Copy)]
 struct Limits {
     /// From the last operation until all pinsets are equal.
     quiet: Duration,
-    /// From then on until the IPFS daemons hold all pins.
+    /// From equal pinsets until the IPFS daemons hold all pins.
     settle: Duration,
 }
 
-/// For the short intervals of a [`Plan`]: heads are announced again every 5 s.
+/// Timeouts for the shortened intervals of a [`Plan`], with heads rebroadcast every 5 s.
 const SHORT: Limits = Limits { quiet: Duration::from_secs(60), settle: LIMIT };
 
-/// For the intervals of `init`: heads are announced again once a minute, and Go peers retry failed pins every 12
+/// Timeouts for the default intervals: heads are rebroadcast every minute, and Go peers retry failed pins every 12
 /// minutes.
 const USUAL: Limits = Limits { quiet: Duration::from_secs(200), settle: Duration::from_secs(13 * 60) };
 
@@ -44,7 +44,7 @@ async fn all_agree_with_usual_intervals() {
     play_all("CLUSTER_LIVE_USUAL_SEEDS", &Plan::new(2, 2).usual_intervals(), USUAL).await;
 }
 
-/// Runs as many seeds as the variable `count` says.
+/// Runs the test with several seeds. `count` names the environment variable that sets how many.
 async fn play_all(count: &str, plan: &Plan, limits: Limits) {
     let first = number("CLUSTER_LIVE_SEED", 1);
     let mut failed = Vec::new();
@@ -63,7 +63,7 @@ async fn play_all(count: &str, plan: &Plan, limits: Limits) {
     assert!(failed.is_empty(), "failed with CLUSTER_LIVE_SEED={failed:?}");
 }
 
-/// Runs one seed; `false` when that is not possible on this machine.
+/// Runs the test with one seed. Returns `false` if this machine cannot run a mixed cluster.
 async fn play(seed: u64, plan: &Plan, limits: Limits) -> Result<bool> {
     let Some(cluster) = MixedCluster::start(plan).await? else { return Ok(false) };
     let book = Book::new(cluster.peers.len());
@@ -78,11 +78,11 @@ async fn play(seed: u64, plan: &Plan, limits: Limits) -> Result<bool> {
     }
 }
 
-/// A peer that is to be ended, either orderly (SIGTERM) or with `kill -9`.
+/// A peer to terminate, either gracefully (SIGTERM) or with `kill -9`.
 ///
-/// A Go peer never syncs its store. So after `kill -9` it restarts with an older state. If it was fetching blocks at
-/// that time, it never merges the rest: four Go peers alone diverge within a few hundred operations. Therefore a killed
-/// Go peer restarts with an empty state here, and fetches everything again.
+/// A Go peer never syncs its store, so after `kill -9` it restarts with an older state. If it was fetching blocks, it
+/// never merges the remaining ones: even a cluster of four Go peers diverges within a few hundred operations. This test
+/// therefore wipes the state of a killed Go peer, which then fetches everything again.
 #[derive(Debug, Clone, Copy)]
 struct Victim {
     number: usize,
@@ -121,7 +121,7 @@ impl Game {
         Ok(())
     }
 
-    /// Decides whether a peer is ended in this round. At most one of each family is down at a time.
+    /// Picks the peer to terminate in this round, if any. At most one Go peer and one of ours are down at a time.
     async fn choose_victim(&mut self) -> Result<Option<Victim>> {
         for (family, percent) in [(Family::Ours, 3), (Family::Go, 2)] {
             let members = self.cluster.of(family);
@@ -131,9 +131,9 @@ impl Game {
             }
             let number = members[self.dice.index(members.len())];
             if family == Family::Go || self.fetching {
-                // Wait until all agree. A Go peer that is killed while it fetches blocks never fetches the rest
-                // (reference/wire-protocol.md#receiving). And a Go peer that waits for a block from a peer that is or
-                // was down fetches no other block for two minutes.
+                // Let the pinsets converge first, to avoid two problems of Go peers. If killed while fetching blocks,
+                // they never fetch the rest (reference/wire-protocol.md#receiving). And if the source of a block goes
+                // down, they fetch nothing else for two minutes.
                 self.restart_some(100).await?;
                 self.cluster.until_equal(self.limits.quiet, |_| true).await?;
                 self.fetching = false;
@@ -144,10 +144,10 @@ impl Game {
         Ok(None)
     }
 
-    /// Sends one operation to each running peer, all at once, and ends the victim meanwhile.
+    /// Sends one operation to each running peer concurrently, and terminates `victim` meanwhile.
     async fn round(&mut self, victim: Option<Victim>) -> Result<()> {
         if let Some(victim) = victim.filter(|victim| self.cluster.peers[victim.number].family == Family::Go) {
-            // End a Go peer before the round, while nobody sends it anything.
+            // Terminate a Go peer before the round starts, while it is receiving nothing.
             self.end_peer(victim)?;
         }
         let running: Vec<usize> = (0..self.cluster.peers.len())
@@ -231,7 +231,7 @@ impl Game {
             );
         }
         for number in self.cluster.of(Family::Go) {
-            // Only reported: a killed Go peer may lose changes.
+            // Print the losses without failing: a killed Go peer is expected to lose changes.
             println!("{} lost {:?}", self.cluster.peers[number].name, self.book.lost(number, &pins));
         }
         self.cluster.until_all_see(self.cluster.peers.len()).await?;

@@ -24,7 +24,7 @@ async fn serve(listener: TcpListener, body: String) {
     while let Ok((mut socket, _)) = listener.accept().await {
         let mut request = [0; 4096];
         if socket.read(&mut request).await.is_ok() {
-            // An error does not matter: the client requests it again.
+            // Ignore write errors: the client retries.
             let _ = socket.write_all(format!("{head}{body}").as_bytes()).await;
         }
     }
@@ -48,7 +48,7 @@ async fn a_go_follower_follows_a_peer_of_ours() {
     let machine = u8::try_from(cluster.peers.len()).unwrap();
     let kubo = cluster.kubos.len() - 1;
 
-    // Publish a configuration for followers: that of the Go peer, but only our peer is trusted.
+    // Publish the Go peer's configuration for followers, changed to trust only our peer.
     let theirs = cluster.peers[cluster.of(Family::Go)[0]].service.base().join("service.json");
     let mut template: serde_json::Value = serde_json::from_slice(&std::fs::read(theirs).unwrap()).unwrap();
     let settings = &mut template["cluster"];
@@ -97,8 +97,8 @@ async fn a_go_follower_follows_a_peer_of_ours() {
     }
     cluster.until_equal(LIMIT, |pins| pins.len() == 2).await.unwrap();
 
-    // The follower's Kubo gets both pins. It does not trust the Go peer, so it learns of that peer's pin from our
-    // blocks.
+    // The follower's Kubo gets both pins. The follower does not trust the Go peer, but learns of its pin through our
+    // peer's blocks.
     let pinned = async |_: &MixedPeer| cluster.kubos[kubo].pins("recursive");
     let all = |pins: &Vec<String>| contents.keys().all(|cid| pins.contains(cid));
     let seen =
@@ -115,7 +115,7 @@ async fn a_go_follower_follows_a_peer_of_ours() {
     };
     println!("$ follow followed list\n{list}");
 
-    // Both peers report the follower's statuses. An unpin through our peer reaches it.
+    // Both peers report the follower's statuses. An unpin through our peer reaches the follower.
     for peer in &cluster.peers {
         let peers = String::from_utf8(peer.get("/peers").unwrap().body).unwrap();
         assert_eq!(peers.lines().count(), 3, "{}: {peers}", peer.name);

@@ -1,12 +1,12 @@
-//! Go peers 1.1.6 and of ours in one cluster, on private addresses, with real Kubos.
+//! Tests clusters that mix Go IPFS Cluster 1.1.6 peers with ours, on private addresses, with real Kubos.
 //!
 //! `cargo live` runs these tests. `CLUSTER_GO_BIN` must name the folder of the Go programs; without it every test
-//! prints "skipped". More variables:
+//! prints "skipped". Other variables, with defaults in parentheses:
 //!
 //! - `CLUSTER_LIVE_SEED`: the first seed of the random tests (1).
 //! - `CLUSTER_LIVE_SEEDS`: how many seeds to run (1).
-//! - `CLUSTER_LIVE_USUAL_SEEDS`: how many seeds to run with the intervals of `init` (1).
-//! - `CLUSTER_LIVE_MINUTES`: how long to watch the gossip (2).
+//! - `CLUSTER_LIVE_USUAL_SEEDS`: how many seeds to run with the default intervals from `init` (1).
+//! - `CLUSTER_LIVE_MINUTES`: duration of the soak test (2).
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout)]
 

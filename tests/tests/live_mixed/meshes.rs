@@ -1,5 +1,5 @@
-//! Mixed clusters with RSA identities, with WebSockets, with discovery by multicast, and with more peers than a peer
-//! gossips to.
+//! Tests mixed clusters with RSA identities, WebSockets, multicast discovery, and more peers than fit in one peer's
+//! gossip mesh.
 
 use crate::settled::until_settled;
 use cluster_client::api_types::PinOptions;
@@ -41,7 +41,7 @@ async fn a_mesh_of_twelve() {
     exchange(cluster, 10).await;
 }
 
-/// Makes pins through every peer, and unpins half of them, each through the next peer.
+/// Adds pins through every peer, then removes half of each peer's pins through the next peer.
 async fn exchange(mut cluster: MixedCluster, each: usize) {
     let count = cluster.peers.len();
     let cid = |peer: usize, index: usize| identity_cid(&format!("{index} of {peer}")).unwrap();

@@ -26,13 +26,13 @@ const POLL: Duration = Duration::from_millis(300);
 /// Number of metrics that a peer broadcasts: ping, free space, queue, group.
 const METRICS: usize = 4;
 
-/// Number of CIDs that all peers pin at the same time, each with another name.
+/// Number of CIDs that all peers pin concurrently, each peer under a different name.
 const CONTESTED: usize = 12;
 
-/// The end of 2199, in seconds: pins in the session must not expire while it is in use.
+/// The end of 2199 as a Unix time, so that the recorded pins have not expired when the session is replayed.
 const FAR: i64 = 7_258_118_399;
 
-/// The methods that every peer may call at another one, besides `PinTracker.Status`.
+/// The RPC methods to record, in addition to `PinTracker.Status`.
 const CALLED: [&str; 6] = [
     "Cluster.ID",
     "Cluster.IDStream",
@@ -42,7 +42,7 @@ const CALLED: [&str; 6] = [
     "IPFSConnector.RepoStat",
 ];
 
-// Several threads, because some calls block the test's own thread while they wait.
+// Use a multi-threaded runtime, because some calls block the test's thread.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_session_is_recorded_and_replayed() {
     // The Go peer also listens at an address that this process can reach. Only the recorder uses it.
@@ -67,7 +67,7 @@ async fn a_session_is_recorded_and_replayed() {
         let pins = cluster.peers.iter().map(|peer| async move {
             let options = PinOptions { name: format!("as {} wants", peer.name), ..PinOptions::default() };
             peer.pin(&cid, &options).await.unwrap();
-            // One peer removes half of them again, while the others may still be pinning.
+            // One peer unpins every other CID again, while the other peers may still be pinning it.
             if number % 2 == 1 && peer.kubo == number % 3 {
                 peer.unpin(&cid).await.unwrap();
             }
@@ -147,8 +147,8 @@ async fn a_session_is_recorded_and_replayed() {
     }
 }
 
-/// Returns the last broadcast of each metric of a peer. The key is the part of the message before the peer's ID, which
-/// has the metric's name.
+/// Returns the last broadcast of each of `peer`'s metrics, keyed by the message bytes before the peer ID. These bytes
+/// include the metric's name.
 fn metrics_of(recorder: &RawPeer, peer: &str) -> BTreeMap<Vec<u8>, String> {
     let metrics = recorder.heard().into_iter().filter_map(|(author, what)| match what {
         Heard::Metric(bytes) if author.to_string() == peer => {

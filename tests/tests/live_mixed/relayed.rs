@@ -1,4 +1,4 @@
-//! A Go peer behind a firewall. Our peers tell it that it cannot be reached, and one of them relays connections to it.
+//! Tests a Go peer behind a firewall. It learns from our peers that it is unreachable, and uses one of them as a relay.
 
 use crate::settled::until_settled;
 use cluster_client::api_types::PinOptions;
@@ -8,8 +8,8 @@ use cluster_tests::{
 };
 use std::time::Duration;
 
-/// Longest wait until the Go peer has a place at a relay. It asks for one 3 minutes after its start at the earliest,
-/// and only after several peers have told it that it cannot be reached.
+/// Timeout for the Go peer to get a relay reservation. It requests one no sooner than 3 minutes after startup, and only
+/// after several peers have reported it unreachable.
 const RESERVED_LIMIT: Duration = Duration::from_secs(540);
 
 #[tokio::test]
@@ -29,8 +29,8 @@ async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
         .await
         .unwrap();
 
-    // Now put the second one of ours behind a firewall too, and cut its connection to the Go peer. They can only meet
-    // through the relay.
+    // Now firewall our second peer too, and cut its connection to the Go peer. The two can only reconnect through the
+    // relay.
     cluster.machines.wall(u8::try_from(far).unwrap()).unwrap();
     cluster.peers[far].service.kill().unwrap();
     cluster.peers[far].start_again().await.unwrap();

@@ -36,8 +36,8 @@ fn is_settled(info: &PinInfoShort) -> bool {
     matches!(info.status, TrackerStatus::Pinned | TrackerStatus::Remote)
 }
 
-/// Says whether a Go peer may report a wrong status. In the list of all statuses it overlooks direct pins of its IPFS
-/// daemon; in the status of a single CID it does not.
+/// Returns whether `info` may stem from a Go bug: when listing all statuses, a Go peer overlooks the direct pins in its
+/// IPFS daemon. Its status for a single CID is correct.
 fn is_misled(info: &PinInfoShort) -> bool {
     info.peername.starts_with("go-") && info.status == TrackerStatus::UnexpectedlyUnpinned
 }

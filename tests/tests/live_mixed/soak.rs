@@ -32,7 +32,7 @@ async fn nothing_grows() {
         .variable("CLUSTER_DISK_METRICTTL", "2s")
         .variable("CLUSTER_TAGS_METRICTTL", "2s")
         .variable("CLUSTER_PINQUEUE_METRICTTL", "2s")
-        // A small budget, so that our stores fill their buffers early: a buffer that still fills looks like a leak.
+        // Use a small budget, so that the store's buffers fill early. A growing buffer would look like a leak.
         .variable("CLUSTER_FJALL_MEMORYBUDGET", "16MiB")
         .variable("CLUSTER_METRICS_ENABLESTATS", "true")
         .variable("CLUSTER_METRICS_PROMETHEUSENDPOINT", "/ip4/0.0.0.0/tcp/8888");
@@ -48,7 +48,7 @@ async fn nothing_grows() {
         let peer = &cluster.peers[dice.index(cluster.peers.len())];
         let index = dice.index(CIDS);
         let cid = identity_cid(&format!("soak {index}")).unwrap();
-        // This peer may not have heard of the pin yet. If so, a later operation unpins it.
+        // The unpin fails if the pin has not reached this peer yet; a later iteration then retries it.
         if pinned[index] {
             pinned[index] = peer.unpin(&cid).await.is_err();
         } else {
@@ -86,13 +86,13 @@ async fn nothing_grows() {
     cluster.stop_and_compare().unwrap();
 }
 
-/// What is measured, and how much its mean may grow: by this many percent plus this number.
+/// Each monitored resource, with the allowed growth of its mean: a percentage, plus an absolute amount.
 const MEASURES: [(&str, u64, u64); 5] = [
     ("resident KiB", 10, 12 * 1024),
     ("descriptors", 5, 6),
     ("connections", 0, 2),
     ("threads", 5, 4),
-    // In a Go peer each stream has one or two.
+    // A Go peer runs one or two goroutines per stream, so this reveals leaked streams.
     ("goroutines", 10, 30),
 ];
 
@@ -101,7 +101,8 @@ fn measured(usage: &Usage, goroutines: u64) -> [u64; MEASURES.len()] {
     [usage.resident_kib, counts[0], counts[1], counts[2], goroutines]
 }
 
-/// Compares the last third of the measurements with the second third. In the first one, caches and meshes still fill.
+/// Compares the last third of the samples with the middle third. The first third is warm-up for caches and gossip
+/// meshes.
 fn growth(looks: &[[u64; MEASURES.len()]]) -> Vec<String> {
     let third = looks.len() / 3;
     assert!(third > 1, "too few measurements: CLUSTER_LIVE_MINUTES is too small");

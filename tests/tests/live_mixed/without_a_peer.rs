@@ -1,5 +1,5 @@
-//! Background work in mixed clusters: pins of a lost peer are repinned, and expired pins are removed, whichever family
-//! the responsible peer belongs to.
+//! Tests background work in mixed clusters: repinning after a peer is lost, and removing expired pins. Both must work
+//! whether a Go peer or one of ours is responsible for the pin.
 
 use crate::settled::until_settled;
 use blake2::{Blake2b, Digest, digest::consts::U32};
@@ -13,7 +13,7 @@ use cluster_tests::{
 };
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Pins of each test: enough that both families are responsible for some.
+/// Number of pins per test: enough that Go peers and ours are each responsible for some.
 const PINS: usize = 24;
 
 /// Time until the pins expire.
@@ -95,7 +95,7 @@ async fn expired_pins_are_removed() {
     cluster.stop_and_compare().unwrap();
 }
 
-/// Makes pins that expire through all running peers, and one that does not. Waits until only that one is left.
+/// Adds expiring pins through every running peer, plus one permanent pin. Waits until the expiring pins are gone.
 async fn expire(cluster: &MixedCluster, when: &str) {
     let before = cluster.until_equal(LIMIT, |_| true).await.unwrap().len();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + LIFE;
@@ -120,7 +120,7 @@ async fn expire(cluster: &MixedCluster, when: &str) {
         .unwrap();
 }
 
-/// Counts the pins for which the peers of each family are responsible.
+/// Counts how many of `cids` Go peers are responsible for, and how many our peers are.
 fn responsible(cluster: &MixedCluster, cids: &[Cid]) -> [(Family, usize); 2] {
     [Family::Go, Family::Ours].map(|family| {
         let theirs = cids.iter().filter(|cid| responsible_for(cluster, cid) == family);
@@ -128,8 +128,8 @@ fn responsible(cluster: &MixedCluster, cids: &[Cid]) -> [(Family, usize); 2] {
     })
 }
 
-/// Returns the family of the peer that is responsible for a CID: the running one whose ID is nearest to it
-/// (reference/wire-protocol.md#duties-of-a-trusted-peer).
+/// Returns whether a Go peer or ours is responsible for `cid`. The responsible peer is the running peer whose ID is
+/// closest to the CID (reference/wire-protocol.md#duties-of-a-trusted-peer).
 fn responsible_for(cluster: &MixedCluster, cid: &Cid) -> Family {
     let hash = |bytes: &[u8]| <[u8; 32]>::from(Blake2b::<U32>::digest(bytes));
     let target = hash(&cid.to_bytes());

@@ -1,5 +1,5 @@
-//! Adds files while destinations are killed and every IPFS daemon collects garbage. What is acknowledged must be whole
-//! on as many peers as were requested, and nothing else may be pinned.
+//! Adds files while receiving peers or their IPFS daemons are killed and garbage collection runs. Every acknowledged
+//! file must be complete on the requested number of peers, and nothing else may be pinned.
 
 use cluster_testkit::{dice::Dice, kubo::Kubo, service::Programs};
 use cluster_tests::cluster::{Cluster, pinset};
@@ -15,7 +15,7 @@ use std::{
 /// Peers that must have the content before an add succeeds.
 const COPIES: usize = 2;
 
-/// How long after its start an add may be hit, in milliseconds. Most take a few hundred.
+/// Maximum delay from the start of an add to the kill, in milliseconds. Most adds take a few hundred milliseconds.
 const HIT_WITHIN: u64 = 600;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -48,7 +48,7 @@ async fn adds_survive(adds: u64) {
             for member in &cluster.members {
                 scope.spawn(|| {
                     while !stop.load(Relaxed) {
-                        // While the daemon is down, this collects by itself.
+                        // While the daemon is down, `ipfs repo gc` works directly on the repository.
                         let _ = member.ipfs.ipfs(&["repo", "gc", "--quiet"]);
                     }
                 });
@@ -83,7 +83,7 @@ async fn adds_survive(adds: u64) {
     println!("{} adds succeeded, {failed} failed", acknowledged.len());
     assert!(acknowledged.len() as u64 >= adds / 4, "too few adds succeeded to prove anything");
 
-    // Nothing was lost later, and nothing that failed is pinned.
+    // Every acknowledged file is still there, and no failed add has left a pin.
     cluster.until_all_see(3).await.unwrap();
     for member in &cluster.members {
         member.ipfs.ipfs(&["repo", "gc", "--quiet"]).unwrap();

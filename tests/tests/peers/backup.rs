@@ -69,7 +69,7 @@ impl Lab {
     }
 }
 
-/// Returns what the manifest of a backup says about its file of rows.
+/// Returns the entry in a backup's manifest for the file that holds the store's rows.
 fn rows(backup: &str) -> serde_json::Value {
     let text = fs::read(Path::new(backup).join("manifest.json")).unwrap();
     let manifest: serde_json::Value = serde_json::from_slice(&text).unwrap();
@@ -102,7 +102,7 @@ fn a_restored_backup_gives_exactly_the_same_state() {
     assert_eq!(lab.done(&["export"]), before);
 }
 
-/// It must not return to its old cluster with the older state: it would forget changes that it has acknowledged there.
+/// A restored peer must not rejoin its old cluster, because it lacks the changes it acknowledged after the backup.
 #[test]
 fn a_restored_raft_peer_forms_a_new_cluster() {
     let lab = Lab::with_consensus("raft");
@@ -156,10 +156,10 @@ fn a_bad_backup_changes_nothing() {
     assert_eq!(lab.done(&["export"]), before);
 }
 
-/// When to kill a command that makes a new generation of the store.
+/// When to kill a command that replaces the store with a newly built copy (a "generation").
 #[derive(Debug, Clone, Copy)]
 enum Moment {
-    /// This long after it began to write the new generation.
+    /// This long after the command starts writing the new generation.
     Building(Duration),
     /// When the new generation is complete.
     Built,
@@ -191,8 +191,8 @@ fn a_killed_import_leaves_the_old_or_the_new_state_and_the_log_says_which() {
     killed(&lab, &format!("the import of {one}"), ["import", &one], ["import", &other], &new);
 }
 
-/// Kills a command at several times, and checks that the old state or `new` is left. `name` is how the log calls the
-/// command; `back` restores the old state.
+/// Kills `command` at several points, and checks that the state is then either unchanged or equal to `new`. `name` is
+/// the command's name in the log; the command `back` restores the old state.
 fn killed(lab: &Lab, name: &str, command: [&str; 2], back: [&str; 2], new: &str) {
     let old = lab.done(&["export"]);
     let (mut interrupted, mut complete) = (0, 0);
@@ -234,7 +234,7 @@ fn kill(lab: &Lab, [command, source]: [&str; 2], moment: Moment) {
     kill_once(lab, &[command, "--force", source], is_here, after);
 }
 
-/// Runs a command and kills it this long after `is_here` becomes true, unless it has ended by then.
+/// Runs a command, waits for `is_here` to return true and then for `after`, and kills the command if it still runs.
 fn kill_once(lab: &Lab, arguments: &[&str], is_here: impl Fn() -> bool, after: Duration) {
     let mut running = Command::new(&lab.program)
         .arg("--config")
@@ -248,7 +248,7 @@ fn kill_once(lab: &Lab, arguments: &[&str], is_here: impl Fn() -> bool, after: D
     let deadline = Instant::now() + Duration::from_secs(20);
     while !is_here() && running.try_wait().unwrap().is_none() {
         assert!(Instant::now() < deadline, "{arguments:?}: timed out waiting for the time to kill it");
-        // Short enough not to miss the condition, and it leaves the core to the command.
+        // Sleep to leave the CPU to the command, but only briefly so as not to miss the condition.
         std::thread::sleep(Duration::from_micros(100));
     }
     std::thread::sleep(after);

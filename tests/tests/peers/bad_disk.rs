@@ -19,7 +19,7 @@ use std::{
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Nobody listens there: these tests are about the store, not about the IPFS daemon.
+/// A closed port: these tests are about the store, not about the IPFS daemon.
 const NO_KUBO: &str = "/ip4/127.0.0.1/tcp/1";
 
 fn peer(base: &Path) -> Service {
@@ -77,7 +77,7 @@ async fn on_a_full_disk_writes_fail_and_reads_work_until_there_is_space() {
         number += 1;
         assert!(number < 200_000, "the disk never filled up");
     };
-    // The outcome of the write that met the full disk is unknown (500). Later ones are refused at once (429).
+    // The first write to hit the full disk has an unknown outcome (500). Later writes are refused up front (429).
     assert!(refusal == 500 || refusal == 429, "{refusal}");
     assert_eq!(pin(&api, 1_000_000).await, Err(429));
     let answer = raw(&peer, &format!("POST /pins/ipfs/{}", cid(1_000_001)));
@@ -127,7 +127,7 @@ async fn the_error_names_a_damaged_file_and_the_remedy() {
     assert!(last.contains("restore a backup"), "the error does not name the remedy: {error}");
     assert_eq!(fs::read(&table).unwrap(), cut);
 
-    // With one changed byte among the rows, the peer still serves other pins. For damaged ones it answers 500, not 404.
+    // With one corrupt byte in the table file, the peer still serves intact pins. Damaged pins yield 500, not 404.
     let mut changed = whole.clone();
     changed[whole.len() / 2] ^= 0x55;
     fs::write(&table, &changed).unwrap();

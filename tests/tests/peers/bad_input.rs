@@ -1,5 +1,5 @@
-//! Bad input: the error says what is wrong and what would be right. The peer continues if it can, or else ends with a
-//! clear last line. No acknowledged pin is lost.
+//! Tests bad input. The error must say what is wrong and what was expected. The peer must keep running if it can, or
+//! else exit with a clear message. No acknowledged pin may be lost.
 
 use cluster_client::{Cid, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
@@ -160,7 +160,7 @@ async fn the_log_names_a_missing_metric_of_allocate_by() {
     let once = PinOptions { replication_factor_min: 1, replication_factor_max: 1, ..PinOptions::default() };
     let error = one.pin(&cid, &once).await.unwrap_err().to_string();
     assert!(error.contains("not enough peers") && error.contains("See logs"), "{error}");
-    // The test reads the log in another thread, so the line may come later than the answer.
+    // The log is collected on another thread, so the log line may appear after the HTTP response.
     let is_logged = holds_within(LIMIT, async || one.peer.log_text().contains("refused a pin")).await;
     let log = one.peer.log_text();
     assert!(is_logged, "the log does not say why the pin was refused:\n{log}");

@@ -26,7 +26,7 @@ fn cid(number: u64) -> CidText {
     CidText::from(&made_up_cid(number).unwrap())
 }
 
-/// Returns the name of a pin: the same for every fifth one, the number for the others.
+/// Returns the name of pin `number`. Every fifth pin is named "fifth"; the others have unique names.
 fn name(number: u64) -> String {
     if number.is_multiple_of(5) { "fifth".to_owned() } else { format!("pin-{number:03}") }
 }
@@ -145,7 +145,7 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
         .await
         .unwrap();
 
-    // Read the events in pieces, and kill the peer between two of them.
+    // Read the events in several requests, and kill the peer between two requests.
     let mut pieces: Vec<Event> = Vec::new();
     let mut cursor = "oldest".to_owned();
     for piece in 0.. {
@@ -170,11 +170,11 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
             .filter(|kind| matches!(*kind, "pinned" | "unpinned"))
             .collect();
         let expected: &[&str] = if number < PINS / 2 { &["pinned", "unpinned"] } else { &["pinned"] };
-        // A peer that merges pin and unpin at the same time never has the pin, and reports neither.
+        // A peer that merges a pin and its unpin together never has the pin, so it emits no event for either.
         assert!(of_it == expected || (number < PINS / 2 && of_it.is_empty()), "{number}: {of_it:?}");
     }
 
-    // A reader that waits gets new events at once.
+    // A reader that follows the stream receives new events immediately.
     let mut live = cluster.members[1].client.events(None, true).await.unwrap();
     assert_eq!(live.next().await.unwrap().unwrap().kind, "quiet");
     let new = BulkChange { cid: cid(PINS), ..BulkChange::default() };
@@ -189,7 +189,7 @@ async fn events_come_in_order_and_a_returning_reader_misses_none() {
             .any(|line| line.starts_with(cid(PINS).as_str()) && line.contains(" | pinned | cursor ")),
         "{shown}"
     );
-    // A cursor is invalid at another peer, and after the state was replaced.
+    // A cursor is valid only on the peer that issued it, and only until that peer's state is replaced.
     let foreign = cluster.members[0].client.events(Some(&event.cursor), false).await;
     assert_eq!(foreign.err().unwrap().code(), 410);
     cluster.members[1].peer.stop().unwrap();
@@ -204,7 +204,7 @@ async fn status_watch_ends_when_the_pin_is_settled_on_all_peers() {
     let cluster = Cluster::start(2, &[]).await.unwrap();
     let cid = cluster.add(0, 2 << 20).unwrap();
     cluster.pin(0, &cid, &PinOptions::default()).await.unwrap();
-    // Wait until both know the pin: for an unknown one, `status --watch` would end at once.
+    // Wait until both peers have the pin: `status --watch` exits immediately for an unknown CID.
     cluster
         .converge("both know the pin", async |member| match member.client.allocation(&cid).await {
             Ok(_) => Ok((true, "known".to_owned())),

@@ -1,5 +1,5 @@
-//! Runs popular client libraries (`tests/clients`) against a peer. Those for Kubo's RPC use the peer's IPFS proxy. They
-//! also run against a real Kubo, and must print the same for both.
+//! Runs scripts that use popular client libraries (`tests/clients`) against a peer. Scripts for Kubo's RPC API run
+//! against both the peer's IPFS proxy and a real Kubo, and must print the same output.
 
 use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
@@ -20,22 +20,22 @@ use std::{
 const LOGIN: &str = "ann:secret";
 const AUTHORIZATION: &str = "Basic YW5uOnNlY3JldA==";
 
-/// Intended differences between the proxy and a Kubo: the name of the use in the script, and a part of the proxy's
-/// result.
+/// The checks in the client scripts for which the proxy intentionally differs from Kubo. Each entry is the check's name
+/// and a substring expected in the proxy's result.
 const DIFFERENCES: [(&str, &str); 10] = [
-    // The proxy's answer does not repeat mode and time. The CID shows that they are stored as Kubo does.
+    // The proxy's response omits mode and mtime. The CID proves that both are stored as Kubo stores them.
     ("add with a date", "QmSWwWbGW77inqotRHbRTPpuDhEmyeL2eXpCoq3B2qfpu7"),
     ("add with mode and mtime", "QmZsL26CmFuwqnasgxsbyfLUczCHk5ae84iBSCh6cFyT8S"),
-    // Error texts of Go IPFS Cluster.
+    // The proxy uses the error messages of Go IPFS Cluster.
     ("pin.add of a missing path", "no link named \"nothing\""),
     ("pin.add of no CID", "is not a CID"),
     ("pin.rm of no pin", "not pinned or pinned indirectly"),
     ("pin.update of no pin", "pin is not part of the pinset"),
-    // ipfs-http-client does not accept options for one of several pins.
+    // ipfs-http-client does not support per-pin options when adding several pins.
     ("pin.add of several", "is not a CID"),
     // A cluster has no indirect pins.
     ("pin.ls of paths", "is not pinned"),
-    // Kubo leaves out a key that clients expect.
+    // When there are no pins, Kubo omits a JSON key that clients expect.
     ("pin.ls of nothing", "{}"),
     // Kubo refuses this update.
     ("pin.update to another pin", "Qm"),
@@ -156,7 +156,7 @@ async fn proxy_behaves_like_kubo(runner: Runner, script: &[&str], takes_url: boo
     assert_eq!(printed.len(), expected.len(), "{printed:?}");
 }
 
-/// Checks that a script printed `ok` for every use.
+/// Asserts that a client script printed `ok` for all of its checks.
 #[track_caller]
 fn all_are_good(printed: &str) {
     let bad: Vec<&str> = printed.lines().filter(|line| !line.starts_with("ok ")).collect();
@@ -202,8 +202,8 @@ async fn clients_of_the_pinning_service_api_work() {
     let Some(node) = Runner::node() else { return };
     let users = [("CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS", LOGIN)];
     let mut one = OnePeer::with_kubo(&users).await.unwrap();
-    // The specification requires an address of an IPFS daemon in each answer, and peers do not tell each other loopback
-    // addresses. So make Kubo announce a name instead.
+    // The Pinning Service API requires an IPFS daemon's address in each response, but peers do not share loopback
+    // addresses. So make Kubo announce a DNS address.
     let address = "[\"/dns4/localhost/tcp/9\"]";
     one.ipfs.ipfs(&["config", "--json", "Addresses.AppendAnnounce", address]).unwrap();
     one.ipfs.restart().unwrap();

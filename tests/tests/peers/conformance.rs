@@ -1,4 +1,4 @@
-//! Tests every row of the reference's tables. The cases are data in `tests/conformance`, and each row must have one.
+//! Tests every row of the tables in `docs/reference`. Each row must have a test case in `tests/conformance`.
 
 mod case;
 mod settings;
@@ -36,8 +36,8 @@ const REST: [&str; 24] = [
     "24 GET /health",
 ];
 
-/// The calls of reference/ipfs-proxy.md#calls-that-the-cluster-answers. `dag/import` is missing, because a case cannot
-/// hold a CAR file, which is binary: the test that runs Kubo's own command covers it.
+/// The calls of reference/ipfs-proxy.md#calls-that-the-cluster-answers, except `dag/import`: a case file cannot hold
+/// binary CAR data, so `ipfs_proxy.rs` tests that call.
 const PROXY: [&str; 9] =
     ["pin/add", "pin/rm", "pin/update", "pin/ls", "add", "block/put", "dag/put", "repo/stat", "repo/gc"];
 

@@ -53,7 +53,7 @@ impl Loner {
         self.peer.log_text().lines().filter(|line| line.contains(words)).map(str::to_owned).collect()
     }
 
-    /// Waits for a line of the log that contains these words. It must be the only one, and name the peer `of`.
+    /// Waits for a log line that contains `words`. Asserts that there is only one, and that it names the peer `of`.
     async fn until_logged(&self, words: &str, of: &Self) {
         let is_logged = holds_within(LIMIT, async || !self.logged(words).is_empty()).await;
         assert!(is_logged, "{words:?} is not logged\n{}", self.peer.log_text());
@@ -63,15 +63,15 @@ impl Loner {
     }
 }
 
-/// Lets peers of ours join peers of `program` that have other settings, and checks the logs of ours.
+/// Joins our peers to peers that run `program` with conflicting settings, and checks what our peers log.
 async fn disagreements_with(program: &Path) {
     let ours = Programs::build().unwrap().service;
     let folder = tempfile::tempdir().unwrap();
     let base = |name: &str| folder.path().join(name);
     let secret = random_secret().unwrap();
 
-    // A peer with a list of trusted peers also trusts those that it joins. So the peer that trusts nobody is joined
-    // here.
+    // The peer that trusts nobody must be the bootstrap peer: if it joined the other peer, it would implicitly trust
+    // it.
     let nobody = [("CLUSTER_CRDT_TRUSTEDPEERS", "")];
     let alone = Loner::start(program, base("alone"), &secret, &nobody, None).await;
     let trusting = Loner::start(&ours, base("trusting"), &secret, &[], Some(&alone)).await;

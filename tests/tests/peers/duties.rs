@@ -31,7 +31,7 @@ async fn expired_pins_are_removed_soon_whoever_is_responsible() {
     let mut cluster = Cluster::start(3, &[]).await.unwrap();
     make_follower(&mut cluster, 2).await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    // Two pins must stay: one that never expires, and one whose time is extended.
+    // Two pins must survive: one that never expires, and one whose expiry is postponed.
     let ends = now + Duration::from_secs(5);
     let temporary = PinOptions { expire_at: timestamp(ends), ..PinOptions::default() };
     for number in 0..30 {
@@ -51,7 +51,7 @@ async fn expired_pins_are_removed_soon_whoever_is_responsible() {
         })
         .await
         .unwrap();
-    // Go IPFS Cluster checks only every five minutes.
+    // Expired pins are removed promptly, but not early. (Go IPFS Cluster checks only every five minutes.)
     let gone = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     assert!(gone >= ends);
     let by: Vec<String> = cluster.members[..2].iter().map(|member| member.peer.log_text()).collect();

@@ -54,7 +54,7 @@ async fn a_follower_follows_a_published_cluster() {
     assert_eq!(program.said(&[NAME, "list"]).await.unwrap(), "");
     assert!(!program.base().join("store").exists(), "a list made a store");
 
-    // It follows pins and unpins. A socket that a crash left behind does no harm.
+    // The follower applies pins and unpins. A stale socket file from a crash does not keep it from starting.
     let pins: Vec<_> = (1..=3).map(|number| made_up_cid(number).unwrap()).collect();
     for (number, cid) in pins.iter().enumerate() {
         let options = PinOptions { name: format!("pin {number}"), ..PinOptions::default() };
@@ -89,7 +89,7 @@ async fn a_follower_follows_a_published_cluster() {
     // Without a terminal, there are no progress lines.
     assert!(!running.log().unwrap().contains(['\r', '\x1b']), "{}", running.log().unwrap());
 
-    // While it runs, neither a second one can start nor can it be removed.
+    // While the follower is running, both `remove` and a second `run` are refused.
     for command in [&["run"][..], &["remove", "--force"]] {
         let error = program.refused(&[&[NAME], command].concat()).await.unwrap();
         let remedy = "or another command uses its folder; to stop it, run: cluster-follow friends stop\n";
@@ -101,7 +101,7 @@ async fn a_follower_follows_a_published_cluster() {
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("is not running"));
     assert_eq!(sorted(&program.said(&[NAME, "list"]).await.unwrap()), lines("offline", &[0, 2]));
 
-    // Without the URL it uses its copy of the configuration. It also starts after a crash.
+    // If the URL is unreachable, the follower uses its cached configuration. It also restarts after a crash.
     server.shut();
     let failed = format!("Config source URL: failed retrieving configuration source ({url})\n");
     assert!(program.said(&[NAME, "info"]).await.unwrap().contains(&failed));
@@ -148,7 +148,7 @@ async fn run_waits_for_the_ipfs_daemon_and_uses_the_gateway_for_names() {
     );
     assert!(server.last_request().starts_with("GET /ipns/example.org "), "{}", server.last_request());
 
-    // `stop` ends the wait.
+    // `stop` also stops a follower that is still waiting for its IPFS daemon.
     program.ipfs.shut();
     let mut running = program.start(&[NAME, "run"]).unwrap();
     running.until_logged("Checking if IPFS is online").await.unwrap();
@@ -178,9 +178,9 @@ async fn under_the_name_of_gos_program_it_writes_service_json() {
     assert!(program.refused(&["../friends", "info"]).await.unwrap().contains("is not a valid cluster name"));
 }
 
-/// Number of pins in the first sync that is watched.
+/// Number of pins in the test of the initial sync's progress line.
 const WATCHED: u64 = 80;
-/// How long the IPFS daemon takes for each of them. Ten at a time, all take some seconds.
+/// How long the mock IPFS daemon takes per pin. With ten concurrent pins, the sync lasts several seconds.
 const EACH: Duration = Duration::from_millis(800);
 
 #[tokio::test]

@@ -33,7 +33,7 @@ impl Publisher {
     async fn start() -> Self {
         let secret = random_secret().unwrap();
         let mut one = OnePeer::with_kubo(&[("CLUSTER_SECRET", &secret)]).await.unwrap();
-        // It must trust only itself: followers accept every change that it merges.
+        // The publisher must trust only itself, because followers accept every change that it merges.
         one.peer.stop().unwrap();
         let id = one.peer.id().to_owned();
         one.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &id);
@@ -115,8 +115,8 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
     let name = publisher.publish(&published_by_go(&publisher.one).unwrap());
     let gateway = gate.gateway().unwrap();
 
-    // One follower uses the IPNS name, in every spelling, with the gateway of its own Kubo. Another one uses a URL.
-    // When it is called as `localhost`, Kubo's gateway redirects the request.
+    // One follower resolves the IPNS name, in each accepted form, through its own Kubo's gateway. The other uses a URL.
+    // Addressing the gateway as `localhost` makes it respond with a redirect.
     let mut by_name = Follower::beside_kubo(gate).unwrap();
     let called = gateway.replace("127.0.0.1", "localhost");
     for (gateway, spelling) in
@@ -159,7 +159,7 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
         running[0].log().unwrap()
     );
 
-    // The cluster is down and nothing serves the configuration: both followers start with their copies.
+    // With the cluster down and the configuration unavailable, both followers start from their cached configuration.
     stop(&by_name, &mut running[0]).await;
     stop(&by_url, &mut running[1]).await;
     publisher.one.peer.kill().unwrap();
@@ -180,7 +180,7 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
     assert_eq!(sorted(&by_name.said(&[NAME, "list"]).await.unwrap()), offline);
     assert_eq!(sorted(&by_url.said(&[NAME, "list"]).await.unwrap()), offline);
 
-    // The stranger's unpin was valid and only ignored: it takes effect once the follower trusts the stranger.
+    // The untrusted peer's unpin was otherwise valid: it takes effect once the follower trusts that peer.
     let ids = format!("{},{}", publisher.one.peer.id(), stranger.peer.id());
     by_name.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &ids);
     by_name.set_variable("CLUSTER_PEERADDRESSES", stranger.peer.swarm_address());

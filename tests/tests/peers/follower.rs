@@ -16,10 +16,10 @@ use cluster_tests::{
 };
 use std::time::Duration;
 
-/// The answer to every write.
+/// The error with which a follower refuses every write.
 const REFUSAL: &str = "this peer is configured to be in follower mode. Write operations are disabled";
 
-/// Peers with mock IPFS daemons. The second one is a follower. All trust only the first one.
+/// Peers with mock IPFS daemons. Peer 1 is a follower, and peer 0 is the only trusted peer.
 struct Peers {
     peers: Vec<Service>,
     clients: Vec<Client>,
@@ -114,14 +114,14 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     let before = pinset(&all.clients[0]).await.unwrap();
     assert_eq!(pinset(all.follower()).await.unwrap(), before);
 
-    // It refuses writes, for an existing pin and for another CID.
+    // The follower refuses writes, whether or not the CID is pinned.
     let renamed = PinOptions { name: "renamed".to_owned(), ..PinOptions::default() };
     for cid in [&pinned, &other] {
         assert_refused(all.follower().pin(&ipfs_path(cid).unwrap(), &renamed).await);
         assert_refused(all.follower().unpin(&ipfs_path(cid).unwrap()).await);
     }
 
-    // Statuses, recovery and garbage collection concern only the follower itself, also with the scope of the cluster.
+    // On a follower, status, recover and garbage collection stay local, even with `Scope::Cluster`.
     for cid in [&pinned, &failing, &other] {
         all.assert_own(&all.follower().status(cid, Scope::Cluster).await.unwrap());
     }
@@ -149,7 +149,7 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
 
     assert_eq!(pinset(&all.clients[0]).await.unwrap(), before);
     assert_eq!(pinset(all.follower()).await.unwrap(), before);
-    // The follower still follows an unpin.
+    // The follower still applies an unpin from the trusted peer.
     all.clients[0].unpin(&ipfs_path(&pinned).unwrap()).await.unwrap();
     all.until_follower_has(&pinned, TrackerStatus::Unpinned).await;
 }
@@ -162,7 +162,7 @@ async fn a_follower_leaves_expired_pins_to_others() {
     let answer = connection.request("POST", &format!("/pins/ipfs/{cid}?expire-in=3s")).unwrap();
     assert_eq!(answer.status, 200, "{}", String::from_utf8_lossy(&answer.body));
     all.until("the follower has the pin", async || all.follower().allocation(&cid).await.is_ok()).await;
-    // Alone, the follower would be responsible for every pin, if it did background work.
+    // Stop the other peer. If followers removed expired pins, this one would now be responsible for all of them.
     all.peers[0].stop().unwrap();
     all.until("the follower is alone", async || {
         all.follower().id().await.unwrap().cluster_peers.unwrap_or_default().len() == 1
@@ -170,7 +170,7 @@ async fn a_follower_leaves_expired_pins_to_others() {
     .await;
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert!(all.follower().allocation(&cid).await.is_ok(), "a follower removed an expired pin");
-    // The ordinary peer removes it as soon as it is back.
+    // The trusted peer removes the expired pin as soon as it is back.
     all.peers[0].start().unwrap();
     all.until("the pin is gone", async || all.follower().allocation(&cid).await.is_err()).await;
 }

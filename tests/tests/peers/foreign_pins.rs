@@ -1,5 +1,4 @@
-//! Foreign pins: those that the IPFS daemon had before, and that were never in the pinset. The peer must not touch
-//! them.
+//! Tests that a peer leaves foreign pins alone: pins that exist in its IPFS daemon but were never in the pinset.
 
 use cluster_client::{TrackerStatus, api_types::PinOptions};
 use cluster_tests::one_peer::{OnePeer, ipfs_path};
@@ -7,7 +6,7 @@ use std::{collections::BTreeSet, fs};
 
 const FOREIGN: usize = 1_000;
 
-/// How many of them are direct pins.
+/// Number of foreign pins that are direct rather than recursive.
 const DIRECT: usize = 100;
 
 #[tokio::test]
@@ -36,7 +35,7 @@ async fn a_thousand_foreign_pins_are_never_touched() {
     let count = |(in_depth, alone): &(BTreeSet<String>, BTreeSet<String>)| in_depth.len() + alone.len();
     let at_first = count(&all(&one));
 
-    // Do everything that could affect them: pin, unpin, unpin a foreign pin (which is refused), kill, start, stop.
+    // Try everything that could affect the foreign pins: pin, unpin, unpin a foreign pin (refused), kill, start, stop.
     let [kept, gone] = [one.add(1 << 10).unwrap(), one.add(1 << 10).unwrap()];
     for cid in [&kept, &gone] {
         one.pin(cid, &PinOptions::default()).await.unwrap();
@@ -54,13 +53,13 @@ async fn a_thousand_foreign_pins_are_never_touched() {
     one.peer.stop().unwrap();
     assert_eq!(missing(&one), 0);
 
-    // `state cleanup` removes the peer's records of its own pins. Without a record the peer unpins nothing, so even its
-    // own pin stays in the IPFS daemon.
+    // `state cleanup` erases the record of which pins the peer made. The peer only unpins recorded pins, so even the
+    // pin that it made earlier now stays in the IPFS daemon.
     let before = all(&one);
     one.peer.run(&["state", "cleanup", "--force"]).unwrap();
     one.start_again().await.unwrap();
     assert_eq!(one.client.allocation(&kept).await.unwrap_err().code(), 404);
-    // Wait for another pin and unpin: by then the tracker would also have done any wrongly queued job.
+    // Pin and unpin another CID as a barrier: by then the tracker would have run any wrongly queued job.
     let other = one.add(1 << 10).unwrap();
     one.pin(&other, &PinOptions::default()).await.unwrap();
     one.until(&other, TrackerStatus::Pinned).await.unwrap();

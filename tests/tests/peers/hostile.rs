@@ -25,10 +25,10 @@ use std::{
 };
 use tokio::{net::TcpSocket, time::timeout};
 
-/// How long a pin may need from one honest peer to the other.
+/// Timeout for a pin to replicate from one honest peer to the other.
 const AGREE_LIMIT: Duration = Duration::from_secs(20);
 
-/// How long a peer may need for an answer while another member is silent: it waits up to 30 s for data on a stream.
+/// Timeout for a peer's response. It exceeds the 30 s that the peer waits for an unresponsive member.
 const ANSWER_LIMIT: Duration = Duration::from_secs(40);
 
 /// How much the peer's memory may grow, in KiB.
@@ -43,8 +43,8 @@ pub(crate) enum Trust {
     Everybody,
 }
 
-/// Makes two peers with mock IPFS daemons, a common secret and a folder, and does not start them yet. The second one
-/// will join the first. `more` are variables for both, which may also name other peers to trust.
+/// Creates two peers with mock IPFS daemons and a shared secret, without starting them. The second will join the first.
+/// `more` holds extra environment variables for both, which may add trusted peers.
 pub(crate) async fn two_peers(
     trust: Trust,
     more: &[(&str, &str)],
@@ -70,7 +70,7 @@ pub(crate) async fn two_peers(
     (peers, mocks, secret, folder)
 }
 
-/// Two honest peers. Hostile ones know the secret and the address of the first, which is their victim.
+/// Two honest peers. The first is the victim: hostile peers know its address and the cluster secret.
 struct Honest {
     peers: [Service; 2],
     clients: [Arc<Client>; 2],
@@ -164,7 +164,7 @@ impl Honest {
         assert!(grown < GROWTH, "the peer's memory grew by {grown} KiB\n{}", self.peers[0].log_text());
     }
 
-    /// Stops the victim. Its log must then report that it dropped each of these.
+    /// Stops the victim, and asserts that its log reports each kind of dropped input in `drops`.
     fn assert_counted(mut self, drops: &[&str]) {
         self.peers[0].stop().unwrap();
         let log = self.peers[0].log_text();
@@ -193,7 +193,7 @@ fn noise(seed: u64, length: usize) -> Vec<u8> {
 async fn open_all(peer: &RawPeer, count: usize, protocol: impl Fn(usize) -> usize) -> Vec<RawStream> {
     let mut streams = Vec::new();
     for number in 0..count {
-        // The peer refuses some of them.
+        // Skip the streams that the victim refuses.
         streams.extend(peer.open(protocol(number)).await);
     }
     streams
@@ -265,7 +265,7 @@ async fn lengths_and_values_that_are_too_large() {
         let ended = timeout(ANSWER_LIMIT, stream.until_end()).await;
         assert!(ended.is_ok(), "protocol {protocol} waits for {bytes:?}");
     }
-    // Send values that really are so long.
+    // Now declare 64 MiB values and actually send that much data.
     let megabyte = vec![0x2e; 1 << 20];
     for (protocol, start) in [
         (RawPeer::CALLS, [call_to("Consensus.LogPin"), b"\xc6\x04\x00\x00\x00".to_vec()].concat()),
@@ -281,7 +281,7 @@ async fn lengths_and_values_that_are_too_large() {
             }
             std::io::Result::Ok(())
         };
-        // The peer may reset the stream, stop reading, or read and discard the data. It only must not keep it.
+        // The peer may reset the stream, stop reading, or discard the data, as long as it does not buffer it all.
         let _ = timeout(Duration::from_secs(5), said).await;
     }
     honest.assert_well().await;
@@ -316,8 +316,8 @@ async fn streams_that_are_slow_or_never_used() {
     honest.assert_counted(&["streams refused"]);
 }
 
-/// Opens many connections: those of strangers come from many addresses, those of members know the secret. Most are
-/// refused.
+/// Opens `strangers` connections without the cluster secret, from many addresses, and `peers` connections with the
+/// secret. The victim refuses most of them.
 async fn open_many_connections(strangers: u32, peers: usize) {
     let honest = Honest::start(Trust::Everybody).await;
     let mut hostile = Vec::new();
@@ -325,7 +325,7 @@ async fn open_many_connections(strangers: u32, peers: usize) {
         hostile.push(honest.raw_peer().await);
     }
     let port = honest.peers[0].swarm_address().split('/').nth(4).unwrap().parse::<u16>().unwrap();
-    // All at once, so that the last one is there before the handshake of the first times out.
+    // Connect concurrently, so that all connections are open before the first handshake times out.
     let open = join_all((0..strangers).map(|number| {
         let [_, _, c, d] = (number / 4 + 2).to_be_bytes();
         let socket = TcpSocket::new_v4().unwrap();
@@ -356,7 +356,7 @@ async fn ten_thousand_connections() {
     open_many_connections(9976, 24).await;
 }
 
-/// With so many members, the victim does not send its gossip to the other honest peer directly.
+/// With this many members, the victim's gossip no longer goes directly to the other honest peer.
 #[tokio::test]
 #[ignore = "takes a minute: cargo ten-thousand-connections"]
 async fn a_crowd_of_members() {
@@ -389,7 +389,8 @@ async fn answers_that_nobody_reads() {
         let _ = stream.say(&status_all).await;
     }
     honest.assert_well().await;
-    // Check that such an answer is longer than the buffer of a stream, so that the peer really had to wait.
+    // Check that a `StatusAll` reply exceeds the stream's buffer, which proves that the unread replies blocked the
+    // peer's writes.
     streams.clear();
     let mut half = vec![0; 1 << 19];
     let deadline = Instant::now() + ANSWER_LIMIT;
@@ -398,7 +399,7 @@ async fn answers_that_nobody_reads() {
         one.say(&status_all).await.unwrap();
         match timeout(ANSWER_LIMIT, one.read_exact(&mut half)).await.unwrap() {
             Ok(()) => break,
-            // The peer refuses the stream until it has noticed that the others are closed.
+            // The peer refuses new streams until it notices that the earlier streams are closed.
             Err(error) => assert!(Instant::now() < deadline, "no answer: {error}"),
         }
         tokio::time::sleep(POLL).await;
@@ -417,7 +418,7 @@ async fn a_member_that_answers_nothing() {
         "the silent peer did not become a member\n{}",
         honest.peers[0].log_text()
     );
-    // It also announces heads, so that the peer asks it for blocks.
+    // The silent member also announces heads, so that the victim requests blocks from it.
     silent.broadcast_heads(50, |number| field(1, &field(1, &missing_block(number)))).await;
     honest.assert_well().await;
 }
@@ -465,7 +466,7 @@ async fn too_many_metrics() {
     hostile.flood_metrics(200, Some(other), |_| ("forged".into(), "1".into())).await.unwrap();
     hostile.flood_metrics(200, None, |number| (format!("large-{number}"), "x".repeat(60_000))).await.unwrap();
     hostile.flood_metrics(20, None, |_| ("ping".into(), "x".repeat(900_000))).await.unwrap();
-    // This flood comes last because no queue can hold it: when it is sent, the earlier ones have left the queues.
+    // Send this flood last. It is larger than any queue, so once it is sent, the earlier floods have left the queues.
     hostile.flood_metrics(10_000, None, |number| (format!("name-{number}"), "1".into())).await.unwrap();
     honest.assert_well().await;
     for client in &honest.clients {
@@ -485,8 +486,8 @@ async fn too_many_wants() {
         for message in 0..4 {
             let wants = (0..5000).flat_map(|want| {
                 let cid = missing_block((number * 4 + message) * 5000 + want);
-                // Each entry wants a block at priority 1. Every other one only asks whether the block exists, and wants
-                // an answer also if it does not.
+                // All wantlist entries have priority 1. They alternate between want-block and want-have with
+                // `sendDontHave`.
                 let rest: &[u8] = if want % 2 == 0 { &[0x10, 1] } else { &[0x10, 1, 0x20, 1, 0x28, 1] };
                 field(1, &[&field(1, &cid)[..], rest].concat())
             });

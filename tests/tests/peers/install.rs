@@ -23,7 +23,7 @@ struct Running(Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Errors do not matter: it may have ended already.
+        // Ignore errors: the process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

@@ -1,5 +1,4 @@
-//! Kubo's own `ipfs` command works with a peer's IPFS proxy as with an IPFS daemon, and its pins become pins of the
-//! cluster.
+//! Tests that Kubo's `ipfs` command can use a peer's IPFS proxy as its daemon, and that its pins become cluster pins.
 
 use cluster_client::{Cid, TrackerStatus};
 use cluster_testkit::{
@@ -157,7 +156,7 @@ async fn ipfs_pin_commands_change_the_pinset() {
         proxied.one.until(&first.parse().unwrap(), TrackerStatus::Pinned).await.unwrap();
         assert_eq!(proxied.ipfs(&arguments), proxied.one.ipfs.ipfs(&arguments).unwrap(), "{arguments:?}");
     }
-    // Names are those in the pinset.
+    // `pin ls` shows and filters by the pin names in the cluster's pinset.
     for (option, listed) in [("--names", 2), ("--name=a", 1), ("--name=b", 0)] {
         let pins = proxied.ipfs(&["pin", "ls", option]);
         assert_eq!(pins.lines().count(), listed, "{option}: {pins}");
@@ -175,7 +174,7 @@ async fn ipfs_pin_commands_change_the_pinset() {
     proxied.ipfs(&["pin", "update", third, third]);
     assert!(proxied.name_of(third).await.is_some());
     assert!(proxied.ipfs(&["pin", "rm", third]).contains(third));
-    // A list on the standard input, as `pin ls -q` prints it.
+    // `pin add` accepts CIDs on standard input, in the format of `pin ls -q`.
     let piped = proxied.run(&["pin", "add"], &format!("{first}\n{third}\n"));
     assert_eq!(
         String::from_utf8(piped.stdout).unwrap(),
@@ -208,7 +207,7 @@ async fn stored_blocks_and_imports_are_pinned_and_other_calls_are_forwarded() {
     assert_eq!(proxied.name_of(&other).await, None);
     assert!(proxied.run(&["dag", "put", "--pin"], "{").status.code() != Some(0));
 
-    // A CAR file of another daemon.
+    // Import a CAR file exported by another Kubo.
     let elsewhere = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let folder = proxied.one.path("site");
     fill_folder(&folder).unwrap();
@@ -256,7 +255,7 @@ async fn web_pages_are_refused_and_users_must_log_in() {
         serde_json::from_slice::<Value>(&pinned.body).unwrap(),
         serde_json::json!({"Pins": [cid.to_string()]})
     );
-    // Kubo refuses requests of foreign web pages. The proxy must refuse them too.
+    // Kubo refuses cross-origin browser requests. The proxy must refuse them too.
     for header in [
         ("Origin", "https://evil.example"),
         ("User-Agent", "Mozilla/5.0"),

@@ -10,8 +10,8 @@ use std::path::Path;
 const FIRST: &str = "12D3KooWRmuMWTCRDPJgU6Lhgovh16Mc6pUAeynoz9uii3NSraDu";
 const SECOND: &str = "12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW";
 
-/// Makes a peer with a mock IPFS daemon that reports this ID and these addresses. The regular connecting of daemons is
-/// an hour away, so it happens only when the peer joins a cluster.
+/// Creates a peer whose mock IPFS daemon reports `id` and `addresses`. `connect_swarms_delay` is an hour, so only
+/// joining a cluster makes the peer connect its daemon to the others.
 async fn peer(folder: &Path, secret: &str, id: &str, addresses: &[String]) -> (Service, MockKubo) {
     let ipfs = MockKubo::start().await.unwrap();
     let answer = serde_json::json!({ "ID": id, "Addresses": addresses, "AgentVersion": "kubo/mock" });
@@ -28,7 +28,7 @@ async fn peer(folder: &Path, secret: &str, id: &str, addresses: &[String]) -> (S
 #[tokio::test]
 async fn a_joining_peer_connects_its_daemon_by_any_address_that_works() {
     let (folder, secret) = (tempfile::tempdir().unwrap(), random_secret().unwrap());
-    // Many addresses look better than the one that works.
+    // List many unreachable, public-looking addresses before the loopback address that works.
     let mut addresses: Vec<String> =
         (1..=40).map(|host| format!("/ip4/198.51.100.{host}/tcp/4001/p2p/{FIRST}")).collect();
     let works = format!("/ip4/127.0.0.1/tcp/4001/p2p/{FIRST}");

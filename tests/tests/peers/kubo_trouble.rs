@@ -59,7 +59,7 @@ fn troubles(hang: &str, early: &str) -> Vec<(End, String)> {
     ]
 }
 
-/// Counts the statuses of a listing.
+/// Returns the number of pin statuses that `GET path` lists.
 fn listed(one: &OnePeer<MockKubo>, path: &str) -> usize {
     one.request("GET", path).unwrap().body.iter().filter(|byte| **byte == b'\n').count()
 }
@@ -87,14 +87,14 @@ async fn failing_pins_do_not_delay_others_and_recover() {
     let early = "it ended without saying that the pin is made";
     for (number, (end, text)) in (0..).zip(troubles(hang, early)) {
         let cid = made_up_cid(number).unwrap();
-        // Where the failure allows it, let some lines of progress come first.
+        // Make the mock send some progress lines before failing, if this kind of failure allows it.
         let half = !matches!(end, End::Status(..) | End::Error(_));
         let script = Script::ending(end);
         let script = if half { script.with_progress(3, Duration::from_millis(5), Some(100)) } else { script };
         one.ipfs.script_for(Endpoint::PinAdd, cid, script);
         cases.push((cid, text));
     }
-    // With half an answer, the daemon has made the pin already, and the next attempt finds it.
+    // A truncated response is no lasting error: the daemon did pin the CID, and the retry finds it pinned.
     let (half_answered, _) = cases.remove(HALF_OBJECT);
     let troubled: Vec<Cid> = cases.iter().map(|(cid, _)| *cid).collect();
     pin_all(&one, &troubled).await;
@@ -125,7 +125,7 @@ async fn failing_unpins_do_not_delay_others_and_recover() {
         one.ipfs.script_for(Endpoint::PinRm, cid, Script::ending(end));
         cases.push((cid, text));
     }
-    // With half an answer, the daemon has removed the pin already, and the next attempt finds none.
+    // A truncated response is no lasting error: the daemon did unpin the CID, and the retry finds it unpinned.
     let (half_answered, _) = cases.remove(HALF_OBJECT);
     let troubled: Vec<Cid> = cases.iter().map(|(cid, _)| *cid).collect();
     let all: Vec<Cid> = troubled.iter().copied().chain(healthy()).chain([half_answered]).collect();
@@ -157,7 +157,7 @@ async fn a_slow_daemon_delays_only_the_pinning() {
     assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), 0, "a listing waited for the daemon");
     one.until_all(&cids, TrackerStatus::Pinned).await.unwrap();
     assert_eq!(listed(&one, "/pins?filter=pinned"), cids.len());
-    // Ten at a time, and each only once: a slow call is not repeated.
+    // The peer runs ten `pin/add` calls at a time, and only one per CID: a slow call is not retried.
     assert_eq!(one.ipfs.peak_calls(Endpoint::PinAdd), 10);
     assert_eq!(one.ipfs.calls(Endpoint::PinAdd), cids.len() as u64);
     one.unpin(&cids[0]).await.unwrap();
@@ -179,7 +179,7 @@ async fn a_failed_check_of_the_daemon_changes_no_status() {
     let looks = |m: &MockKubo| {
         cids.iter().zip(&before).all(|(cid, before)| m.calls_for(Endpoint::PinLs, cid) > *before)
     };
-    // For a status, the peer asks the daemon again if it last did so some seconds ago.
+    // Keep requesting statuses: a request makes the peer call `pin/ls` again once its last check is a few seconds old.
     let deadline = Instant::now() + LIMIT;
     while !looks(&one.ipfs) {
         assert!(Instant::now() < deadline, "{:?}", one.ipfs.log());
@@ -207,13 +207,13 @@ async fn pins_recover_after_the_daemon_was_down() {
     one.ipfs.shut();
     for cid in &during {
         let error = one.until(cid, TrackerStatus::PinError).await.unwrap().error;
-        // Some calls were interrupted, the others cannot reach the daemon. Both have this error.
+        // Interrupted calls and calls that could not connect report the same error.
         let expected = format!("cannot reach the IPFS daemon at {} (pin/", one.ipfs.api());
         assert!(error.starts_with(&expected), "{error}");
     }
     one.until_all(&before, TrackerStatus::Pinned).await.unwrap();
 
-    // A peer that starts while its daemon is down works nevertheless, and its log says what it waits for.
+    // A peer can start while its IPFS daemon is down, and logs that it is waiting for the daemon.
     one.peer.stop().unwrap();
     one.start_again().await.unwrap();
     // Check the log first, because only its last lines are kept.
@@ -234,7 +234,7 @@ async fn pins_recover_after_the_daemon_was_down() {
     assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), before.len() + during.len() + 1);
 }
 
-/// Other peers wait at most 15 s for a peer's ID, and then consider the peer itself dead.
+/// Other peers consider a peer dead if it takes over 15 s to report its ID, even if only its IPFS daemon hangs.
 #[tokio::test]
 async fn a_peer_reports_its_id_while_its_daemon_hangs() {
     let one = OnePeer::with_mock(&[]).await.unwrap();

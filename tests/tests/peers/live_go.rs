@@ -17,8 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Longest wait for anything that must happen at some time. A Go peer may announce its heads again only after 2.6
-/// minutes.
+/// Timeout for conditions that must eventually hold. A Go peer may take 2.6 minutes to rebroadcast its heads.
 const LIMIT: Duration = Duration::from_secs(200);
 
 struct Side {
@@ -30,7 +29,7 @@ struct Side {
 }
 
 impl Side {
-    /// Runs the side's own command-line client, which must succeed. Prints and returns its output.
+    /// Runs the CLI of this peer's implementation, which must succeed. Prints and returns its output.
     fn ctl(&self, arguments: &[&str]) -> String {
         let output =
             Command::new(&self.ctl).args(["--host", self.peer.rest()]).args(arguments).output().unwrap();
@@ -102,7 +101,7 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
 
     let (pinned, unpinned) = ([TrackerStatus::Pinned; 2], [TrackerStatus::Unpinned; 2]);
     for (from, to) in [(&go, &ours), (&ours, &go)] {
-        // Only the other side's Kubo has the content.
+        // Add the content only to the Kubo of `to`, then pin it through `from`.
         let cid: Cid = to.ipfs.add_random(1 << 20).unwrap().parse().unwrap();
         let started = Instant::now();
         let named = PinOptions { name: format!("by {}", from.name), ..PinOptions::default() };

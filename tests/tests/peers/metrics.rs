@@ -21,7 +21,7 @@ fn port_of(address: &str) -> u16 {
     address.rsplit('/').next().unwrap().parse().unwrap()
 }
 
-/// Reads all metrics, by name with labels.
+/// Scrapes all metrics, keyed by name including labels.
 fn scrape(port: u16) -> BTreeMap<String, f64> {
     let response = Connection::open(port).unwrap().request("GET", "/metrics").unwrap();
     assert_eq!(response.status, 200);
@@ -75,7 +75,7 @@ async fn metrics_have_the_correct_values() {
     let of_client = "ipfscluster_opencensus_io_http_client_completed_count{http_client_method=\"POST\",http_client_status=\"200\"}";
     assert!(before[of_client] >= 4.0, "{before:#?}");
 
-    // Requests are counted at their beginning, answers at their end. So wait until both counts are complete.
+    // The response counters are updated later than the request counters, so poll until both have the expected values.
     for _ in 0..7 {
         one.client.status(&cids[1], Scope::Local).await.unwrap();
     }

@@ -1,8 +1,8 @@
 //! Runs the commands of `docs/migrating-from-go.md` exactly as written, with real Kubos.
 //!
-//! If `CLUSTER_GO_BIN` names a folder with the programs of Go IPFS Cluster 1.1.6, these are the old peers. Otherwise
-//! peers of ipfs-cluster-rs that use a `service.json` stand in for them, and their state is replaced by a folder that
-//! looks like Go's. Commands that need a Go program are then skipped.
+//! If `CLUSTER_GO_BIN` names a folder with the programs of Go IPFS Cluster 1.1.6, the tests migrate real Go peers.
+//! Otherwise our own peers stand in for them, with a `service.json` and a state folder that imitates Go's. Commands
+//! that need a Go program are then skipped.
 
 use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
@@ -26,17 +26,16 @@ const GUIDE: &str = include_str!("../../../docs/migrating-from-go.md");
 /// An identity with an RSA key.
 const RSA: &str = include_str!("../../../crates/daemon/tests/fixtures/rsa.json");
 
-/// Longest wait for anything that must happen at some time. A Go peer may announce its heads again only after 2.6
-/// minutes.
+/// Timeout for conditions that must eventually hold. A Go peer may take 2.6 minutes to rebroadcast its heads.
 const LIMIT: Duration = Duration::from_secs(200);
 
-/// A Go 1.1.6 daemon that is told to stop earlier than this after its start may hang for ever.
+/// Minimum uptime before a daemon is stopped. A Go 1.1.6 daemon may hang if it is stopped sooner.
 const YOUNG: Duration = Duration::from_secs(3);
 
 /// The folders and programs of a test.
 struct Lab {
     folder: tempfile::TempDir,
-    /// `ipfs-cluster-service`.
+    /// Path of Go's `ipfs-cluster-service`, if available.
     go: Option<PathBuf>,
     secret: String,
 }
@@ -61,12 +60,13 @@ impl Lab {
         self.path("programs")
     }
 
-    /// Returns our program under the name of Go's: called so, it makes a `service.json`.
+    /// Returns the path of our executable installed as `ipfs-cluster-service`. Under that name it writes a
+    /// `service.json`.
     fn stand_in(&self) -> PathBuf {
         self.path("stand-in/ipfs-cluster-service")
     }
 
-    /// Makes an old peer: a Go one, or one that stands in for it. `more` are variables for its `init`.
+    /// Creates a peer to migrate: a Go peer or our stand-in. `more` holds extra environment variables for `init`.
     async fn peer(&self, name: &str, more: &[(&str, &str)]) -> Peer {
         let program = self.go.clone().unwrap_or_else(|| self.stand_in());
         let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
@@ -94,7 +94,7 @@ impl Lab {
         }
     }
 
-    /// Says whether a block can run: some need the Go programs.
+    /// Returns `false` if a code block of the guide needs the Go programs and they are unavailable.
     fn may_run(&self, block: &Block) -> bool {
         !block.needs_go || self.go.is_some()
     }
@@ -352,7 +352,8 @@ async fn a_raft_cluster_migrates() {
     let lab = Lab::new();
     let old = lab.path("raft");
     let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
-    // `Lab::peer` makes only CRDT peers. Use its ports and addresses for a Go peer with Raft in another folder.
+    // `Lab::peer` only creates CRDT peers. Reuse such a peer's ports and addresses for a Go Raft peer in another
+    // folder.
     let mut peer = lab.peer("carrier", &[]).await;
     for (name, value) in peer.folder.variables() {
         peer.machine.set(name, value);

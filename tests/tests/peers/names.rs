@@ -19,7 +19,7 @@ fn naming(peer: &OnePeer<MockKubo>) -> Record {
     Record::Txt(format!("dnsaddr={}", peer.peer.swarm_address()))
 }
 
-/// Waits until a peer lists all these as members.
+/// Waits until `one` lists all of `members` as cluster members.
 async fn until_it_knows(one: &OnePeer<MockKubo>, members: &[&OnePeer<MockKubo>]) {
     let deadline = Instant::now() + LIMIT;
     loop {
@@ -35,7 +35,7 @@ async fn until_it_knows(one: &OnePeer<MockKubo>, members: &[&OnePeer<MockKubo>])
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_domain_stands_for_the_peers_that_it_names() {
-    // The test starts itself again in a network without internet, where nothing can be built.
+    // Build first: the test re-executes itself in a network without internet access, where cargo cannot build.
     Programs::build().unwrap();
     let test = "names::a_domain_stands_for_the_peers_that_it_names";
     let Some(network) = OwnNetwork::enter(test).unwrap() else { return };
@@ -50,7 +50,7 @@ async fn a_domain_stands_for_the_peers_that_it_names() {
     let mut joining = OnePeer::with_mock(&[SECRET]).await.unwrap();
     joining.peer.stop().unwrap();
     joining.peer.join(&[DOMAIN]);
-    // The domain also names the joining peer itself, as in a cluster where it lists all peers.
+    // The DNS records include the joining peer itself, as they would if the domain listed all peers of a cluster.
     names.set(RECORDS, [naming(&joining), naming(&first)]);
     joining.start_again().await.unwrap();
     until_it_knows(&joining, &[&first]).await;

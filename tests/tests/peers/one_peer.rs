@@ -112,7 +112,7 @@ async fn export_and_import_keep_all_pins_and_a_bad_import_changes_nothing() {
     assert_eq!(generations(&one.peer), 1);
 }
 
-/// Counts the generations in a peer's store.
+/// Counts the generations (complete copies of the state) in a peer's `store` folder.
 fn generations(peer: &Service) -> usize {
     let entries = fs::read_dir(peer.base().join("store")).unwrap();
     entries.filter(|e| e.as_ref().unwrap().path().is_dir()).count()
@@ -138,7 +138,7 @@ async fn free_space_is_measured_again_after_informer_trigger_interval_pins() {
     let one = OnePeer::with_mock(&variables).await.unwrap();
     let is_measured = |mock: &MockKubo| mock.calls(Endpoint::RepoStat) > 0;
     assert!(one.ipfs.wait_until(Duration::from_secs(20), is_measured).await);
-    // Wait until the calls of the start are over.
+    // Let the `repo/stat` calls made at startup finish.
     tokio::time::sleep(Duration::from_secs(3)).await;
     let before = one.ipfs.calls(Endpoint::RepoStat);
     for number in 0..5 {
@@ -146,7 +146,7 @@ async fn free_space_is_measured_again_after_informer_trigger_interval_pins() {
         one.pin(&cid, &PinOptions::default()).await.unwrap();
         one.until(&cid, TrackerStatus::Pinned).await.unwrap();
     }
-    // Five pins are ten events: five began and five ended.
+    // Five pins reach the trigger interval of 10, because each counts once when it starts and once when it ends.
     let is_measured = |mock: &MockKubo| mock.calls(Endpoint::RepoStat) > before;
     assert!(
         one.ipfs.wait_until(Duration::from_secs(20), is_measured).await,

@@ -1,5 +1,5 @@
-//! Four real peers in a network that is divided into two sides and joined again. During the partition, packets between
-//! the sides are dropped without any error.
+//! Tests four real peers across a network partition that later heals. During the partition, packets between the two
+//! sides are silently dropped.
 #![cfg(target_os = "linux")]
 
 use cluster_client::{Cid, Client, api_types::PinOptions};
@@ -18,7 +18,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long the peers may need to agree after the partition. The next attempt to connect may be 37 s away.
+/// Timeout for the peers to converge after the partition heals. A peer may wait 37 s before it redials.
 const LIMIT: Duration = Duration::from_secs(60);
 
 const POLL: Duration = Duration::from_millis(100);
@@ -28,7 +28,7 @@ const LEFT: usize = 0;
 /// The first peer of the right side.
 const RIGHT: usize = 2;
 
-/// Four peers, two on each side. Fields are dropped in their order, so the network goes last.
+/// Four peers, two on each side of the partition. Field order matters: the network must outlive the peers.
 struct Peers {
     peers: Vec<Service>,
     clients: Vec<Client>,
@@ -38,7 +38,7 @@ struct Peers {
 }
 
 impl Peers {
-    /// Starts the peers, each in its own network namespace. `None` if the system does not allow these.
+    /// Starts the peers, each in its own network namespace. Returns `None` if namespaces are unavailable.
     async fn start() -> Option<Self> {
         let sides = TwoSides::build(2, 2).unwrap()?;
         let programs = Programs::build().unwrap();
@@ -74,7 +74,7 @@ impl Peers {
         Some(all)
     }
 
-    /// Calls `look` for every peer until `holds` is true of all results.
+    /// Polls every peer with `look` until the results satisfy `holds`.
     async fn converge<T: std::fmt::Debug>(
         &self,
         what: &str,
@@ -174,7 +174,7 @@ async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
     peers.unpin(LEFT, &removed_left).await;
     peers.unpin(LEFT, &removed_twice).await;
     peers.unpin(RIGHT, &removed_twice).await;
-    // Unpinned on one side and pinned again on the other. The unpin did not know of the new pin, so that one stays.
+    // Unpinned on one side and pinned again on the other. The new pin wins, because the unpin has not observed it.
     peers.unpin(LEFT, &pinned_again).await;
     peers.pin(RIGHT + 1, &pinned_again, "again").await;
     expect(&pinned_again, "again");
@@ -186,7 +186,7 @@ async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
     // Pinned on both sides with different names: either may win.
     peers.pin(LEFT, &both, "left").await;
     peers.pin(RIGHT, &both, "right").await;
-    // Pinned on both sides, and unpinned on one. The unpin knew only the pin of its own side.
+    // Pinned on both sides, and unpinned on one. The unpin removes only the pin made on its own side.
     peers.pin(LEFT, &removed_by_one, "left").await;
     peers.pin(RIGHT, &removed_by_one, "right").await;
     peers.unpin(LEFT, &removed_by_one).await;

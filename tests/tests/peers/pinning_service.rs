@@ -48,7 +48,7 @@ async fn ipfs_pin_remote_works_with_the_cluster() {
         let listed = remote(&person, &["ls", "--status=queued,pinning,pinned", "--cid", cid]).unwrap();
         assert!(listed.contains(cid), "{listed}");
     }
-    // The list has several pages, and the pins in it are only seconds old.
+    // Pagination must return each pin exactly once, even though all were created within seconds.
     let deadline = Instant::now() + LIMIT;
     loop {
         let listed = remote(&person, &["ls"]).unwrap();

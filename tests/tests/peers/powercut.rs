@@ -1,5 +1,5 @@
-//! Power cuts: a short run of `cargo run -p cluster-tests --bin powercut`. A toy store with known faults shows that
-//! power cuts find them.
+//! A short run of `cargo run -p cluster-tests --bin powercut`. Also checks that the simulated power cuts detect the
+//! deliberate bugs of a toy store.
 #![cfg(target_os = "linux")]
 
 use cluster_testkit::powercut::{Campaign, CampaignOptions, NameModel, Summary, Workload, is_permitted};
@@ -31,7 +31,8 @@ fn service(variant: Variant, engine: Engine) {
     let Some(summary) = cut(&workload, 10, 2) else { return };
     assert!(summary.is_clean(), "{summary}");
     assert_eq!((summary.cuts, summary.reopened, summary.lost), (10, 10, 0));
-    // A pin that is removed again in the same batch leaves no bytes in the recording, so its sync cannot be proven.
+    // Allow a few `weak` proofs: a pin that is removed in the same batch is never written, so the recording cannot show
+    // that its bytes were synced.
     assert_eq!(summary.proven + summary.weak, summary.acknowledged);
     assert!(summary.weak * 50 <= summary.acknowledged, "{summary}");
 }
@@ -68,7 +69,7 @@ fn a_store_that_does_not_sync_its_folder_is_found() {
 
 #[test]
 fn a_store_that_accepts_an_incomplete_record_is_found() {
-    // Many disks, because an incomplete record seldom looks like a valid one.
+    // Simulate many power cuts, because a torn record rarely looks valid.
     let Some(summary) = toy(Fault::TrustingReader, 600) else { return };
     assert!(summary.lost > 0, "{summary}");
 }

@@ -1,5 +1,5 @@
-//! Processes that agree by Raft. Acknowledged changes survive any kill, strong reads are up to date, members can be
-//! added and removed, and a single peer can continue after the others are lost.
+//! Tests Raft clusters of real processes. Acknowledged changes survive any kill, strong reads are up to date, members
+//! can be added and removed, and a single peer can continue after the others are lost.
 
 use super::raft_peers::{Peers, code};
 use cluster_client::{
@@ -78,7 +78,7 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
     assert!(!cluster.health(0).await.ready);
     cluster.peers[1].start().unwrap();
     cluster.until("two of three are ready", async |number| cluster.health(number).await.ready).await;
-    // The outcome of pin 2 was unknown. Either both peers have it or none.
+    // The request for pin 2 had an unknown outcome, so either both peers have the pin or neither does.
     cluster.pin(1, 3).await.unwrap();
     let here = pinset(&cluster.strong(0).await).await.unwrap();
     assert_eq!(here, pinset(&cluster.strong(1).await).await.unwrap());
@@ -98,7 +98,7 @@ async fn members_can_be_demoted_removed_and_added_again() {
     cluster.until_ready(2).await;
     client.set_voter(&id(2), true).await.unwrap();
     cluster.until_ready(3).await;
-    // Remove a member, twice. It stops, and its store is set aside.
+    // Remove the same member twice. The removed peer stops, and its store is moved aside.
     let gone = id(2);
     client.remove_peer(&gone, false).await.unwrap();
     client.remove_peer(&gone, false).await.unwrap();
@@ -107,7 +107,7 @@ async fn members_can_be_demoted_removed_and_added_again() {
     cluster.until_ready(2).await;
     let listed = client.id().await.unwrap().cluster_peers.unwrap();
     assert!(listed.iter().all(|peer| peer.to_string() != gone.to_string()) && listed.len() == 2);
-    // It can join again.
+    // The removed peer can rejoin.
     cluster.peers[2].start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(20).await;
@@ -184,7 +184,7 @@ async fn a_single_peer_can_continue_after_the_majority_is_lost() {
     assert_eq!(cluster.pinset(1).await.len(), 12);
     assert!(!cluster.health(0).await.ready);
     cluster.peers[0].stop().unwrap();
-    // After `state cleanup` it can join again.
+    // After `state cleanup`, the lost peer can rejoin.
     cluster.peers[0].run(&["state", "cleanup", "--force"]).unwrap();
     let address = cluster.peers[1].swarm_address().to_owned();
     cluster.peers[0].join(&[&address]);
@@ -212,7 +212,7 @@ async fn state_convert_changes_the_consensus_and_back() {
             .await;
         assert_eq!(client.raft_health().await.is_ok(), consensus == "raft");
         if consensus == "raft" {
-            // A joining peer also gets the pins that are older than Raft's log.
+            // A joining peer also receives the pins that were stored before the first entry of Raft's log.
             cluster.add("raft").await;
             cluster.start_last();
             cluster.until_ready(2).await;
@@ -222,7 +222,7 @@ async fn state_convert_changes_the_consensus_and_back() {
         }
         cluster.pin(0, 7).await.unwrap();
     }
-    // A peer refuses a store that belongs to the other consensus.
+    // A peer refuses a store that was created with a different consensus (CRDT or Raft).
     cluster.peers[0].stop().unwrap();
     let config = cluster.peers[0].base().join("service.toml");
     let crdt = std::fs::read_to_string(&config).unwrap();

@@ -1,4 +1,4 @@
-//! Starts processes that agree by Raft, each with a mock IPFS daemon.
+//! Starts Raft clusters of real processes, each peer with a mock IPFS daemon.
 
 use cluster_client::{
     Cid, Client, ClientError, Host,
@@ -115,7 +115,7 @@ impl Peers {
         assert!(is_done, "timed out waiting for: {what}\n{}", self.logs());
     }
 
-    /// Waits until every running peer can be read, has a leader, and sees this many voters.
+    /// Waits until every running peer serves reads, has a leader, and sees the given number of voters.
     pub(crate) async fn until_ready(&self, voters: usize) {
         self.until("all are ready and vote", async |number| {
             let Ok(health) = self.client(number).await.raft_health().await else { return false };
@@ -138,8 +138,8 @@ impl Peers {
         Ok(cid)
     }
 
-    /// Tries to pin until that is acknowledged. After a kill there is no leader for a while, and a request that went to
-    /// the killed leader fails because its outcome is unknown.
+    /// Retries a pin until it is acknowledged. Requests can fail after a kill: there is no leader for a while, and a
+    /// request forwarded to the killed leader has an unknown outcome.
     pub(crate) async fn pin_at_last(&self, number: usize, cid: u64) {
         let deadline = Instant::now() + LIMIT;
         while let Err(error) = self.pin(number, cid).await {

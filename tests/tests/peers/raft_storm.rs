@@ -1,4 +1,4 @@
-//! Peers that agree by Raft under kills and network partitions: a short run of `cargo raft-storm`.
+//! Tests a Raft cluster under kills and network partitions: a short run of `cargo raft-storm`.
 #![cfg(target_os = "linux")]
 
 use cluster_tests::raft_storm::{StormOptions, storm};
@@ -18,7 +18,7 @@ fn kills_and_partitions_lose_no_acknowledged_change() {
     .unwrap();
     println!("{summary}");
     assert!(summary.failures.is_empty(), "{summary}");
-    // How soon a new leader is there depends on the machine: `cargo raft-storm` judges that.
+    // Election times depend on the machine, so only `cargo raft-storm` checks them.
     assert_eq!((summary.kills, summary.unexplained), (10, 0));
     assert_eq!(summary.partitions, if summary.are_partitions_skipped { 0 } else { 3 });
     assert!(summary.acknowledged >= 100 && !summary.elections.is_empty(), "{summary}");

@@ -1,5 +1,5 @@
-//! Trouble with processes that agree by Raft: a full disk, damaged files, a folder of another cluster, an identity that
-//! is used twice. The error must say what to do, no acknowledged change may be lost, and the other peers must continue.
+//! Tests failures of Raft peers: a full disk, damaged files, another cluster's folder, a duplicate identity. The error
+//! must say what to do, no acknowledged change may be lost, and the other peers must keep working.
 #![cfg(target_os = "linux")]
 
 use super::raft_peers::{LIMIT, Peers, code};
@@ -34,7 +34,7 @@ fn assert_remedy(said: &str) {
     }
 }
 
-/// Follows the instructions of that error: removes the member, cleans its state, and lets it join again.
+/// Follows the advice in the damaged-store error: removes the member, cleans its state, and lets it rejoin.
 async fn join_again(cluster: &mut Peers, number: usize, through: usize) {
     let id = cluster.peers[number].id().parse().unwrap();
     cluster.client(through).await.remove_peer(&id, false).await.unwrap();
@@ -104,12 +104,12 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
         assert!(said.contains(&format!("entry {index} {what}")), "{said}");
     }
     cluster.pin(other, 12).await.unwrap();
-    // With the original store, it starts.
+    // With the undamaged store restored, the peer starts.
     copy(&whole, &store);
     cluster.peers[lost].start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(13).await;
-    // With the damaged one, it can join again after the steps in the error.
+    // With a damaged store, the peer can rejoin by following the advice in the error.
     cluster.peers[lost].stop().unwrap();
     damage_raft_entry(cluster.peers[lost].base(), middle, Damage::Remove).unwrap();
     assert_remedy(&refused(&mut cluster.peers[lost]));
@@ -137,7 +137,7 @@ async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
     assert!(said.contains("damaged at") && said.contains(journal.to_str().unwrap()), "{said}");
     assert_remedy(&said);
     assert_eq!(fs::read(&journal).unwrap(), damaged, "the damaged journal was changed");
-    // A kill can leave the beginning of a batch at the end. That is no damage.
+    // A kill can leave a partly written batch at the end of the journal. This must not count as corruption.
     let mut torn = whole.clone();
     let begun = whole[..64.min(end)].to_vec();
     torn.splice(end..(end + begun.len()).min(torn.len()), begun);
@@ -145,7 +145,7 @@ async fn a_damaged_journal_is_refused_and_an_incomplete_last_batch_is_not() {
     cluster.peers[lost].start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(12).await;
-    // With the damaged journal, it can join again after the steps in the error.
+    // With a damaged journal, the peer can rejoin by following the advice in the error.
     cluster.peers[lost].kill().unwrap();
     fs::write(&journal, &damaged).unwrap();
     assert_remedy(&refused(&mut cluster.peers[lost]));
@@ -162,13 +162,13 @@ async fn a_peer_recovers_from_a_partly_received_snapshot_but_not_from_a_damaged_
     let lost = (cluster.leader(0).await + 1) % 3;
     let other = (lost + 1) % 3;
     cluster.peers[lost].stop().unwrap();
-    // As if killed while the snapshot was arriving: the peer requests all parts again.
+    // Simulate a kill during a snapshot transfer: the peer requests the whole snapshot again.
     leave_half_a_snapshot(cluster.peers[lost].base(), false).unwrap();
     cluster.peers[lost].start().unwrap();
     cluster.until_ready(3).await;
     cluster.until_equal(1).await;
-    // As if killed while the snapshot was being installed, and with a damaged part: the pinset is neither the old nor
-    // the new one, and cannot be completed.
+    // Simulate a kill during the installation of a snapshot that has a damaged part. The pinset is half replaced, and
+    // the installation cannot be finished.
     cluster.peers[lost].stop().unwrap();
     leave_half_a_snapshot(cluster.peers[lost].base(), true).unwrap();
     let said = refused(&mut cluster.peers[lost]);
@@ -186,13 +186,13 @@ async fn a_voter_with_an_emptied_store_votes_again_once_it_is_up_to_date() {
     restart_with_empty_store(1, true).await;
 }
 
-/// The same without `--bootstrap`.
+/// The voter lost its disk, was not removed from the cluster, and is started without `--bootstrap`.
 #[tokio::test]
 async fn a_voter_with_an_emptied_store_forms_no_cluster_of_its_own() {
     restart_with_empty_store(1, false).await;
 }
 
-/// The first peer never dialled another one, but must remember the others all the same.
+/// The founding peer never dialled the other peers, but must still remember them after losing its store.
 #[tokio::test]
 async fn the_first_peer_with_an_emptied_store_forms_no_cluster_of_its_own() {
     restart_with_empty_store(0, false).await;
@@ -223,7 +223,7 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
     let log = cluster.peers[other].log_text() + &cluster.peers[(other + 1) % 3].log_text();
     assert!(log.contains("a voter came back with an empty store"), "{log}");
     cluster.pin(lost, 6).await.unwrap();
-    // Its vote counts: without another peer, it still belongs to a majority.
+    // The recovered peer votes again: with another peer killed, the cluster still has a majority.
     cluster.peers[other].kill().unwrap();
     cluster.pin_at_last(lost, 7).await;
     cluster.peers[other].start().unwrap();
@@ -238,7 +238,7 @@ async fn pin_long(cluster: &Peers, number: usize, cid: u64) -> Result<(), Client
     cluster.client(number).await.pin(&ipfs_path(&cid).unwrap(), &options).await.map(drop)
 }
 
-/// Pins through one peer until another one reports that it has failed. Returns the acknowledged pins.
+/// Pins through peer `through` until peer `full` reports a failure. Returns the acknowledged pins.
 async fn until_failed(cluster: &Peers, through: usize, full: usize, from: u64) -> Vec<u64> {
     let deadline = Instant::now() + LIMIT;
     let mut acknowledged = Vec::new();
@@ -273,7 +273,8 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
     let mut acknowledged = Vec::new();
     for round in 0..2 {
         if round == 1 {
-            // Make this peer the leader: it becomes the only voter, and keeps leading when the others vote again.
+            // Force peer `full` to lead by making it the only voter. It stays leader when the others become voters
+            // again.
             let id = |number: usize| cluster.peers[number].id().parse().unwrap();
             let client = cluster.client(full).await;
             for (number, votes) in [(0, false), (1, false), (0, true), (1, true)] {
@@ -286,7 +287,7 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
         }
         disk.fill(256 * 1024).unwrap();
         acknowledged.extend(until_failed(&cluster, 0, full, round * 100_000 + 1).await);
-        // Requests to that peer are refused with the reason, and change nothing.
+        // The peer with the full disk refuses requests, states the reason, and changes nothing.
         cluster
             .until("the peer reports the full disk", async |number| {
                 number != full || cluster.health(full).await.error.contains("free some space")
@@ -297,20 +298,20 @@ async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
         assert!(refused.code() == 429 && said.contains("free some space"), "{said}");
         let unread = cluster.client(full).await.allocations("").await.map(drop);
         assert_eq!(code(unread), 503);
-        // The others continue.
+        // The other peers keep accepting pins.
         cluster.pin_at_last(0, 8_000_000 + round).await;
         cluster.pin(1, 9_000_000 + round).await.unwrap();
         assert_ne!(cluster.leader(0).await, full);
         acknowledged.extend([8_000_000 + round, 9_000_000 + round]);
         all_there(&cluster, 0, &acknowledged).await;
-        // When there is space again, that peer continues by itself.
+        // Once disk space is freed, the peer recovers without a restart.
         disk.free().unwrap();
         cluster.until_ready(3).await;
         cluster.pin_at_last(full, 10_000_000 + round).await;
         acknowledged.push(10_000_000 + round);
         all_there(&cluster, full, &acknowledged).await;
     }
-    // All of that is on the disk, and the refused pins are on no peer.
+    // The acknowledged pins survive a kill, and no peer has the refused pins.
     cluster.peers[full].kill().unwrap();
     cluster.peers[full].start().unwrap();
     cluster.until_ready(3).await;
@@ -369,7 +370,7 @@ async fn peers_of_different_clusters_refuse_each_other() {
         number == 0 || both.peers[1].log_text().contains("cannot join the cluster yet")
     })
     .await;
-    // Each continues alone, once it has elected itself again.
+    // Each peer re-elects itself and carries on as a single-peer cluster.
     both.until("each leads its own cluster", async |number| {
         let health = both.health(number).await;
         health.ready && health.members.len() == 1
@@ -382,7 +383,7 @@ async fn peers_of_different_clusters_refuse_each_other() {
         let log = both.peers[number].log_text();
         assert!(log.contains(theirs) && log.contains(&ids), "{log}");
     }
-    // After the steps in the error, it can join.
+    // After following the advice in the error, the second peer can join the first.
     both.peers[1].stop().unwrap();
     both.peers[1].run(&["state", "cleanup", "--force"]).unwrap();
     both.peers[1].start().unwrap();
@@ -417,13 +418,13 @@ async fn a_second_process_on_the_same_folder_is_refused() {
     cluster.peers[0].stop().unwrap();
 }
 
-/// A copy of a follower's folder runs at the same time as the follower.
+/// A second process runs on a copy of a Raft follower's folder, while the follower is running.
 #[tokio::test]
 async fn two_processes_with_one_identity_are_excluded_until_one_stops() {
     run_a_copy(false).await;
 }
 
-/// The same with a copy of the leader's folder.
+/// A second process runs on a copy of the leader's folder, while the leader is running.
 #[tokio::test]
 async fn the_leader_and_its_copy_are_excluded_until_one_stops() {
     run_a_copy(true).await;
@@ -466,13 +467,13 @@ async fn run_a_copy(leads: bool) {
             health.state == "failed" && health.error.contains("with the identity of this peer")
         })
         .await;
-    // The peer that noticed it reports it too, and logs an address.
+    // The peer that detected the duplicate identity also reports it, and logs an address.
     let said = cluster.health(others[0]).await.error + &cluster.health(others[1]).await.error;
     assert!(said.contains("two processes run with its identity"), "{said}");
     assert!(said.contains(cluster.peers[twice].id()), "{said}");
     let log = cluster.peers[others[0]].log_text() + &cluster.peers[others[1]].log_text();
-    // The log must name at least one of the two addresses: only that of the process that sent the last message is
-    // certain.
+    // Accept the address of either process: the peer is only sure to know the address of whichever sent the last
+    // message.
     let ports = [twice, beside]
         .map(|number| cluster.peers[number].swarm_address().split('/').nth(4).unwrap().to_owned());
     let lines = log.lines().filter(|line| line.contains("two processes run with one identity"));
@@ -483,7 +484,7 @@ async fn run_a_copy(leads: bool) {
         let refused = cluster.pin(number, 500).await.unwrap_err();
         assert!(refused.to_string().contains("with the identity of this peer"), "{refused}");
     }
-    // The others continue.
+    // The other peers keep accepting pins.
     cluster.pin_at_last(others[0], 5).await;
     cluster.pin_at_last(others[1], 6).await;
     // Stop the copy, and restart the original.

@@ -3,7 +3,7 @@
 use cluster_testkit::hostile::{Requests, Session};
 use cluster_tests::replay::{recorded, replay};
 
-// Several threads, because some calls block the test's own thread while they wait.
+// Use a multi-threaded runtime, because some calls block the test's thread.
 #[tokio::test(flavor = "multi_thread")]
 async fn our_peer_arrives_at_the_pinset_of_the_go_peer() {
     let session = Session::read(&recorded()).unwrap();

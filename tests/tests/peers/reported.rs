@@ -1,4 +1,4 @@
-//! Problems with adding files that users have reported of other clusters. They must not occur here.
+//! Regression tests for problems with adding files that users have reported in other cluster software.
 
 use cluster_client::{Cid, TrackerStatus};
 use cluster_testkit::kubo::{Kubo, KuboBinary};
@@ -74,8 +74,8 @@ async fn a_build_can_add_a_car_file_in_several_parts() {
         assert_eq!(String::from_utf8(added.stdout).unwrap().trim(), root);
     };
 
-    // First without the last block, which holds three bytes. Some tools send the blocks in several files with the same
-    // root.
+    // Some tools split a DAG over several CAR files with the same root. So first upload the CAR without its last block,
+    // which holds three bytes of content.
     add(&car[..car.len() - 40]);
     let info = one.status(&cid).await.unwrap();
     assert!(info.status != TrackerStatus::Pinned, "{info:?}");

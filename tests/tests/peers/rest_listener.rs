@@ -50,7 +50,7 @@ impl Bench {
         self.peer.base().join(name)
     }
 
-    /// Writes a new certificate for this machine, valid until the beginning of a year, and its key.
+    /// Writes a new key and a certificate for this machine that expires at the start of the year `until`.
     fn write_certificate(&self, until: i32) {
         let (key, certificate) = certificate(until);
         fs::write(self.path("key.pem"), key).unwrap();
@@ -79,7 +79,7 @@ impl Bench {
     }
 }
 
-/// Makes a key and a certificate for this machine, valid until the beginning of a year.
+/// Generates a key and a certificate for this machine that expires at the start of the year `until`.
 fn certificate(until: i32) -> (String, String) {
     let key = KeyPair::generate().unwrap();
     let mut wanted = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
@@ -95,7 +95,7 @@ fn certificate(until: i32) -> (String, String) {
 fn read_all(stream: &mut TcpStream) -> String {
     let mut bytes = Vec::new();
     match stream.read_to_end(&mut bytes) {
-        // A reset also counts as the end.
+        // Treat a connection reset as EOF.
         Err(error) if error.kind() != ErrorKind::ConnectionReset => panic!("{error}"),
         _ => String::from_utf8(bytes).unwrap(),
     }
@@ -248,7 +248,7 @@ async fn limits_and_time_outs_are_those_of_the_configuration() {
         ("CLUSTER_RESTAPI_MAXHEADERBYTES", "20000"),
     ])
     .await;
-    // Without `read_header_timeout`, the limit for the whole request also applies to its head.
+    // Without `read_header_timeout`, the timeout for the whole request also applies to the headers.
     for start in ["", "GET /vers", "GET /version HTTP/1.1\r\nHost: x\r\n"] {
         assert_eq!(bench.exchange(start.as_bytes()), "", "{start:?}");
     }

@@ -67,7 +67,7 @@ async fn ctl_reaches_a_peer_by_the_id_of_its_api() {
     }
     assert_eq!(printed(&ctl(&ours, &host, &with(&["pin", "ls"]))).lines().count(), 3);
 
-    // Errors: another ID at this address, and an address where nobody listens.
+    // Connecting must fail with a wrong peer ID, and with an address where nothing listens.
     let other = format!("{address}/p2p/{}", one.peer.id());
     for host in
         [other.as_str(), "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW"]

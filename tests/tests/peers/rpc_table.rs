@@ -1,5 +1,5 @@
-//! Calls every method of Go's peers on real peers. The table says which callers get an answer, which are refused, and
-//! with which error.
+//! Calls every RPC method of Go IPFS Cluster on real peers of ours. `TABLE` gives the expected outcome for each kind of
+//! caller.
 
 use super::hostile::{Trust, two_peers};
 use cluster_testkit::{
@@ -15,7 +15,7 @@ use cluster_tests::{
 use std::{collections::BTreeSet, time::Duration};
 use tokio::time::timeout;
 
-/// How long an answer may take: Go peers wait no longer.
+/// Timeout for a reply, the same as Go peers use.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
 /// The result of a call.
@@ -23,7 +23,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 enum Outcome {
     /// The method returned a value, or its stream ended without an error.
     Answered,
-    /// The peer refused with error type 3. A caller that calls all peers then leaves this one out.
+    /// The peer returned an authorization error (type 3). Cluster-wide calls omit such a peer from their results.
     Refused,
     /// The method failed with this error.
     Failed(&'static str),
@@ -31,15 +31,15 @@ enum Outcome {
 
 use Outcome::{Answered, Failed, Refused};
 
-/// A method, and its outcomes: when an untrusted peer calls an ordinary peer and a follower, then when a trusted one
-/// does.
+/// A method and its expected outcomes, in this order: untrusted caller to ordinary peer, untrusted caller to follower,
+/// trusted caller to ordinary peer, trusted caller to follower.
 type Row = (&'static str, [Outcome; 4]);
 
 const OPEN: [Outcome; 4] = [Answered; 4];
 const TRUSTED: [Outcome; 4] = [Refused, Refused, Answered, Answered];
 const CLOSED: [Outcome; 4] = [Refused; 4];
 
-/// A follower collects garbage in its own IPFS daemon only itself.
+/// A follower does not let other peers, even trusted ones, trigger garbage collection on its IPFS daemon.
 const TRUSTED_NO_FOLLOWER: [Outcome; 4] = [Refused, Refused, Answered, Refused];
 
 /// With the Merkle-CRDT, there is no list of members to change.
@@ -177,7 +177,7 @@ async fn every_method_has_the_outcome_of_the_table() {
     let cid = made_up_cid(7).unwrap();
     let mut wrong = Vec::new();
     for (number, victim) in called.peers.iter().enumerate() {
-        // The peer ID in the calls: that of the other peer, which answers.
+        // Where a method takes a peer ID, pass the ID of the other peer, which is running and responsive.
         let other = id_bytes(called.peers[1 - number].id());
         for (trusted, identity) in [(false, Identity::random()), (true, called.friend.clone())] {
             let caller = RawPeer::meet_as(identity, &called.secret, victim.swarm_address()).await.unwrap();
@@ -196,8 +196,7 @@ async fn every_method_has_the_outcome_of_the_table() {
                     ));
                 }
             }
-            // Disconnect from all peers: the next caller may have the same identity, and the other peer may be
-            // connected too.
+            // Disconnect from both peers, not just `victim`, because the next caller may reuse this identity.
             caller.leave().await;
         }
     }

@@ -1,5 +1,5 @@
-//! Commands of `cluster-service` other than `daemon`: `state crdt`, `state export` and `config`. Also the messages of
-//! flags of `daemon` that have no effect.
+//! Tests the `cluster-service` commands `state crdt`, `state export` and `config`, and the messages printed for
+//! `daemon` flags that have no effect.
 
 use cluster_testkit::service::{Programs, Service};
 use cluster_tests::one_peer::made_up_cid;
@@ -15,7 +15,7 @@ const GO_FILE: &str = include_str!("../../../crates/daemon/tests/fixtures/go-ser
 
 const SECRET: &str = "5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5";
 
-/// Nobody listens there: no command here needs an IPFS daemon.
+/// A closed port: no command here needs an IPFS daemon.
 const NO_IPFS: &str = "/ip4/127.0.0.1/tcp/1";
 
 const LIMIT: Duration = Duration::from_secs(20);
@@ -97,8 +97,8 @@ fn state_export_gives_the_same_for_a_running_and_a_stopped_peer() {
     let written = folder.path().join("written");
     peer.run(&["state", "export", "-f", written.to_str().unwrap()]).unwrap();
     assert!(fs::read_to_string(&written).unwrap() == stopped);
-    // Other `state` commands refuse a folder in use. If the running peer cannot be reached, `export` keeps an existing
-    // file.
+    // Other `state` commands refuse a folder that is in use. If `export` cannot reach the running peer, it leaves an
+    // existing output file untouched.
     let refused = failed(&peer.command(&["state", "cleanup", "--force"]).unwrap());
     assert!(refused.contains("someone else has the lock"), "{refused}");
     peer.set_variable("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/1");
@@ -188,7 +188,7 @@ fn config_convert_works_in_both_directions() {
     let mut back: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!(back["datastore"], serde_json::json!({ "pebble": {} }));
     assert_eq!(back["cluster"]["disable_repinning"], false);
-    // Apart from what was left out, and from a default that is now written out, it is the original file.
+    // The round trip reproduces the original file, except for the dropped keys and one default that is now explicit.
     back["cluster"].as_object_mut().unwrap().remove("disable_repinning");
     tree["cluster"].as_object_mut().unwrap().remove("of_later");
     back["datastore"] = tree["datastore"].clone();

@@ -41,7 +41,7 @@ async fn a_peer_starts_with_the_configuration_at_a_url_or_its_copy() {
     assert!(!log.contains(secret.trim_matches('"')), "{log}");
     one.peer.stop().unwrap();
 
-    // Without a copy the peer cannot start.
+    // Without the cached copy of the configuration, the peer cannot start.
     fs::remove_file(copy).unwrap();
     let output = one.peer.command(&["daemon"]).unwrap();
     let error = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -62,14 +62,14 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
         assert_eq!(holds, *status == TrackerStatus::Pinned);
     }
 
-    // Remove one of the two peers for good. The third one must take its place.
+    // Permanently remove one of the two peers that hold the pin. The third peer must take over.
     let lost = expected.iter().rposition(|status| *status == TrackerStatus::Pinned).unwrap();
     let id = cluster.members[lost].peer.id().to_owned();
     let other = (lost + 1) % 3;
     let refused = cluster.ctl(other, &["peers", "rm", &id]).unwrap_err().to_string();
     assert!(refused.contains("crdt consensus component cannot remove peers"), "{refused}");
     cluster.ctl(other, &["peers", "rm", "--forget", &id]).unwrap();
-    // `--forget` works only on the peer that is called, so run it on the third one too.
+    // `--forget` only affects the peer that receives the request, so run it on the other remaining peer too.
     cluster.ctl((lost + 2) % 3, &["peers", "rm", "--forget", &id]).unwrap();
     cluster.members[lost].peer.stop().unwrap();
     cluster
@@ -81,7 +81,7 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
         .await
         .unwrap();
 
-    // The other peers refuse a forgotten peer, also after their restart, until it is added again.
+    // The other peers refuse a peer removed with `--forget`, even after they restart, until it is added again.
     cluster.members[other].peer.stop().unwrap();
     cluster.start_again(other).await.unwrap();
     cluster.start_again(lost).await.unwrap();
@@ -155,7 +155,7 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
     assert_eq!(all[0].peer_map.as_ref().unwrap().len(), 3);
     assert!(statuses(&cluster.members[2].client, "remote,error").await.unwrap().is_empty());
 
-    // If somebody removes a pin directly from the IPFS daemon, `recover` makes it again.
+    // `recover` restores a pin that was removed directly from the IPFS daemon.
     cluster.members[2].ipfs.ipfs(&["pin", "rm", &cid.to_string()]).unwrap();
     cluster.ctl(0, &["recover", &cid.to_string()]).unwrap();
     cluster.until_statuses(&cid, &PINNED).await.unwrap();

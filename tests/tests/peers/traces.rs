@@ -23,7 +23,7 @@ use std::{
     sync::mpsc::{Receiver, channel},
 };
 
-/// Starts a collector. Returns its port and the requests that it gets, each with its first line.
+/// Starts a trace collector. Returns its port and a channel of the received requests, each with its HTTP request line.
 fn collector() -> (u16, Receiver<(String, ExportTraceServiceRequest)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -25,7 +25,7 @@ const LIMIT: Duration = Duration::from_secs(40);
 
 const POLL: Duration = Duration::from_millis(20);
 
-/// How long to wait after the last message, so that it could take effect.
+/// How long to wait after the last message, so that any effect has time to show.
 const AFTERMATH: Duration = Duration::from_secs(3);
 
 /// The methods that untrusted peers may call.
@@ -70,7 +70,7 @@ impl Scene {
             let mut missing = Vec::new();
             for name in ["ping", "freespace", "tag:group"] {
                 let metrics = client.metrics(name).await.unwrap();
-                // A ping describes the IPFS daemon only after that has answered.
+                // A peer's `ping` metric includes `ipfs_id` only once its IPFS daemon has responded.
                 let whole = |value: &str| name != "ping" || value.contains("ipfs_id");
                 let reported = metrics.iter().filter(|metric| whole(&metric.value)).count();
                 missing.extend((reported < 2).then_some(name));
@@ -83,8 +83,8 @@ impl Scene {
         }
     }
 
-    /// Makes the pins. The first one is made through the honest peer. The victim's IPFS daemon never finishes the last
-    /// one.
+    /// Adds the initial pins, the first of them through the honest peer. The victim's IPFS daemon never finishes
+    /// pinning the last.
     async fn pin_some(&self, client: &Client) {
         let honest = client_of(&self.peers[1]).await.unwrap();
         let endless = Script { end: End::Hang, ..Script::default() };
@@ -133,7 +133,7 @@ impl Scene {
         for name in client.metric_names().await.unwrap() {
             for metric in client.metrics(&name).await.unwrap() {
                 let peer = metric.peer.to_string();
-                // Leave out the times: new broadcasts of the same metric change them.
+                // Omit the timestamps, which change with every broadcast of a metric.
                 if ids.contains(&peer.as_str()) {
                     let (value, weight) = (&metric.value, metric.weight);
                     reported.metrics.push(format!("{name} {peer} {value} {weight} {}", metric.valid));
@@ -152,7 +152,7 @@ impl Scene {
         reported
     }
 
-    /// Says whether the victim answers the honest peer a call that is only for trusted peers.
+    /// Returns whether the victim lets the honest peer call an RPC method reserved for trusted peers.
     async fn answers_honest(&self) -> bool {
         let honest = client_of(&self.peers[1]).await.unwrap();
         let status = honest.status(&made_up_cid(0).unwrap(), Scope::Cluster).await.unwrap();
@@ -160,7 +160,7 @@ impl Scene {
         of_victim.is_some_and(|(_, short)| short.status == TrackerStatus::Pinned)
     }
 
-    /// Says whether the victim refuses the same call of an unknown peer.
+    /// Returns whether the victim refuses an unknown peer's call of an RPC method reserved for trusted peers.
     async fn refuses_stranger(&self) -> bool {
         let stranger = RawPeer::meet(&self.secret, self.address()).await.unwrap();
         let method = METHODS.iter().find(|method| method.name == "PinTracker.Status").unwrap();
@@ -172,8 +172,8 @@ impl Scene {
         self.peers[0].swarm_address()
     }
 
-    /// Calls every method, for CIDs that are pinned and one that is not. One protocol's calls name the honest peer, the
-    /// other's the caller itself.
+    /// Calls every RPC method over both RPC protocols, with pinned and unpinned CIDs. The peer ID argument is the
+    /// honest peer's on the first protocol, and the caller's own on the second.
     async fn say_by_calls(&self) {
         let identity = Identity::random();
         let mine = identity.id_bytes();
@@ -187,7 +187,7 @@ impl Scene {
                     let call = method.call(&cid, peer);
                     let call = raw_peer.call(protocol, &call, method.streams);
                     if OPEN.contains(&method.name) {
-                        // For some methods the victim calls this peer back, which never answers. Do not wait for those.
+                        // Time out early: some methods make the victim call back this peer, which never replies.
                         let _ = timeout(Duration::from_secs(1), call).await;
                     } else {
                         let answer = timeout(LIMIT, call).await.unwrap().unwrap();
@@ -196,8 +196,8 @@ impl Scene {
                 }
             }
         }
-        // In an exchange of heads, the caller gets the heads, which gossip sends to everybody anyway. Its own are
-        // ignored.
+        // `Crdt.ExchangeHeads` returns the victim's heads, which are gossiped to everybody anyway. The victim ignores
+        // the caller's heads.
         let heads = [b"ipfs-cluster\0".as_slice(), &field(1, &field(1, &missing_block(1)))].concat();
         let call = [call_to("Crdt.ExchangeHeads"), raw(&heads)].concat();
         let answer = timeout(LIMIT, raw_peer.call(RawPeer::CALLS + 1, &call, false)).await.unwrap().unwrap();
@@ -210,7 +210,7 @@ impl Scene {
         );
     }
 
-    /// Announces heads of blocks that pin a new CID and unpin everything, and broadcasts metrics in the name of others.
+    /// Announces blocks that pin a new CID and unpin everything, and broadcasts metrics that impersonate other peers.
     async fn say_as_heads(&self, before: &StoredState) {
         let forger = Forger::meet(&self.secret, self.address()).await.unwrap();
         let elements = before.elements();
@@ -235,15 +235,14 @@ impl Scene {
         );
     }
 
-    /// Sends one message as a new peer, because the victim may close the connection because of it.
+    /// Sends one message from a new peer, because each message may make the victim close the connection.
     async fn say_once(&self, protocol: Basic, message: &[u8]) {
         let raw_peer = RawPeer::meet(&self.secret, self.address()).await.unwrap();
         raw_peer.become_member().await;
         raw_peer.say_on(protocol, &framed(message)).await.unwrap();
     }
 
-    /// Sends unrequested messages of the other protocols: blocks, records of the DHT, addresses, and forged gossip in
-    /// the honest peer's name.
+    /// Sends unsolicited blocks, DHT records and addresses, and gossip that impersonates the honest peer.
     async fn say_by_protocols(&self) {
         let raw_peer = RawPeer::meet(&self.secret, self.address()).await.unwrap();
         raw_peer.become_member().await;
@@ -268,11 +267,11 @@ impl Scene {
                 [&[8, kind][..], &key, &record, &field(8, &elsewhere), &field(9, &elsewhere)].concat();
             raw_peer.say_on(Basic::Kad, &framed(&message)).await.unwrap();
         }
-        // Identify: the honest peer's key with another address.
+        // An Identify push with the honest peer's public key and a false address.
         let key = [&[8, 1, 0x12, 32][..], &honest[honest.len() - 32..]].concat();
         let push = [field(1, &key), field(2, &[4, 127, 0, 0, 1, 6, 0, 9]), field(5, b"go/1")].concat();
         self.say_once(Basic::IdentifyPush, &push).await;
-        // Gossip in the honest peer's name, without a signature and with a wrong one.
+        // Gossip that impersonates the honest peer, both unsigned and with an invalid signature.
         let heads = field(1, &field(1, &missing_block(4)));
         let metric = metric_of(&honest);
         for (topic, data) in [(heads_topic(), &heads), ("monitor.metrics".to_owned(), &metric)] {
@@ -294,7 +293,7 @@ impl Scene {
     }
 }
 
-/// Returns a metric of a peer that never expires and says that there is no free space.
+/// Encodes a non-expiring metric claiming that `peer` has no free space.
 fn metric_of(peer: &[u8]) -> Vec<u8> {
     let expires = [&[0xd3][..], &i64::MAX.to_be_bytes()].concat();
     [
@@ -318,7 +317,7 @@ async fn messages_of_an_untrusted_member_change_nothing() {
     let mut scene = Scene::start().await;
     let client = scene.run().await;
     scene.pin_some(&client).await;
-    // Read the store now, and compare it at the end. The restart between the two changes nothing in it.
+    // Read the store now, for comparison at the end. Restarting the peer does not modify the store.
     scene.peers[0].stop().unwrap();
     let stored = StoredState::read(scene.peers[0].base()).unwrap();
     scene.peers[1].stop().unwrap();
@@ -334,7 +333,7 @@ async fn messages_of_an_untrusted_member_change_nothing() {
     assert_eq!(scene.reported(&client).await, reported, "{}", scene.peers[0].log_text());
     assert_eq!(scene.mocks[0].calls(Endpoint::PinRm), unpinned);
     assert!(!scene.peers[0].base().join("forgotten_peers").exists());
-    // The victim must have received and rejected messages: its log has their numbers.
+    // The rejection counts in the victim's log prove that the messages did arrive.
     scene.peers[0].stop().unwrap();
     let log = scene.peers[0].log_text();
     for counted in ["broadcasts of heads rejected", "broadcasts of metrics rejected"] {

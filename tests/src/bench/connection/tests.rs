@@ -2,7 +2,7 @@ use super::{Connection, get};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-/// Serves one connection whose answers arrive in writes of `step` bytes.
+/// Returns a connection to a server that sends `answers`, `step` bytes per write.
 async fn served(answers: &'static [u8], step: usize) -> Connection {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();

@@ -1,4 +1,4 @@
-//! Acknowledged pins a second, with a fresh peer for each number of connections.
+//! Measures acknowledged pins per second at several connection counts, each on a fresh peer.
 
 use crate::bench::figures::{Figure, Results};
 use crate::bench::load::{Outcome, Until};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// One pin in this many is read right after its acknowledgement.
 const CHECK_EVERY: u64 = 8;
-/// Length of the probe of the disk before and after each load.
+/// How long to measure the disk's sync rate before and after each load run.
 const PROBE: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
@@ -39,7 +39,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
             results.note(side, &format!("c = 256: PSS peak {:.0} MiB", pss.peak_mib()));
         }
 
-        // The reads are a load of their own, because they would slow down the timed one.
+        // Check read-after-write in a separate run, because the reads would slow down the timed run.
         load.first = outcome.next;
         load.warm_up = Duration::ZERO;
         load.until = Until::Time(stage.settings.load_time().min(Duration::from_secs(3)));

@@ -1,4 +1,4 @@
-//! Acknowledged pins a second on one peer of a cluster, and what each peer writes for a pin.
+//! Measures acknowledged pins per second on one peer of a cluster, and the bytes that each peer writes per pin.
 
 use crate::bench::cluster::{Blocks, Cluster, stop};
 use crate::bench::figures::{Figure, Results};
@@ -8,10 +8,10 @@ use crate::bench::sync_probe;
 use anyhow::{Context, Result, bail};
 use std::time::Duration;
 
-/// Length of the probe of the disk before and after each load.
+/// How long to measure the disk's sync rate before and after each load run.
 const PROBE: Duration = Duration::from_secs(1);
 
-/// The figures of one number of peers: rates at c = 1, 16 and 256, and bytes written.
+/// For each cluster size: the figures for the pin rate with 1, 16 and 256 connections, and for the bytes written.
 const CLUSTERS: [(usize, [Figure; 3], Figure); 3] = [
     (1, [Figure::Agreed1Of1, Figure::Agreed1Of16, Figure::Agreed1Of256], Figure::Agreed1Written),
     (3, [Figure::Agreed3Of1, Figure::Agreed3Of16, Figure::Agreed3Of256], Figure::Agreed3Written),
@@ -50,7 +50,7 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     Ok(())
 }
 
-/// Loads the first peer; returns how many pins were sent, the bytes that all peers wrote meanwhile, and the errors.
+/// Sends pins to the first peer. Returns the number of pins, the bytes written by all peers, and the error count.
 async fn load(
     stage: &Stage<'_>,
     results: &mut Results,

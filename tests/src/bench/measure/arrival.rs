@@ -1,7 +1,7 @@
 //! Measures when the generated pins arrive at a peer.
 //!
-//! Listing all pins is expensive for the peer. So that is only done once the peer has a sample of the pins, spread
-//! evenly from the first to the last, because a peer may learn them in either order.
+//! Listing all pins is expensive for the peer, so a small sample of them is polled first. The sample is spread evenly
+//! over all pins, because a peer may receive them oldest first or newest first.
 
 use crate::bench::cluster::Cluster;
 use crate::bench::connection::{Connection, get};
@@ -15,30 +15,30 @@ use anyhow::{Context, Result, bail};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// Longest wait for all pins. Go peers may announce their heads again only after 2.6 min, and newcomers then fetch
-/// 50 blocks a second.
+/// Timeout for all pins to arrive. A Go peer may take 2.6 min to rebroadcast its heads, and a joining peer then fetches
+/// 50 blocks per second.
 const LIMIT: Duration = Duration::from_secs(1_800);
-/// Pause between two requests for the first pin, or for a pin of the sample: long enough to cost the peer little.
+/// Interval for polling the peer for a pin; long enough to add little load.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 /// Pause between two listings of all pins.
 const LIST_PAUSE: Duration = Duration::from_millis(100);
 /// Pins in the sample.
 const SAMPLE: u64 = 64;
-/// Buffer of a connection. The longest header line must fit.
+/// Read buffer size per connection. The longest header line must fit.
 const BUFFER: usize = 16 * 1024;
 
-/// How long after the daemon's start its pins had arrived.
+/// When pins arrived at a daemon, measured from its start.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Arrival {
-    /// `GET /allocations` listed a pin.
+    /// Time until `GET /allocations` listed any pin.
     pub(super) first: Duration,
-    /// All pins of the sample were found.
+    /// Time until the daemon had all sampled pins.
     pub(super) sample: Duration,
-    /// The first `GET /allocations` with all pins had ended.
+    /// Time until the end of the first `GET /allocations` response that listed all pins.
     pub(super) all: Duration,
 }
 
-/// Watches a daemon until it lists pins 0 to `count` of the sequence `seed`, and nothing else.
+/// Polls a daemon until it lists exactly the first `count` pins generated from `seed`.
 pub(super) async fn watch(daemon: &mut Daemon, api: SocketAddr, seed: u64, count: u64) -> Result<Arrival> {
     let deadline = Instant::now() + LIMIT;
     let check = |daemon: &mut Daemon, what: &str| {
@@ -89,15 +89,15 @@ fn sample(count: u64) -> impl Iterator<Item = u64> {
     (0..size).map(move |number| number * (count - 1) / (size - 1).max(1))
 }
 
-/// Says whether `GET /allocations` lists any pin; only the beginning of the answer is read.
+/// Returns whether `GET /allocations` lists any pin; only the beginning of the answer is read.
 async fn any(api: SocketAddr) -> Result<bool> {
     let mut connection = Connection::open(api, BUFFER).await?;
     let status = connection.send(&get("/allocations")).await?;
     Ok(status == 200 && connection.piece().await?.is_some())
 }
 
-/// Loads pins 0 to `count` onto an empty peer and waits until it lists them. With batching it acknowledges pins before
-/// it writes them.
+/// Adds `count` pins to an empty peer and waits until it lists them. The wait is needed with batching, where pins are
+/// acknowledged before they are written.
 pub(super) async fn fill(
     stage: &Stage<'_>,
     one: &mut RunningPeer,

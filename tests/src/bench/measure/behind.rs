@@ -19,9 +19,9 @@ use std::time::{Duration, Instant};
 const PEERS: usize = 3;
 /// Longest wait for all pins.
 const LIMIT: Duration = Duration::from_secs(1_800);
-/// Pause between two checks of the sample.
+/// Interval for polling the voter for the sampled pins.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
-/// Size of the sample: pins that are checked, spread evenly over those that the voter missed.
+/// Number of pins to poll for, spread evenly over the pins that the voter missed.
 const SAMPLE: u64 = 64;
 const BUFFER: usize = 16 * 1024;
 
@@ -111,9 +111,9 @@ async fn fill(
     Ok(())
 }
 
-/// Waits until the voter shows a sample of the pins; `None` when `limit` passes first. The sample is read from the
-/// latest pin to the earliest. A peer that shows a pin must also show all pins before it, so each older one that is
-/// missing adds 1 to `half`: the pinset was visible though only partly installed.
+/// Waits until the voter has all sampled pins; returns `None` if `limit` elapses first. Reads the newest pin first, and
+/// increments `half` for each pin that is missing although a newer one was found. Such a gap means that the voter
+/// served reads from a partly installed pinset.
 async fn until_all(
     daemon: &mut Daemon,
     api: SocketAddr,

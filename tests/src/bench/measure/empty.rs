@@ -1,4 +1,4 @@
-//! A peer without pins.
+//! Benchmarks of a peer without pins.
 
 use crate::bench::control::Server;
 use crate::bench::figures::{Figure, Results};
@@ -12,7 +12,7 @@ use std::time::Instant;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    // No delay: at every `id` both suites request the IPFS daemon's ID, and its time must not be part of the figure.
+    // Use a stub without delay: each `id` request calls the IPFS daemon, whose latency must not be measured.
     let stub = Server::stub(0.0)?;
     let nobody = cids::text(u64::MAX, 0);
     let (mut inits, mut firsts, mut ids) = (Vec::new(), Vec::new(), Vec::new());

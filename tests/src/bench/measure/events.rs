@@ -1,4 +1,4 @@
-//! Events of a peer under load. The readers' connections are cut again and again, and they continue from their cursors.
+//! Reads the event stream of a peer under load. Readers are repeatedly disconnected, and resume from their cursors.
 
 use crate::bench::connection::{Connection, get, post};
 use crate::bench::figures::{Figure, Results};
@@ -99,12 +99,12 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     one.daemon.stop().await
 }
 
-/// Number of the pin that is changed all the time.
+/// Index of the pin that `change_one` keeps updating.
 const CHANGED: u64 = u64::MAX - 1;
 /// Number of the pin that is added last; its event tells readers to stop.
 const LAST: u64 = u64::MAX;
 
-/// Changes one pin again and again; returns its entity tags in their order.
+/// Updates pin [`CHANGED`] until `stop` is set, and returns its successive entity tags.
 async fn change_one(api: SocketAddr, seed: u64, stop: Arc<AtomicBool>) -> Result<Vec<String>> {
     let mut connection = Connection::open(api, BUFFER).await?;
     let mut tags = Vec::new();
@@ -125,14 +125,14 @@ async fn pin(connection: &mut Connection, seed: u64, index: u64, name: &str) -> 
     Ok(tag.trim_matches('"').to_owned())
 }
 
-/// What a reader has seen.
+/// A reader's record of the events that it has received.
 #[derive(Debug)]
 struct Seen {
-    /// For each pin of the load, whether an event with a status has followed the one that it was pinned.
+    /// For each pin, whether its `pinned` event has been followed by a status event.
     pins: HashMap<[u8; 32], bool>,
     /// The hash of pin [`CHANGED`].
     changed: [u8; 32],
-    /// The entity tags of that pin, as its events named them.
+    /// The entity tags in the events of pin [`CHANGED`], in order.
     tags: Vec<String>,
     /// The hash of pin [`LAST`].
     last: [u8; 32],
@@ -178,14 +178,14 @@ impl Seen {
         } else if is_pinned {
             self.wrong += u64::from(self.pins.insert(digest, false).is_some());
         } else {
-            // A status must not come before the pin.
+            // A status event must not precede the pin's `pinned` event.
             self.wrong += u64::from(self.pins.insert(digest, true).is_none());
         }
         Ok(false)
     }
 }
 
-/// Reads from the oldest event to the last one, with many connections after each other.
+/// Reads all events, starting with the oldest, and reconnects at random intervals.
 async fn read_all(api: SocketAddr, seen: &mut Seen, dice: &mut Dice) -> Result<()> {
     loop {
         let (least, most) = CUT_OFF;
@@ -197,7 +197,7 @@ async fn read_all(api: SocketAddr, seen: &mut Seen, dice: &mut Dice) -> Result<(
     }
 }
 
-/// Reads on one connection until the last event comes (returns true) or the time is `end` (false).
+/// Reads events on one connection. Returns `true` after the last event, or `false` at the deadline `end`.
 async fn read_until(api: SocketAddr, seen: &mut Seen, end: Instant) -> Result<bool> {
     let mut connection = Connection::open(api, BUFFER).await?;
     let cursor = seen.cursor.as_deref().unwrap_or("oldest");

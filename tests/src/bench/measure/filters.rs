@@ -1,4 +1,4 @@
-//! Lists the pins with each status that few pins of the large pinset have, on this peer and on all.
+//! Times local and cluster-wide status listings of the large pinset, with filters that match few pins.
 
 use crate::bench::figures::{Figure, Results};
 use crate::bench::median::median;

@@ -38,7 +38,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     daemon.stop().await
 }
 
-/// Returns the time from `began` until the daemon has no queued pins and uses hardly any CPU.
+/// Returns the time from `began` until the daemon is idle: no queued pins and hardly any CPU use.
 async fn rest_of(daemon: &mut Daemon, began: Instant) -> Result<Duration> {
     let (mut since, mut looks, mut before) = (began.elapsed(), 0, 0.0);
     loop {
@@ -56,7 +56,7 @@ async fn rest_of(daemon: &mut Daemon, began: Instant) -> Result<Duration> {
             looks += 1;
         }
         before = used;
-        // A daemon that is still starting can be idle for a while too, but does not answer yet.
+        // Low CPU use is not enough: the daemon may still be starting. Also require its API to report an empty queue.
         if looks >= RESTFUL {
             if queued(daemon).await.is_ok_and(|queued| !queued) {
                 return Ok(since);

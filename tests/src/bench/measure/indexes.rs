@@ -18,10 +18,10 @@ const KILLS: u64 = 6;
 const LOOK: Duration = Duration::from_millis(20);
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 const LIMIT: Duration = Duration::from_secs(900);
-/// Connections that add pins meanwhile.
+/// Number of connections that add pins during the rebuild.
 const CONNECTIONS: usize = 4;
 
-/// The progress: the name of the index that is being built, and how many pins are in it. `None` when all are ready.
+/// Rebuild progress: the index being built and the number of pins indexed so far. `None` when all indexes are ready.
 type Place = Option<(String, u64)>;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
@@ -46,7 +46,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         let load = Load {
             api: large.peer.api(),
             connections: CONNECTIONS,
-            // Another sequence, so that later measures can add new pins to the large pinset's own one.
+            // Use a different seed, so that later benchmarks can still generate unused CIDs from the main seed.
             seed: seed.wrapping_add(2_000_000 + kills),
             until: Until::Time(Duration::from_secs(600)),
             warm_up: Duration::ZERO,
@@ -59,7 +59,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         let dies = (kills < KILLS).then(|| began + Duration::from_millis(20 + dice.below(longest)));
         before = watch(&daemon, dies).await?;
         up += began.elapsed();
-        // Kill it also when all indexes are ready: only that ends the load.
+        // Kill the daemon even if all indexes are ready, because that is what stops the load generator.
         daemon.kill().await?;
         let pinned = load.finish().await?;
         if before.is_none() {
@@ -73,12 +73,12 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         side,
         &format!("{kills} kills while the indexes were built; pins added meanwhile in the last run: {acks}"),
     );
-    // Later measures need the original pinset.
+    // Discard the modified pinset, so that later benchmarks recreate the original.
     stage.large = None;
     Ok(())
 }
 
-/// Waits until all indexes are ready or the time `dies` has come; returns the progress seen last.
+/// Waits until all indexes are ready, or until the deadline `dies`. Returns the last observed progress.
 async fn watch(daemon: &Daemon, dies: Option<Instant>) -> Result<Place> {
     let began = Instant::now();
     loop {
@@ -91,7 +91,7 @@ async fn watch(daemon: &Daemon, dies: Option<Instant>) -> Result<Place> {
     }
 }
 
-/// Finds the progress: a search by an index that is not ready is answered with 429.
+/// Determines the rebuild progress by searching each index: an index that is not ready yields status 429.
 async fn place(daemon: &Daemon) -> Result<Place> {
     for (index, search) in [
         ("name", "/allocations?name-prefix=bench&limit=1"),
@@ -108,14 +108,14 @@ async fn place(daemon: &Daemon) -> Result<Place> {
     Ok(None)
 }
 
-/// Reads how many pins are in an index: "…: 4096 of 1000000 pins are in it…".
+/// Parses the number of indexed pins from an error such as "…: 4096 of 1000000 pins are in it…".
 fn done(body: &[u8]) -> Result<u64> {
     let text = String::from_utf8_lossy(body);
     let number = text.split(" of ").next().and_then(|text| text.rsplit(' ').next());
     number.and_then(|number| number.parse().ok()).with_context(|| format!("no number of pins in {text}"))
 }
 
-/// Says whether the progress is less than it was before the kill.
+/// Returns whether the progress is less than it was before the kill.
 fn is_behind(found: &Place, before: &Place) -> bool {
     match (found, before) {
         (Some((index, done)), Some((seen, pins))) if index == seen => done < pins,

@@ -1,5 +1,5 @@
-//! Fresh peers of both suites join the same Go peer, in turn. Measures how fast they fetch its history, from the first
-//! pin on.
+//! Measures how fast new peers, ours and Go's in turn, fetch the history of the same Go peer. Timing starts when the
+//! first pin arrives.
 
 use super::arrival;
 use crate::bench::cluster::{Blocks, Cluster};
@@ -18,20 +18,20 @@ use std::time::{Duration, Instant};
 
 /// Longest wait for all pins, several times what it takes Go's peers.
 const ARRIVAL_LIMIT: Duration = Duration::from_secs(300);
-/// How many Go newcomers are tried, because some stop making progress.
+/// Maximum number of attempts with a new Go peer, because Go peers sometimes stall while syncing.
 const TRIES: u32 = 4;
 /// Interval at which peers announce their heads again.
 const REBROADCAST: &str = "10s";
-/// Longest time that a newcomer may need for all pins, when it is killed meanwhile.
+/// Timeout for a joining peer to fetch all pins while it is repeatedly killed.
 const WALK_LIMIT: Duration = Duration::from_secs(1_800);
-/// Pause between two checks of its progress.
+/// Interval for polling the joining peer's progress.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
-/// A kind of history, and the figures measured with it.
+/// The shape of the DAG to fetch, and the figures under which the results are recorded.
 struct Task {
     blocks: Blocks,
-    /// Connections that make the history. With one, each block links to the one before: a chain. With many, blocks
-    /// stand side by side: a wide history.
+    /// Number of connections that add the pins. One connection produces a chain of blocks; many produce a wide DAG of
+    /// concurrent blocks.
     connections: usize,
     count: u64,
     rate: Figure,
@@ -40,8 +40,8 @@ struct Task {
     serving: Figure,
 }
 
-/// Measures blocks of many pins, many blocks side by side, and a chain. Runs once for both suites, when it is Go's
-/// turn.
+/// Measures syncing three DAGs: a batched one, a wide one and a chain. This covers both implementations at once, so it
+/// runs only during the Go suite's pass.
 pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let Some(ours) = stage.ours.filter(|_| stage.suite.side == Side::Go) else { return Ok(()) };
     let settings = stage.settings;
@@ -57,7 +57,7 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
         },
         Task {
             blocks: Blocks::AsSet,
-            // With 256, no Go newcomer was ever seen to get all pins.
+            // With 256 connections, no joining Go peer ever finished syncing.
             connections: 64,
             count: held,
             rate: Figure::JoinWideRate,
@@ -99,7 +99,8 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
     results.record(Side::Ours, task.rate, own);
     results.record(Side::Ours, task.ratio, own / go);
 
-    // Go newcomers now join the Go peer and a peer of ours that has the same pins, in turn. The other peer is stopped.
+    // Compare serving speed: new Go peers sync alternately from the Go peer and from one of ours with the same pins.
+    // Only one of these two sources runs at a time.
     let (other, _) = scene.arrive(ours, &holder.peer, results).await?;
     let RunningPeer { peer: own_peer, stub: _own_stub, daemon } = other;
     daemon.stop().await?;
@@ -131,9 +132,9 @@ struct Scene<'a> {
 }
 
 impl Scene<'_> {
-    /// Starts a fresh peer that joins a holder, and waits until it has all pins. Returns it, and how many pins a second
-    /// came after the first one. Go peers sometimes stop in the middle and wait for ever. Then another one is tried. If
-    /// the last try fails too, its rate is that of the pins that came before the limit.
+    /// Starts a new peer that joins `holder`, and waits until it has all pins. Returns the peer and its rate in pins
+    /// per second, timed from the first pin. A Go peer that stalls is replaced by a new one. If the last attempt stalls
+    /// too, the rate is computed from the pins received before the timeout.
     async fn arrive(
         &self,
         suite: &Suite,
@@ -154,7 +155,7 @@ impl Scene<'_> {
                     bail!("{count} pins did not come to a peer of {}", suite.side.title());
                 }
                 if left == 0 {
-                    // Its real rate is unknown: use the pins that came in this time.
+                    // The peer never finished, so estimate its rate from the pins received before the timeout.
                     return Ok((
                         RunningPeer { daemon, peer, stub },
                         had as f64 / ARRIVAL_LIMIT.as_secs_f64(),
@@ -182,16 +183,16 @@ impl Scene<'_> {
     }
 }
 
-/// Makes a cluster whose peers announce their heads often. A Go peer does so only at intervals, and a newcomer has to
-/// wait for it.
+/// Creates a cluster with a short rebroadcast interval. A joining peer learns a Go peer's heads only from the next
+/// rebroadcast.
 fn cluster<'a>(stage: &'a Stage<'_>, blocks: Blocks) -> Result<Cluster<'a>> {
     let mut cluster = Cluster::new(stage, blocks)?;
     cluster.set("CLUSTER_CRDT_REBROADCASTINTERVAL", REBROADCAST.to_owned());
     Ok(cluster)
 }
 
-/// Kills a fresh peer of ours again and again while it fetches the pinset of a Go peer. When it has all pins, compares
-/// the exports of both. Runs when it is Go's turn.
+/// Repeatedly kills a new peer of ours while it fetches the pinset of a Go peer, then compares the exports of both.
+/// Runs only during the Go suite's pass.
 pub(super) async fn kills(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let Some(ours) = stage.ours.filter(|_| stage.suite.side == Side::Go) else { return Ok(()) };
     let settings = stage.settings;
@@ -247,7 +248,7 @@ async fn listed(daemon: &Daemon) -> Result<usize> {
     Ok(memchr::memchr_iter(b'\n', &body).count())
 }
 
-/// Returns how many elements a peer of ours has, by its `/health/crdt`.
+/// Returns the number of CRDT elements that one of our peers reports at `/health/crdt`.
 async fn elements(daemon: &Daemon) -> Result<u64> {
     let (status, body) = daemon.fetch("/health/crdt", WALK_LIMIT).await?;
     let health: serde_json::Value = serde_json::from_slice(&body)?;
@@ -268,7 +269,7 @@ async fn export(peer: &Peer) -> Result<Vec<Vec<u8>>> {
     Ok(exported)
 }
 
-/// Counts the lines that only one of two sorted lists has. Duplicates count through the difference in length.
+/// Counts the lines that appear in only one of two sorted lists. Duplicate lines are detected by comparing lengths.
 fn differences(left: &[Vec<u8>], right: &[Vec<u8>]) -> usize {
     let missing = |from: &[Vec<u8>], other: &[Vec<u8>]| {
         from.iter().filter(|line| other.binary_search(line).is_err()).count()

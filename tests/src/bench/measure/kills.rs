@@ -10,7 +10,7 @@ use cluster_testkit::dice::Dice;
 use std::collections::HashSet;
 use std::time::Duration;
 
-/// Connections of the load that each kill ends.
+/// Number of connections that are sending pins when the daemon is killed.
 const CONNECTIONS: usize = 16;
 const READ_LIMIT: Duration = Duration::from_secs(900);
 

@@ -122,7 +122,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         ),
     );
     daemon.stop().await?;
-    // Later measures need the original pinset.
+    // Discard the modified pinset, so that later benchmarks recreate the original.
     stage.large = None;
     Ok(())
 }
@@ -139,8 +139,8 @@ struct Client {
 }
 
 impl Client {
-    /// Sends a request whenever one is due. Latency counts from the time at which the request was due, even if a slow
-    /// answer before it delayed the sending.
+    /// Sends requests on a fixed schedule. Latency is measured from the scheduled time, even if a slow earlier response
+    /// delayed the request.
     async fn run(self, mut connection: Connection) -> Share {
         let pause = Duration::from_secs(1) * CONNECTIONS / RATE;
         let mut due = self.began + pause * self.number / CONNECTIONS;

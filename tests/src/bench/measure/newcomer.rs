@@ -1,4 +1,4 @@
-//! Times how long a fresh peer that joins another one takes, from its start, to have the first pin and all pins.
+//! Measures how long a newly joined peer takes to receive the first pin, and all pins.
 
 use super::arrival::{self, Arrival};
 use crate::bench::cluster::{BATCH, Blocks, Cluster};
@@ -9,7 +9,7 @@ use crate::bench::procfs;
 use crate::bench::stage::{Stage, settle};
 use anyhow::{Context, Result};
 
-/// The pins that the newcomer fetches, and the figures measured.
+/// The pinset that the joining peer fetches, and the figures under which the results are recorded.
 struct Task {
     blocks: Blocks,
     connections: usize,
@@ -35,7 +35,7 @@ pub(super) async fn batched(stage: &Stage<'_>, results: &mut Results) -> Result<
 pub(super) async fn chained(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let task = Task {
         blocks: Blocks::AsSet,
-        // One after the other: pins that arrive together may share a block.
+        // Use a single connection, because concurrent pins may end up in the same block.
         connections: 1,
         count: stage.settings.chained(),
         first: Figure::ChainFirst,
@@ -77,7 +77,7 @@ async fn run(stage: &Stage<'_>, results: &mut Results, task: &Task) -> Result<()
     holder.daemon.stop().await
 }
 
-/// Starts a fresh peer that joins the holder. Returns when it had the pins, the CPU time that it used in seconds, and
+/// Starts a new peer that joins `holder`. Returns the arrival times of the pins, the peer's CPU time in seconds, and
 /// its peak memory in MiB.
 async fn newcomer(
     cluster: &Cluster<'_>,
@@ -85,7 +85,7 @@ async fn newcomer(
     holder: &Peer,
     count: u64,
 ) -> Result<(Arrival, f64, f64)> {
-    // The stand-in must live as long as the peer.
+    // Keep the stub IPFS daemon alive as long as the peer.
     let (peer, _stub) = cluster.peer(&[holder], stage.settings.delay).await?;
     let mut daemon = peer.start()?;
     let arrival = arrival::watch(&mut daemon, peer.api(), stage.settings.seed, count).await?;

@@ -45,7 +45,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     results.record(side, Figure::OntoStalls, outcome.stalls as f64);
     results.record(side, Figure::OntoErrors, outcome.errors as f64);
     daemon.kill().await?;
-    // Later measures need the original pinset.
+    // Discard the modified pinset, so that later benchmarks recreate the original.
     stage.large = None;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Pages of searches over the large pinset, and the list of all pins, also while pins are added.
+//! Times paginated searches and full listings of the large pinset, including listings during concurrent writes.
 
 use crate::bench::connection::{Connection, get};
 use crate::bench::figures::{Figure, Results};
@@ -14,11 +14,11 @@ use anyhow::{Context, Result, bail, ensure};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// Entries of a page: the most that the API allows.
+/// Page size: the maximum that the API allows.
 const PAGE: u64 = 1_000;
-/// Pages requested of each search; after its last page a search starts again.
+/// Number of pages to request per search. A search with fewer pages is restarted from its first page.
 const PAGES: u64 = 500;
-/// Pins added while all pins are listed.
+/// Number of pins to add during a full listing.
 const WRITES: u64 = 5_000;
 const LIMIT: Duration = Duration::from_secs(900);
 const BUFFER: usize = 64 * 1024;
@@ -90,7 +90,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     );
     ensure!(written.errors == 0, "pins failed: {}", written.describe());
     daemon.stop().await?;
-    // Later measures need the original pinset.
+    // Discard the modified pinset, so that later benchmarks recreate the original.
     stage.large = None;
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! Times how long it takes until a pin made on one of three peers is visible on another, and until all three report it as
-//! pinned. The cluster is idle, and there is one pin at a time.
+//! Measures the time until a pin made on one of three peers is visible on another, and until all three report it as
+//! pinned. Pins are made one at a time, in an otherwise idle cluster.
 
 use crate::bench::cluster::{Blocks, Cluster, stop};
 use crate::bench::connection::{Connection, get, post};
@@ -11,18 +11,17 @@ use anyhow::{Context, Result, bail};
 use std::time::{Duration, Instant};
 
 const PEERS: usize = 3;
-/// How the answer says that one peer has the pin.
+/// Appears in a status response once for each peer that has pinned the CID.
 const PINNED: &[u8] = br#""status":"pinned""#;
-/// Pins before the timed ones, so that connections and caches are warm.
+/// Number of untimed pins that warm up connections and caches.
 const WARM_UP: u64 = 20;
 /// Longest wait for one pin. Go peers may announce their heads again only after 2.6 min.
 const LIMIT: Duration = Duration::from_secs(300);
-/// Pause between two reads of the pin. The whole thread sleeps: the runtime's timer is coarser, and nothing else runs
-/// meanwhile.
+/// Interval for polling the pin. A blocking sleep is used: Tokio's timer is too coarse, and no other task needs to run.
 const LOOK_PAUSE: Duration = Duration::from_micros(500);
 /// Pause between two pins.
 const PIN_PAUSE: Duration = Duration::from_millis(50);
-/// Buffer of a connection. The longest header line must fit.
+/// Read buffer size per connection. The longest header line must fit.
 const BUFFER: usize = 16 * 1024;
 
 pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
@@ -78,7 +77,7 @@ struct Path {
     to: Connection,
 }
 
-/// Times since a pin was sent.
+/// Latencies, measured from sending the pin request.
 struct Times {
     acked: Duration,
     seen: Duration,
@@ -136,7 +135,7 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    /// Answers with each status in turn, and then always with the last one.
+    /// A handler that responds with each HTTP status in turn, then keeps repeating the last.
     #[derive(Debug, Clone)]
     struct InTurn(&'static [&'static str], Arc<AtomicU32>);
 

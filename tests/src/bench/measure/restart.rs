@@ -1,4 +1,4 @@
-//! Times how long the daemon takes, from its start on the large pinset, to give its first correct answer.
+//! Measures the time from daemon startup to the first correct response, with a large pinset.
 
 use crate::bench::figures::{Figure, Results};
 use crate::bench::load::Until;
@@ -22,7 +22,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
     let mut stops = Vec::new();
     for _ in 0..settings.slow_repeats() {
-        // Stop it only when it is idle: the figure is for the start after an orderly stop.
+        // Let the daemon become idle first: this figure measures startup after a clean shutdown.
         settle(&mut daemon).await?;
         daemon.stop().await?;
         daemon = large.peer.start()?;
@@ -34,7 +34,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     for round in 0..settings.slow_repeats() as u64 {
         let mut load = template.clone();
         load.api = large.peer.api();
-        // Another sequence, so that later measures can add new pins to the large pinset's own one.
+        // Use a different seed, so that later benchmarks can still generate unused CIDs from the main seed.
         load.seed = settings.seed.wrapping_add(1_000_000 + round);
         load.until = Until::Time(Duration::from_secs(600));
         let running = load.start().await?;

@@ -1,4 +1,4 @@
-//! Streams the status of every pin on all three peers from one of them.
+//! Times a cluster-wide status listing of all pins in a three-peer cluster.
 
 use super::arrival;
 use crate::bench::cluster::{BATCH, Blocks, Cluster, stop};

@@ -22,7 +22,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     }
     let began = Instant::now();
     let start = one.stub.calls("pin/add").await?;
-    // Leave out the last twentieth: such a short queue no longer keeps all workers busy.
+    // Exclude the last 5 % of the pins: by then the queue is too short to keep all workers busy.
     let enough = count - count / 20;
     if start >= enough {
         bail!("the queue was empty before it could be watched ({start} of {count}): use a larger --queued");

@@ -8,13 +8,13 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// How many calls can wait for the exact delay: more than any peer has in flight. Any more calls use Tokio's timer.
+/// Capacity of the delay queue, more than any peer has calls in flight. On overflow, calls fall back to Tokio's timer.
 const WAITING: usize = 4_096;
 
 type Waiter = (Instant, oneshot::Sender<()>);
 
-/// Delays calls. Because all wait equally long, they leave in the order in which they came, and one thread can release
-/// them one after the other.
+/// Delays calls by a fixed time. Their deadlines are in arrival order, so one thread can release them from a FIFO
+/// queue.
 #[derive(Debug, Clone)]
 pub(super) struct DelayLine {
     micros: Arc<AtomicU64>,

@@ -12,7 +12,7 @@ pub(super) enum Mode {
 }
 
 impl Mode {
-    /// Returns Kubo's name for it.
+    /// Returns Kubo's name for this pin type.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Recursive => "recursive",
@@ -51,12 +51,12 @@ impl Root {
 #[derive(Debug, Default)]
 pub(super) struct Pins {
     raw: HashSet<[u8; 32]>,
-    /// Direct pins, and CIDs of another kind. There are few.
+    /// Direct pins, and CIDs not in the load generator's format. Both are rare.
     other: HashMap<String, Mode>,
 }
 
 impl Pins {
-    /// Returns how many there are.
+    /// Returns the number of pins.
     pub(super) fn len(&self) -> usize {
         self.raw.len() + self.other.len()
     }
@@ -93,7 +93,7 @@ impl Pins {
         self.raw.extend((first..first + count).map(|index| cids::digest(seed, index)));
     }
 
-    /// Copies the list as it is now.
+    /// Returns a copy of the current pins, optionally filtered by mode.
     pub(super) fn snapshot(&self, wanted: Option<Mode>) -> Vec<(Root, Mode)> {
         let raw = self.raw.iter().map(|digest| (Root::Raw(*digest), Mode::Recursive));
         let other = self.other.iter().map(|(text, mode)| (Root::Other(text.clone()), *mode));

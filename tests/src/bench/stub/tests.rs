@@ -90,6 +90,6 @@ async fn waiting_calls_leave_together() {
     for call in waiting {
         call.await.unwrap();
     }
-    // One after the other they would take five seconds.
+    // The calls must be delayed concurrently: in sequence they would take five seconds.
     assert!(began.elapsed() >= Duration::from_millis(50) && began.elapsed() < Duration::from_secs(2));
 }

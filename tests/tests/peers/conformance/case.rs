@@ -1,4 +1,4 @@
-//! The format of the cases, and the code that runs their steps.
+//! The file format of the conformance test cases, and the code that runs their steps.
 
 use anyhow::{Context, Result, ensure};
 use cluster_testkit::{
@@ -18,7 +18,7 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-/// How long a step with `until` may take, and how long a connection of `raw` may stay open.
+/// Timeout for a step with `until` to succeed, and for the connection of a `raw` step to close.
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// Pause between two runs of a step with `until` or `steady`.
@@ -33,14 +33,14 @@ struct Cases {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Case {
-    /// The row that it tests.
+    /// The table row in `docs/reference` that this case tests.
     pub(crate) row: String,
-    /// The settings of the peer, in files whose cases each have their own peer.
+    /// The peer's settings. Used only in case files that start a new peer for each case.
     #[serde(default)]
     pub(crate) peer: Settings,
     /// A second peer of the same cluster, which joins the first one.
     pub(crate) other: Option<Settings>,
-    /// Tests in Rust that cover the row when a case cannot, each as `file::function`.
+    /// Rust tests, each as `file::function`, that cover behaviour which cannot be tested with steps.
     #[serde(default)]
     pub(crate) proved_by: Vec<String>,
     #[serde(default)]
@@ -62,10 +62,10 @@ pub(crate) struct Settings {
     /// More arguments for `daemon`.
     #[serde(default)]
     pub(crate) arguments: Vec<String>,
-    /// Whether a step starts the peer, not the test itself.
+    /// If set, the peer is not started until a `start` step.
     #[serde(default)]
     pub(crate) stopped: bool,
-    /// Whether the second peer does not join the first one.
+    /// If set on the second peer, it does not join the first.
     #[serde(default)]
     pub(crate) alone: bool,
     /// The peer ID of its IPFS daemon.
@@ -73,10 +73,10 @@ pub(crate) struct Settings {
     /// Calls that its IPFS daemon never answers.
     #[serde(default)]
     pub(crate) mute: Vec<String>,
-    /// Calls that its IPFS daemon fails.
+    /// RPC calls to which the mock IPFS daemon responds with an error.
     #[serde(default)]
     pub(crate) broken: Vec<String>,
-    /// Parts of the error with which the peer must refuse to start. Such a case has no steps.
+    /// If not empty, the peer must fail to start, with an error containing these strings. Such a case has no steps.
     #[serde(default)]
     pub(crate) refused: Vec<String>,
 }
@@ -98,7 +98,7 @@ pub(crate) struct Step {
     #[serde(default)]
     reply_lacks: Vec<String>,
     status: Option<u16>,
-    /// Bytes to send on a new connection. The output is everything that comes until its end.
+    /// Bytes to send on a new connection. The step's output is everything received until the connection closes.
     raw: Option<String>,
     /// The connection of `raw` must still be open after this many seconds.
     held: Option<u64>,
@@ -120,9 +120,9 @@ pub(crate) struct Step {
     /// Reads the peer's log.
     #[serde(default)]
     log: bool,
-    /// Returns how often the IPFS daemon got this call.
+    /// Counts the requests that the mock IPFS daemon has received for this RPC endpoint.
     calls: Option<String>,
-    /// The least number of these calls.
+    /// The minimum expected count for `calls`.
     at_least: Option<u64>,
     /// Starts the peer.
     #[serde(default)]
@@ -133,7 +133,7 @@ pub(crate) struct Step {
     /// Whether the step is for the second peer.
     #[serde(default)]
     other: bool,
-    /// The whole output, without the last line break if it is an HTTP answer.
+    /// The exact expected output. For an HTTP response, omit the trailing newline.
     equals: Option<String>,
     /// Texts that the output must contain.
     #[serde(default)]
@@ -149,7 +149,7 @@ pub(crate) struct Step {
     /// Expected values, by JSON pointer, in the first JSON value of the output. The text "null" stands for null.
     #[serde(default)]
     json: BTreeMap<String, toml::Value>,
-    /// Times in nanoseconds, by JSON pointer. Each may be at most this many seconds in the future.
+    /// Maps the JSON pointer of a nanosecond timestamp in the output to how many seconds in the future it may be.
     #[serde(default)]
     within: BTreeMap<String, u64>,
     /// Repeat the step until its result is as expected.
@@ -173,13 +173,13 @@ impl Outcome {
     }
 }
 
-/// A peer that steps use, with its IPFS daemon if that is a mock.
+/// A peer that steps run against, and its mock IPFS daemon if it has one.
 pub(crate) struct Player<'a> {
     pub(crate) service: &'a mut Service,
     pub(crate) mock: Option<&'a MockKubo>,
 }
 
-/// The peers and names that the steps of a case use.
+/// The context in which a case's steps run: the peers and the placeholder values.
 #[derive(Default)]
 pub(crate) struct Stage<'a> {
     /// Values that replace `{name}` in the texts of a step.
@@ -203,7 +203,7 @@ pub(crate) fn cases(file: &str, rows: &[&str]) -> Vec<Case> {
     cases.case
 }
 
-/// Says whether a test in `proved_by` exists.
+/// Returns whether a test in `proved_by` exists.
 pub(crate) fn is_there(test: &str) -> bool {
     let Some((file, function)) = test.split_once("::") else { return false };
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");

@@ -14,7 +14,7 @@ use tokio::{runtime::Handle, sync::Semaphore, task::JoinSet};
 /// How many cases run at the same time.
 const AT_ONCE: usize = 4;
 
-/// Returns the mock's name for a call of Kubo's RPC.
+/// Maps the path of a Kubo RPC call to the mock's [`Endpoint`].
 pub(crate) fn endpoint(path: &str) -> Endpoint {
     match path {
         "id" => Endpoint::Id,
