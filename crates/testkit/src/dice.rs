@@ -12,7 +12,7 @@ impl Dice {
         Self { state: seed }
     }
 
-    /// Starts an independent sequence for part `index` of a larger run with the seed `seed`.
+    /// Derives a generator from `seed` and `index`, so that each part of a run has its own independent sequence.
     pub fn part(seed: u64, index: u64) -> Self {
         let mut outer = Self::new(seed ^ index.wrapping_mul(0xd134_2543_de82_ef95));
         Self::new(outer.next_u64())
@@ -37,7 +37,7 @@ impl Dice {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }
 
-    /// Returns true in `percent` of 100 cases.
+    /// Returns true with a probability of `percent` / 100.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }

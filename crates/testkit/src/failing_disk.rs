@@ -9,19 +9,18 @@ use std::{
 
 /// Size of the disk that fails, in bytes. Only written data takes space.
 const DISK_LEN: u64 = 256 * 1024 * 1024;
-/// Size of the outer disk, in bytes. It stores the failing disk as a file, and copies of that file.
+/// Size in bytes of the outer file system, which holds the failing disk's image file and copies of the image.
 const OUTER_LEN: u64 = 8 * DISK_LEN;
 
-/// An ext4 file system whose disk can be made to refuse every write, as a dying disk does. The system's cache then
-/// still has the data that the disk lacks, and a sync reports the failure only once for each open file.
+/// An ext4 file system whose disk can be made to fail every write, like a dying disk. The unwritten data then stays in
+/// the page cache, and `fsync` reports the failure only once per open file.
 ///
-/// The disk is a file on another ext4 file system. While that file is marked as immutable, the disk's driver cannot
-/// write to it.
+/// The disk is a loop device, backed by an image file on another ext4 file system. Marking the image as immutable makes
+/// the device's writes fail.
 #[derive(Debug)]
 pub struct FailingDisk {
     disk: Mounted,
-    // Must be declared after `disk`, whose file is on this one. Fields are dropped in order, so `disk` is unmounted
-    // first.
+    // Holds the image file of `disk`. Must be declared after `disk`, so that `disk` is dropped (unmounted) first.
     outer: Mounted,
     _parent: tempfile::TempDir,
 }
@@ -44,12 +43,12 @@ impl FailingDisk {
         &self.disk.folder
     }
 
-    /// Makes every write fail from now on. What was written before is on the disk.
+    /// Flushes pending writes to the disk, then makes all further writes fail.
     ///
     /// # Errors
     /// If the disk's file cannot be made immutable.
     pub fn fail(&self) -> Result<()> {
-        // Write everything out first. If the file system could not write its own data, it would stop working for good.
+        // Sync first: ext4 stops working permanently if it fails to write its own metadata.
         rustix::fs::syncfs(File::open(self.folder())?)?;
         run("chattr", &["+i"], &[&self.disk.image])
     }
@@ -62,7 +61,7 @@ impl FailingDisk {
         run("chattr", &["-i"], &[&self.disk.image])
     }
 
-    /// Mounts a copy of the disk as a power cut would leave it now: without data that is only in the system's cache.
+    /// Mounts a copy of the disk as a power cut would leave it now, without data that is only in the page cache.
     ///
     /// # Errors
     /// If the copy cannot be made.
@@ -88,18 +87,18 @@ pub struct Mounted {
 }
 
 impl Mounted {
-    /// Returns where it is mounted.
+    /// Returns the mount point.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Makes a file system of `len` bytes, in a file beside `folder`, and mounts it on `folder`, which must not exist
-    /// yet.
+    /// Creates a file system image of `len` bytes next to `folder`, and mounts it. `folder` is the mount point, and
+    /// must not exist yet.
     fn make(folder: &Path, len: u64) -> Result<Option<Self>> {
         let image = folder.with_extension("image");
         File::create(&image)?.set_len(len)?;
-        // Write all tables now. By default the system writes some of them later in the background, perhaps while the
-        // disk fails.
+        // Initialize the inode tables and the journal now. By default the kernel does that lazily in the background,
+        // possibly while the test is making writes fail.
         let made = run("mkfs.ext4", &["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0"], &[&image]);
         match made.and_then(|()| Self::mount(image, folder.to_owned())) {
             Ok(mounted) => Ok(Some(mounted)),
@@ -112,7 +111,7 @@ impl Mounted {
 
     fn mount(image: PathBuf, folder: PathBuf) -> Result<Self> {
         std::fs::create_dir(&folder)?;
-        // A long interval, so that the file system writes its journal when a program syncs, not every five seconds.
+        // With `commit=300`, ext4 commits its journal only when a program syncs, rather than every five seconds.
         run("mount", &["-o", "loop,commit=300"], &[&image, &folder])?;
         Ok(Self { image, folder })
     }
@@ -121,8 +120,7 @@ impl Mounted {
 impl Drop for Mounted {
     fn drop(&mut self) {
         if run("umount", &[], &[&self.folder]).is_err() {
-            // After a failed test, files may still be open. The system then unmounts the file system once they are
-            // closed.
+            // A failed test may leave files open. `--lazy` defers the unmount until they are closed.
             let _ = run("umount", &["--lazy"], &[&self.folder]);
         }
     }

@@ -27,7 +27,7 @@ struct Shared {
 }
 
 impl FileServer {
-    /// Starts to serve a text.
+    /// Starts a server that responds to every request with `text`.
     ///
     /// # Errors
     /// If there is no free port.
@@ -45,7 +45,7 @@ impl FileServer {
         format!("http://{}{path}", self.address)
     }
 
-    /// Serves another text from now on.
+    /// Replaces the served content with `text`.
     pub fn serve(&self, text: &str) {
         self.answer("200 OK", &[], text);
     }
@@ -74,8 +74,8 @@ impl FileServer {
     pub fn shut(&mut self) {
         if let Some(thread) = self.thread.take() {
             self.shared.shut.store(true, Ordering::SeqCst);
-            // The thread waits for connections, so wake it with one. If it has ended already, connecting fails, which
-            // does not matter.
+            // Connect once to wake the server thread, which is blocked in `accept`. An error only means that the thread
+            // has already exited.
             let _ = TcpStream::connect(self.address);
             let _ = thread.join();
         }

@@ -33,10 +33,10 @@ use tokio::sync::Notify;
 /// The default name of clusters.
 const CLUSTER_NAME: &str = "ipfs-cluster";
 
-/// How long connecting to the victim may take, including the exchange of topics that follows.
+/// Timeout for connecting to the peer under test and receiving its gossip subscriptions.
 const MEET_LIMIT: Duration = Duration::from_secs(20);
 
-/// How many messages are published before a pause, in which the queue to the victim can drain.
+/// Number of messages to publish in a row before pausing to let the send queue drain.
 const BURST: u64 = 50;
 
 /// The length of the pause after [`BURST`] messages.
@@ -47,7 +47,8 @@ pub fn heads_topic() -> String {
     cluster_swarm::heads_topic(CLUSTER_NAME)
 }
 
-/// Publishes as fast as possible, until `count` messages were sent. Messages that the full queue dropped do not count.
+/// Publishes as fast as possible until `count` messages have been sent, not counting messages dropped because the send
+/// queue was full.
 async fn flood(count: u64, dropped: impl Fn() -> u64, publish: impl Fn(u64)) {
     let (before, mut published) = (dropped(), 0);
     while published < count + (dropped() - before) {
@@ -79,8 +80,8 @@ fn victim(address: &str) -> Result<(PeerId, Multiaddr)> {
     }
 }
 
-/// Puts any bytes into the value of a metric, because the host publishes only metrics. It encodes them with
-/// [`metric_bytes`], so that exactly these bytes are sent.
+/// Wraps raw bytes in a `Metric`, because the host accepts only that type for the metrics topic. The host's encoder,
+/// [`metric_bytes`], unwraps the bytes again, so they are sent unchanged.
 fn metric_of(peer: PeerId, bytes: Vec<u8>) -> Metric {
     Metric {
         name: String::new(),
@@ -94,13 +95,13 @@ fn metric_of(peer: PeerId, bytes: Vec<u8>) -> Metric {
     }
 }
 
-/// Returns the bytes of a metric from [`metric_of`].
+/// Extracts the raw bytes that [`metric_of`] wrapped.
 fn metric_bytes(metric: &Metric) -> Vec<u8> {
     metric.value.chars().map(|byte| byte as u8).collect()
 }
 
-/// Decodes a received metric, but only its peer ID. All its bytes become the value, as in [`metric_of`]. The peer ID
-/// comes after `KEY` and a length of two bytes (reference/wire-protocol.md#metric-messages).
+/// Wraps a received metric message with [`metric_of`]. Only the peer ID is decoded; it follows `KEY` and a two-byte
+/// length (reference/wire-protocol.md#metric-messages).
 fn read_metric(bytes: &[u8]) -> Option<Metric> {
     const KEY: &[u8] = b"\xa1p\xda";
     let at = bytes.windows(KEY.len()).position(|window| window == KEY)? + KEY.len();
@@ -109,7 +110,7 @@ fn read_metric(bytes: &[u8]) -> Option<Metric> {
     Some(metric_of(PeerId::from_bytes(peer).ok()?, bytes.to_vec()))
 }
 
-/// A published message, as its author wrote it.
+/// The raw payload of a received gossip message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Heard {
     /// Announced heads.
@@ -121,7 +122,7 @@ pub enum Heard {
 /// How many messages are recorded. Later ones are ignored, so that a flood does not fill the memory.
 const MAX_HEARD: usize = 100_000;
 
-/// Notices when the victim subscribes to metrics, and records all published messages. Forwards none of them.
+/// Records incoming gossip messages without forwarding them, and signals when `victim` subscribes to metrics.
 struct GossipRecorder {
     victim: PeerId,
     listens: Notify,
@@ -133,7 +134,7 @@ impl GossipRecorder {
         Arc::new(Self { victim, listens: Notify::new(), heard: Mutex::default() })
     }
 
-    /// Connects to the victim, and waits until it gets what this peer publishes.
+    /// Connects to the victim, and waits until it has subscribed to the metrics topic.
     async fn meet(&self, network: &dyn Network, address: Multiaddr) -> Result<()> {
         let met = async {
             network.connect(self.victim, vec![address]).await?;

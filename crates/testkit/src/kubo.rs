@@ -12,10 +12,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a daemon may take until its RPC answers.
+/// How long to wait for a starting daemon's RPC API to respond.
 const START_LIMIT: Duration = Duration::from_secs(60);
 
-/// How long a daemon may take to stop by itself.
+/// How long to wait for a graceful shutdown before killing the daemon.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 
 /// Folder of the Go module that says which version of Kubo is built.
@@ -29,11 +29,11 @@ const PACKAGE: &str = "github.com/ipfs/kubo/cmd/ipfs";
 pub struct KuboBinary(PathBuf);
 
 impl KuboBinary {
-    /// Returns the given program, or else the one that `IPFS_BIN` names. Without either, uses Go to build the
-    /// version that `tests/kubo` names, unless it is already in the target folder.
+    /// Locates the `ipfs` binary: `given` if set, otherwise `$IPFS_BIN`. If neither is set, builds the Kubo version
+    /// specified in `tests/kubo` with Go, and caches it in the target folder.
     ///
     /// # Errors
-    /// If there is neither a program nor Go. The error says how to get one.
+    /// If no binary is found and Go is not installed. The error explains how to get Kubo.
     pub fn find_or_build(given: Option<&Path>) -> Result<Self> {
         let named = std::env::var_os("IPFS_BIN").map(PathBuf::from);
         if let Some(path) = given.map(Path::to_owned).or(named) {
@@ -131,8 +131,7 @@ fn target_folder() -> Result<PathBuf> {
 pub struct Kubo {
     program: PathBuf,
     folder: tempfile::TempDir,
-    /// A command with its arguments through which the daemon is started. If this is empty, the daemon is started
-    /// directly.
+    /// A wrapper command, with arguments, to prefix to the daemon's command line. Empty to run the daemon directly.
     launcher: Vec<String>,
     child: Option<Child>,
     api: String,
@@ -146,14 +145,14 @@ impl Kubo {
     pub fn start(binary: &KuboBinary) -> Result<Self> {
         let mut kubo = Self::init(binary, &[])?;
         kubo.run()?;
-        // Keep the port for later starts, because the configuration of a peer contains it.
+        // Reuse this API port on restarts, because the cluster peer's configuration refers to it.
         let api = kubo.api.clone();
         kubo.ipfs(&["config", "Addresses.API", &api])?;
         Ok(kubo)
     }
 
-    /// As [`Kubo::start`], but through another command, which must replace itself by the daemon, as `ip netns exec`
-    /// does. The RPC and the swarm listen on the given addresses, on their usual ports.
+    /// Like [`Kubo::start`], but uses a wrapper command such as `ip netns exec`, which must `exec` the daemon. The RPC
+    /// API and the swarm listen on the given addresses, on their default ports.
     ///
     /// # Errors
     /// If the daemon does not start in time.
@@ -220,7 +219,7 @@ impl Kubo {
     /// If it does not start in time.
     pub fn run(&mut self) -> Result<()> {
         let file = self.folder.path().join("repo/api");
-        // Remove the address of the last run, which a killed daemon leaves behind.
+        // A killed daemon leaves a stale `api` address file behind.
         let _ = fs::remove_file(&file);
         let log = File::create(self.folder.path().join("log"))?;
         let child = self.daemon().stdout(log.try_clone()?).stderr(log).spawn();
@@ -250,7 +249,7 @@ impl Kubo {
     /// Returns the URL of the gateway. Its port changes with every start.
     ///
     /// # Errors
-    /// If the daemon has none.
+    /// If the daemon has no gateway.
     pub fn gateway(&self) -> Result<String> {
         let file = self.repo_path().join("gateway");
         let url = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
@@ -292,7 +291,7 @@ impl Kubo {
         self.add(&file)
     }
 
-    /// Writes everything below a CID into a CAR file.
+    /// Exports the DAG rooted at `cid` to a CAR file.
     ///
     /// # Errors
     /// If the daemon fails.
@@ -319,7 +318,7 @@ impl Kubo {
         Ok(output.stdout)
     }
 
-    /// Lists the CIDs that are pinned in one way (`recursive`, `direct`).
+    /// Lists the CIDs whose pin type is `kind` (`recursive` or `direct`).
     ///
     /// # Errors
     /// If the daemon fails.
@@ -331,7 +330,7 @@ impl Kubo {
     /// Connects this daemon to another, so that it finds the other's content.
     ///
     /// # Errors
-    /// If one of them fails.
+    /// If the `ipfs` command fails for either daemon.
     pub fn connect(&self, other: &Self) -> Result<()> {
         let addresses = other.ipfs(&["id", "--format=<addrs>"])?;
         let address = addresses.lines().next().context("the other daemon listens nowhere")?;
@@ -341,7 +340,7 @@ impl Kubo {
     /// Asks the daemon to stop, and kills it if that takes too long.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If signalling or waiting for the process fails.
     pub fn stop(&mut self) -> Result<()> {
         self.signal(rustix::process::Signal::TERM)?;
         let deadline = Instant::now() + STOP_LIMIT;
@@ -369,7 +368,7 @@ impl Kubo {
     /// Kills the daemon.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If killing or waiting for the process fails.
     pub fn kill(&mut self) -> Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill()?;
@@ -381,7 +380,7 @@ impl Kubo {
     /// Suspends the daemon's process, as if it hung. When this returns, all its threads are suspended.
     ///
     /// # Errors
-    /// If the system refuses, or a thread is not suspended in time.
+    /// If the signal cannot be sent, or a thread is not suspended in time.
     pub fn pause(&self) -> Result<()> {
         self.signal(rustix::process::Signal::STOP)?;
         let threads = format!("/proc/{}/task", self.child.as_ref().map_or(0, Child::id));
@@ -389,7 +388,7 @@ impl Kubo {
         loop {
             let mut rest = true;
             for thread in std::fs::read_dir(&threads)? {
-                // A thread that has just ended has no file; it counts as suspended.
+                // A thread that has just exited has no `stat` file. Treat it as suspended.
                 let stat = std::fs::read_to_string(thread?.path().join("stat")).unwrap_or_default();
                 rest &=
                     stat.is_empty() || stat.rsplit(')').next().is_some_and(|state| state.starts_with(" T"));
@@ -405,7 +404,7 @@ impl Kubo {
     /// Resumes a suspended daemon.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If the signal cannot be sent.
     pub fn resume(&self) -> Result<()> {
         self.signal(rustix::process::Signal::CONT)
     }

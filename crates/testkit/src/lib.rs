@@ -1,5 +1,5 @@
-//! What the test suites share: real peers and Kubo daemons on free loopback ports, mocks, simulators, power cuts, and
-//! small or failing disks.
+//! Shared test utilities: real peers and Kubo daemons on free loopback ports, mocks, simulators, simulated power cuts,
+//! and small or failing disks.
 
 pub mod dice;
 #[cfg(target_os = "linux")]

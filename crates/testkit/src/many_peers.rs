@@ -19,7 +19,7 @@ pub struct PeerFolder {
     pub join: Vec<String>,
 }
 
-/// Runs peers until `until` resolves, then stops them properly. Calls `ready` once all have started.
+/// Runs the peers until the `until` future resolves, then stops them gracefully. Calls `ready` once all have started.
 ///
 /// # Errors
 /// If a peer does not start or does not stop.

@@ -46,7 +46,7 @@ impl MockKubo {
         Ok(mock)
     }
 
-    /// Starts on an address, without a log of calls, so that benchmarks do not measure the log.
+    /// Starts the mock on `address` with call logging disabled, to avoid its overhead in benchmarks.
     ///
     /// # Errors
     /// If the address cannot be used.
@@ -113,7 +113,7 @@ impl MockKubo {
         state.scripts_of.clear();
     }
 
-    /// Adds pins without a call.
+    /// Marks `cids` as pinned, without going through the RPC API.
     pub fn seed(&self, cids: impl IntoIterator<Item = cid::Cid>, kind: PinnedAs) {
         let mut state = self.shared.state();
         for cid in cids {
@@ -151,7 +151,7 @@ impl MockKubo {
         self.shared.state().peers = Some(json.to_owned());
     }
 
-    /// Sets the lines of `repo/gc`, each as JSON text with its newline.
+    /// Sets the response body of `repo/gc`, as newline-terminated JSON objects.
     pub fn set_garbage(&self, lines: &str) {
         self.shared.state().garbage = lines.to_owned();
     }
@@ -161,15 +161,14 @@ impl MockKubo {
         self.shared.count(endpoint).begun.load(Ordering::SeqCst)
     }
 
-    /// Counts the calls of an endpoint with the argument `arg`. Only works with a mock from [`MockKubo::start`],
-    /// because others keep no log of calls.
+    /// Counts the calls to `endpoint` with the argument `arg`. Requires the call log, which only [`MockKubo::start`]
+    /// enables.
     pub fn calls_for(&self, endpoint: Endpoint, arg: impl ToString) -> usize {
         let arg = arg.to_string();
         self.shared.state().log.iter().filter(|(e, a)| *e == endpoint && *a == arg).count()
     }
 
-    /// Returns the endpoint and argument of every call. Only works with a mock from [`MockKubo::start`], because others
-    /// keep no log of calls.
+    /// Returns the endpoint and argument of every call. Requires the call log, which only [`MockKubo::start`] enables.
     pub fn log(&self) -> Vec<(Endpoint, String)> {
         self.shared.state().log.clone()
     }

@@ -47,12 +47,12 @@ impl Hunt<'_> {
         self.only.iter().map(find).collect()
     }
 
-    /// Runs the simulation with one defect after the other, each until it is caught or all seeds were tried.
+    /// Enables each defect in turn, and runs seeds until the simulation catches the defect or the seeds run out.
     ///
     /// # Errors
     /// If a defect is not caught.
     pub fn run<S>(&self, play: impl Fn(std::ops::Range<u64>) -> Result<S, FailedSeed>) -> Result<ExitCode> {
-        // A defect that causes a panic counts as caught. Print nothing about the panic.
+        // Silence panic messages. Panics are expected here, and count as catching the defect.
         std::panic::set_hook(Box::new(|_| {}));
         let mut survivors = Vec::new();
         let all = self.chosen()?;

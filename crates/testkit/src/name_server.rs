@@ -1,5 +1,5 @@
-//! A name server for tests in which a name gets a new address. It allows clients to cache answers for ten minutes, so
-//! that tests notice a peer that still uses an old answer.
+//! A DNS server for tests in which a host name changes its address. Records have a TTL of ten minutes, so that tests
+//! catch a peer that keeps using a cached address.
 
 use anyhow::Result;
 use std::{
@@ -50,7 +50,8 @@ impl NameServer {
     /// The content of `/etc/resolv.conf` that makes programs use this server.
     pub const RESOLV_CONF: &str = "nameserver 127.0.0.11\noptions ndots:0\n";
 
-    /// Starts the server. Its port is only free in an [`OwnNetwork`](crate::own_network::OwnNetwork).
+    /// Starts the server on port 53. Call this inside an [`OwnNetwork`](crate::own_network::OwnNetwork), where that
+    /// port is free.
     ///
     /// # Errors
     /// If the port is taken.
@@ -109,7 +110,7 @@ fn answer(packet: &[u8], known: &[(String, Record)]) -> Option<Vec<u8>> {
     answer.extend(packet.get(12..at + 4)?);
     for record in records {
         let data = record.data();
-        // Instead of the name itself, refer to the name in the query, which begins at byte 12.
+        // DNS name compression: a pointer to the name in the question section, at offset 12.
         answer.extend([0xc0, 12]);
         answer.extend(kind.to_be_bytes());
         answer.extend(1_u16.to_be_bytes());

@@ -8,8 +8,8 @@ use std::{env, fs, path::PathBuf, process::Command};
 /// `resolv.conf` and `hosts`.
 const FOLDER: &str = "CLUSTER_TEST_OWN_NETWORK";
 
-/// A shell script that prepares the new network: it switches loopback on, mounts the files in the folder `$0` over
-/// `/etc/resolv.conf` and `/etc/hosts`, and then becomes the program in its arguments.
+/// A shell script that sets up the new namespace: it brings up loopback, bind-mounts the files in the folder `$0` over
+/// `/etc/resolv.conf` and `/etc/hosts`, and then `exec`s its remaining arguments.
 const ENTER: &str = "ip link set lo up && for f in resolv.conf hosts; do mount --bind \"$0/$f\" /etc/$f || exit 1; done && exec \"$@\"";
 
 /// The network in which the test runs.
@@ -19,13 +19,14 @@ pub struct OwnNetwork {
 }
 
 impl OwnNetwork {
-    /// Moves a test into a network with nothing but loopback, by running the test a second time in there. The test must
-    /// call this before anything else, with its own name as `--exact` takes it, and must end if the result is `None`:
-    /// either the second run has done the work, or namespaces are not permitted and "skipped" was printed. In the
-    /// second run, the result is the network.
+    /// Re-runs the calling test in a child process, in a network namespace that has only loopback. Call this at the
+    /// very start of the test, with the test's full name (as for `--exact`).
+    ///
+    /// Returns `Some` in the child. Returns `None` in the parent, where the test must then return: either the child has
+    /// passed, or namespaces are not permitted and "skipped" was printed.
     ///
     /// # Errors
-    /// If the second run fails.
+    /// If the test fails in the child process.
     pub fn enter(test: &str) -> Result<Option<Self>> {
         if let Some(folder) = env::var_os(FOLDER) {
             return Ok(Some(Self { folder: folder.into() }));
@@ -61,8 +62,8 @@ impl OwnNetwork {
     /// # Errors
     /// If the file cannot be written.
     pub fn resolve_by(&self, text: &str) -> Result<()> {
-        // Overwrite the existing file, because that file is mounted. A new file with the same name would have no
-        // effect.
+        // Write in place. The file is bind-mounted over `/etc/resolv.conf`, and the mount would not follow a
+        // replacement file.
         Ok(fs::write(self.folder.join("resolv.conf"), text)?)
     }
 }

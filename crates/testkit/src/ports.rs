@@ -1,4 +1,4 @@
-//! Free loopback ports for processes that are told where to listen.
+//! Finds free loopback ports for child processes to listen on.
 
 use anyhow::{Context as _, Result, ensure};
 use std::{
@@ -9,7 +9,7 @@ use std::{
 
 /// The lowest port that is returned.
 const LOWEST: u16 = 10_000;
-/// The first port that Linux usually chooses for outgoing connections. Used if the system does not tell its own range.
+/// The default start of Linux's ephemeral port range. Used if the actual range cannot be read.
 const USUAL_EPHEMERAL: u16 = 32_768;
 
 /// Ports that this process has already returned.
@@ -17,9 +17,9 @@ static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
 
 /// Returns TCP ports on 127.0.0.1 on which nobody listens. Never returns the same port twice in one process.
 ///
-/// The ports are below the range that the system uses for outgoing connections. Otherwise the system could give a port
-/// to a client before the process that is to listen on it starts. A client that tries to reach this process could even
-/// get the very port that it connects to, and would then be connected to itself.
+/// The ports are below the ephemeral range. Otherwise the OS could assign one to an outgoing connection before the
+/// server binds it. A client polling that server could even get the server's port as its source port, and connect to
+/// itself.
 ///
 /// # Errors
 /// If no port is left.
@@ -30,7 +30,7 @@ pub fn free_ports<const N: usize>() -> Result<[u16; N]> {
         "the system uses all ports from {end} on for outgoing connections, and tests may not use the lower ones"
     );
     let count = end - LOWEST;
-    // Begin the search at a port that depends on the process, so that tests that run at the same time rarely collide.
+    // Derive the starting port from the process ID, so that concurrent test processes rarely collide.
     let first = (std::process::id().wrapping_mul(97) % u32::from(count)) as u16;
     let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
     let mut ports = Vec::with_capacity(N);

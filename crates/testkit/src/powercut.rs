@@ -1,21 +1,22 @@
 //! Power cuts: records what a program does to a folder, rebuilds the folder as a power cut could have left it, and
 //! checks that everything the program had acknowledged is still there.
 //!
-//! The program runs under `strace`, which records every call that changes the folder, with its data, and every byte
-//! that goes to clients, all in one order ([`Recorder`] → [`Recording`]). A [`Cut`] is a position in that order, and
-//! [`Disk`] rebuilds the folder as it could be after a power cut there. The program is then started again on the
-//! rebuilt folder, and [`judge`] compares its answers with the [`Operation`]s that it had acknowledged before the cut.
-//! [`Campaign`] does all this for any [`Workload`].
+//! The program runs under `strace`, which logs every system call that changes the folder, with its data, and every byte
+//! sent to clients, in a single ordered trace ([`Recorder`] → [`Recording`]). A [`Cut`] is a position in the trace, and
+//! [`Disk`] rebuilds the folder as a power cut at that position could have left it. The program is then restarted on
+//! the rebuilt folder, and [`judge`] compares its state with the [`Operation`]s that it had acknowledged before the
+//! cut. [`Campaign`] does all this for any [`Workload`].
 //!
 //! # What survives
 //! * Content and length of a file: what was written before an `fsync` or `fdatasync` *began* survives once that call
 //!   has *returned*.
-//! * Names survive as the [`NameModel`] says: strictly (only an `fsync` of the folder counts) or as on ext4.
+//! * Directory entries survive according to the [`NameModel`]: only after an `fsync` of their folder, or as on ext4.
 //! * Everything else may survive or not, as the chosen [`Loss`] says. No order is assumed: a later write may survive
 //!   and an earlier one not. A sector of 512 bytes is either complete or missing.
 //!
-//! If the program does something that cannot be recorded (writable shared mappings, `io_uring`, exchanging renames, …),
-//! the check fails with an error. Every recording must reproduce the real folder byte for byte before it is used.
+//! If the program does something that cannot be recorded (writable shared mappings, `io_uring`, `RENAME_EXCHANGE`, …),
+//! the check fails with an error. Before a recording is used, replaying it must reproduce the real folder byte for
+//! byte.
 
 mod arguments;
 mod base;

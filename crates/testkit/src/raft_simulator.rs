@@ -5,9 +5,9 @@
 //! tasks run. A peer consists of `RaftNode`, openraft, Raft's log and the pinset's writer, as in `cluster-service`;
 //! only the network, the disk, the clocks and the clients are simulated.
 //!
-//! Three checks run. What clients learned about each pin must be linearizable: if the requests were carried out one
-//! after the other in some order, they would give the same answers. What a peer shows of its own store must never go
-//! back to an older state. And once all faults have ended, all members must hold the same bytes.
+//! Three properties are checked. The client history of each pin must be linearizable: some sequential order of the
+//! requests must produce the same responses. Local reads on a peer must never go back to an older state. And once all
+//! faults have ended, the replicated rows of all members must be identical.
 
 mod calls;
 mod checker;
@@ -36,7 +36,7 @@ use crate::simulation::{Simulation, Trace};
 use anyhow::{Context, Result};
 use cluster_core::mutate::Defect;
 
-/// Runs one seed to its end.
+/// Runs a complete simulation with the given random seed.
 ///
 /// # Errors
 /// If a check fails; the error contains the last events. The same seed gives the same error.

@@ -1,4 +1,4 @@
-//! Runs many seeds on all cores.
+//! Runs a simulation with many random seeds, in parallel on all cores.
 
 use anyhow::Result as Anyhow;
 use std::{
@@ -14,13 +14,13 @@ use std::{
 /// A seed that failed, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailedSeed {
-    /// The seed. If it is run again, it fails again.
+    /// The random seed that reproduces the failure.
     pub seed: u64,
     /// The failure, with all its causes.
     pub reason: String,
 }
 
-/// Runs one seed. A panic of the tested code is a failure like any other.
+/// Runs the simulation `play` with one seed, and converts a panic into an ordinary failure.
 ///
 /// # Errors
 /// If the seed fails.

@@ -13,22 +13,22 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a peer may take until it answers.
+/// How long to wait for a starting peer's API to respond.
 const START_LIMIT: Duration = Duration::from_secs(30);
 
-/// How long a proper stop may take.
+/// Timeout for a graceful shutdown.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 
-/// How long a daemon of Go IPFS Cluster must have run before it is stopped. It may hang if it is stopped earlier.
+/// Minimum uptime of a Go IPFS Cluster daemon before it is stopped. It may hang if it is stopped sooner.
 const YOUNG: Duration = Duration::from_secs(2);
 
 const REST_VARIABLE: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
 const SWARM_VARIABLE: &str = "CLUSTER_LISTENMULTIADDRESS";
 
-/// How many lines of a peer's log are kept for error messages, not counting lines about requests.
+/// Number of peer log lines kept for error messages. The REST API's access log is excluded.
 const LOG_LINES: usize = 200;
 
-/// The cluster's programs, built with the same profile as the running program.
+/// Paths of the cluster binaries, built with the same Cargo profile as the current executable.
 #[derive(Debug, Clone)]
 pub struct Programs {
     /// `cluster-service`.
@@ -53,8 +53,7 @@ impl Programs {
             .map_err(anyhow::Error::msg)
     }
 
-    /// Returns the `cluster-service` that `CLUSTER_SERVICE_BIN` names. Without that variable, builds the one of this
-    /// workspace.
+    /// Returns the path in `CLUSTER_SERVICE_BIN` or, if that is unset, builds this workspace's `cluster-service`.
     ///
     /// # Errors
     /// If the build fails, or there is no such program.
@@ -102,10 +101,9 @@ impl Programs {
     }
 }
 
-/// Returns the arguments that tell cargo which packages to build. With them, all dependencies must get the same
-/// features as in the build of the running program; otherwise cargo would build the dependencies again. A test was
-/// built with the whole workspace and its dev-dependencies. Cargo includes dev-dependencies only if a test or an
-/// example is built, so a small example is built too.
+/// Returns the package selection arguments for `cargo build`. They must resolve to the same dependency features as the
+/// build of the current executable, or cargo would recompile the dependencies. Tests are built with the whole workspace
+/// and its dev-dependencies, so for a test a small example is added to pull in the dev-dependencies.
 fn selection(is_test: bool) -> &'static [&'static str] {
     if is_test {
         &["--workspace", "--example", "pin_and_wait"]
@@ -146,11 +144,11 @@ pub struct Service {
     base: PathBuf,
     environment: Vec<(String, String)>,
     rest: String,
-    /// The address for other peers, with the peer ID.
+    /// The peer's libp2p multiaddress, including its peer ID.
     swarm: String,
-    /// Addresses of peers that it joins when it starts.
+    /// The addresses to pass to `--bootstrap`.
     joined: Vec<String>,
-    /// The command that starts the program, with its arguments. If this is empty, the program is started directly.
+    /// A wrapper command, with arguments, to prefix to the peer's command line. Empty to run the peer directly.
     launcher: Vec<String>,
     /// Additional arguments for `daemon`.
     arguments: Vec<String>,
@@ -169,7 +167,7 @@ impl Service {
     /// every start. Multicast discovery and port mapping are off, because other tests run on this machine and other
     /// people use its network.
     ///
-    /// The program may also be that of Go IPFS Cluster: its files, variables and commands are the same.
+    /// `program` may also be Go's `ipfs-cluster-service`, which has the same files, variables and commands.
     ///
     /// # Errors
     /// If `init` fails.
@@ -245,7 +243,7 @@ impl Service {
     /// Starts the peer and waits until its API answers.
     ///
     /// # Errors
-    /// If it ends or does not answer in time. The error contains its last log lines.
+    /// If the peer exits or does not respond in time. The error contains its last log lines.
     pub fn start(&mut self) -> Result<()> {
         self.launch()?;
         self.until_it_answers()
@@ -315,7 +313,7 @@ impl Service {
                 self.log_file.as_ref().map(open).transpose().context("cannot open the file for the log")?;
             self.reader = Some(std::thread::spawn(move || {
                 for line in BufReader::new(stderr).lines().map_while(std::result::Result::ok) {
-                    // Leave out lines about requests. If a test polls, they would push out all other lines.
+                    // Skip the access log, which would crowd out all other lines when a test polls the REST API.
                     if line.contains(" restapilog: ") {
                         continue;
                     }
@@ -346,7 +344,7 @@ impl Service {
         &self.rest
     }
 
-    /// Returns the multiaddress for other peers, which ends in `/p2p/<peer ID>`.
+    /// Returns the peer's libp2p multiaddress, which ends in `/p2p/<peer ID>`.
     pub fn swarm_address(&self) -> &str {
         &self.swarm
     }
@@ -356,7 +354,7 @@ impl Service {
         self.swarm.rsplit('/').next().unwrap_or_default()
     }
 
-    /// Returns the peer's environment variables, for callers that run the peer in another way.
+    /// Returns the peer's environment variables, for callers that launch the peer themselves.
     pub fn variables(&self) -> &[(String, String)] {
         &self.environment
     }
@@ -364,7 +362,7 @@ impl Service {
     /// Replaces the peer's identity, the content of its `identity.json`.
     ///
     /// # Errors
-    /// If it has no peer ID, or the file cannot be written.
+    /// If `identity` has no peer ID, or the file cannot be written.
     pub fn set_identity(&mut self, identity: &serde_json::Value) -> Result<()> {
         let id = identity["id"].as_str().context("the identity has no ID")?;
         let address = self.swarm.rsplit_once('/').context("the address has no ID")?.0;
@@ -377,8 +375,7 @@ impl Service {
         self.joined = addresses.iter().map(|address| (*address).to_owned()).collect();
     }
 
-    /// From the next start on, runs the peer through another command, which must replace itself by the peer, as `ip
-    /// netns exec` does.
+    /// Sets a wrapper command for future starts, such as `ip netns exec`. The wrapper must `exec` the peer.
     pub fn launch_by(&mut self, launcher: &[String]) {
         self.launcher = launcher.to_vec();
     }
@@ -388,12 +385,12 @@ impl Service {
         self.arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
     }
 
-    /// From the next start on, appends the log to a file, without lines about requests.
+    /// From the next start on, also appends the peer's log to `file`, excluding the REST API's access log.
     pub fn keep_log(&mut self, file: &Path) {
         self.log_file = Some(file.to_owned());
     }
 
-    /// Sets a variable for the next starts.
+    /// Sets an environment variable for future starts.
     pub fn set_variable(&mut self, name: &str, value: &str) {
         self.environment.retain(|(key, _)| key != name);
         self.environment.push((name.to_owned(), value.to_owned()));
@@ -416,7 +413,7 @@ impl Service {
         self.child.as_ref().map(Child::id)
     }
 
-    /// Returns the last lines of the log, without lines about requests.
+    /// Returns the peer's last log lines, excluding the REST API's access log.
     pub fn log_text(&self) -> String {
         self.log.lock().unwrap_or_else(PoisonError::into_inner).join("\n")
     }
@@ -424,7 +421,7 @@ impl Service {
     /// Kills the peer (`kill -9`).
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If killing or waiting for the process fails.
     pub fn kill(&mut self) -> Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill()?;
@@ -437,7 +434,7 @@ impl Service {
     /// Waits until the log of an ended process is read completely.
     fn read_log_to_its_end(&mut self) {
         if let Some(reader) = self.reader.take() {
-            // If the reader panicked, the log is only shorter.
+            // Ignore a panic in the reader thread: at worst, some log lines are missing.
             let _ = reader.join();
         }
     }
@@ -445,11 +442,11 @@ impl Service {
     /// Asks the peer to stop (SIGTERM) and waits for its end.
     ///
     /// # Errors
-    /// If it does not end in time, or not with status 0.
+    /// If the peer does not exit in time, or exits with a nonzero status.
     pub fn stop(&mut self) -> Result<()> {
         let Some(child) = self.child.take() else { return Ok(()) };
         if self.program.file_name() == Some(OsStr::new("ipfs-cluster-service")) {
-            // A daemon of Go 1.1.6 that is stopped right after its start may hang forever.
+            // A Go IPFS Cluster 1.1.6 daemon may hang forever if it is stopped right after startup.
             std::thread::sleep(YOUNG.saturating_sub(self.started.elapsed()));
         }
         let pid = rustix::process::Pid::from_child(&child);
@@ -460,7 +457,7 @@ impl Service {
     /// Waits until the peer ends by itself.
     ///
     /// # Errors
-    /// If it does not end in time, or not with status 0.
+    /// If the peer does not exit in time, or exits with a nonzero status.
     pub fn until_it_ends(&mut self) -> Result<()> {
         let child = self.child.take().context("the peer does not run")?;
         self.until_ended(child)

@@ -1,4 +1,4 @@
-//! What the two simulated clusters have in common: the commands that run them, and short runs for the tests.
+//! Code shared by the CRDT and Raft simulators: the command-line interface, and helpers for short runs in tests.
 
 use crate::{
     mutants::Hunt,
@@ -19,7 +19,7 @@ pub enum Trace {
     On,
 }
 
-/// A simulated cluster. `S` is the summary of a seed.
+/// Describes a cluster simulator. `S` holds the statistics of a run.
 #[derive(Debug, Clone, Copy)]
 pub struct Simulation<S> {
     /// The cargo command that runs it.
@@ -30,7 +30,7 @@ pub struct Simulation<S> {
     pub seeds: u64,
     /// The deliberate defects of the production code that the simulation must catch.
     pub defects: &'static [Defect],
-    /// Runs one seed. The same seed gives the same result.
+    /// Runs the simulation with one random seed. The same seed gives the same result.
     pub play: fn(u64, Trace) -> Result<S>,
 }
 
@@ -125,7 +125,7 @@ impl<S: AddAssign + Default + Display + Send> Simulation<S> {
     }
 }
 
-/// Makes a peer ID from the hash of a number, without a key.
+/// Derives a fake peer ID by hashing `number`. The ID has no matching keypair.
 pub(crate) fn peer_id(number: usize) -> Result<PeerId> {
     let digest: [u8; 32] = Sha256::digest([number as u8]).into();
     Ok(PeerId::from_bytes(&[[0x12, 32].as_slice(), &digest].concat())?)

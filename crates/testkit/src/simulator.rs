@@ -27,7 +27,7 @@ use anyhow::Result;
 use cluster_core::mutate::Defect;
 use world::World;
 
-/// Runs one seed to its end.
+/// Runs a complete simulation with the given random seed.
 ///
 /// # Errors
 /// If a check fails, for instance because a replica does not hold what the oracle expects. The text names the time and

@@ -63,7 +63,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Errors are ignored: the file system disappears at the latest when the machine stops.
+        // Ignore errors: at worst, the file system stays mounted until the next reboot.
         let _ = Command::new("umount").arg(&self.folder).status();
     }
 }

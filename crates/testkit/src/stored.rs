@@ -1,4 +1,4 @@
-//! Reads, compares and damages the store of a stopped peer.
+//! Helpers to read, compare and deliberately corrupt the store of a stopped peer.
 
 use anyhow::{Context, Result, ensure};
 use cluster_consensus::{crdt::rows::ElementRow, raft::AppliedRow};
@@ -15,11 +15,11 @@ const PAGE: usize = 1024;
 /// How much memory the store's engine may use, in bytes.
 const MEMORY: u64 = 16 << 20;
 
-/// Prefix of the keys under which a store records the progress of each search index.
+/// Key prefix of the rows that record how far each search index has been built.
 const INDEX: &[u8] = b"index/";
 
-/// Makes a store look as if an older version of the program, without search indexes, had written it: deletes the
-/// records about these indexes. `base` is the base folder of a stopped peer.
+/// Deletes the search indexes' progress records, so that the store looks as if it was written by a version that had no
+/// search indexes. `base` is the base folder of a stopped peer.
 ///
 /// # Errors
 /// If the store cannot be opened or written, or has no records about indexes.
@@ -78,8 +78,8 @@ pub fn damage_raft_entry(base: &Path, index: u64, damage: Damage) -> Result<()> 
     Ok(store.close()?)
 }
 
-/// Leaves a damaged part of a snapshot in the store, as if the peer had been killed while the snapshot was still
-/// arriving or, with `is_installing`, being installed. `base` is the base folder of a stopped peer.
+/// Writes a corrupt, partial Raft snapshot to the store, as if the peer had been killed while receiving it (or while
+/// installing it, if `is_installing` is true). `base` is the base folder of a stopped peer.
 ///
 /// # Errors
 /// If the store cannot be opened or written.
@@ -120,7 +120,7 @@ impl StoredState {
         Ok(Self(trees))
     }
 
-    /// Lists every row that differs, or is only in one of the two stores, by its tree and its key in hex.
+    /// Lists the rows that differ between the two stores or exist in only one. Each is given as its tree and hex key.
     pub fn differences(&self, other: &Self) -> Vec<String> {
         self.differences_in(&Tree::ALL, other)
     }

@@ -1,5 +1,5 @@
-//! Simulated machines on two sides of a cable. Each is a network namespace. While the cable is cut, packets are lost
-//! and neither side gets an error, as between real machines.
+//! Network partitions for tests: two groups of simulated machines (network namespaces), joined by a virtual cable.
+//! While the cable is cut, packets are dropped silently, as between real machines.
 
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -11,26 +11,26 @@ use std::{
 /// Limit on the number of machines that one cable connects.
 const MAX_MACHINES: u8 = 16;
 
-/// The simulated machines, which are network namespaces. Each is connected with its side of the cable and, even while
-/// the cable is cut, with this host. Dropping this value deletes the machines.
+/// Two groups of simulated machines (network namespaces), joined by a virtual cable that tests can cut. Each machine
+/// also has a control link to this host, which is never cut. Dropping this value deletes the machines.
 #[derive(Debug)]
 pub struct TwoSides {
-    /// Start of the names of namespaces and interfaces, unique on this host. It has at most eleven characters, because
-    /// Linux limits the names of interfaces to 15.
+    /// Prefix for namespace and interface names, unique on this host. At most 11 characters, because Linux limits
+    /// interface names to 15.
     tag: String,
-    /// The first three bytes of the addresses that connect this host with the machines.
+    /// The first three octets of the subnet between this host and the machines.
     control: [u8; 3],
-    /// The first three bytes of the addresses that connect the machines with each other.
+    /// The first three octets of the subnet in which the machines reach each other.
     network: [u8; 3],
     machines: u8,
 }
 
 impl TwoSides {
-    /// Makes `left` machines on one side and `right` machines on the other. If namespaces are not permitted, prints a
-    /// line with "skipped" and returns `None`.
+    /// Creates the machines; `left` and `right` are the sizes of the two groups. If namespaces are not permitted,
+    /// prints a line with "skipped" and returns `None`.
     ///
     /// # Errors
-    /// If namespaces are permitted, but something else that is needed fails.
+    /// If the setup fails although namespaces are permitted.
     pub fn build(left: u8, right: u8) -> Result<Option<Self>> {
         Self::build_in([10, 77, 0], left, right)
     }
@@ -38,14 +38,13 @@ impl TwoSides {
     /// As [`Self::build`], but the addresses of the machines start with the bytes `network`.
     ///
     /// # Errors
-    /// If namespaces are permitted, but something else that is needed fails.
+    /// If the setup fails although namespaces are permitted.
     pub fn build_in(network: [u8; 3], left: u8, right: u8) -> Result<Option<Self>> {
         static BUILT: AtomicU32 = AtomicU32::new(0);
         ensure!(left + right <= MAX_MACHINES, "{} machines are too many", left + right);
         let (pid, number) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
         let tag = format!("c{pid}n{number}");
-        // Use the shared address space of internet providers (100.64.0.0/10), because hardly any private network uses
-        // it.
+        // Use the carrier-grade NAT range (100.64.0.0/10), which is unlikely to collide with the host's own networks.
         let third = pid.wrapping_mul(8).wrapping_add(number);
         let control = [100, 64 + (third >> 8) as u8 % 64, third as u8];
         let both = Self { tag, control, network, machines: left + right };
@@ -57,7 +56,7 @@ impl TwoSides {
         Ok(Some(both))
     }
 
-    /// Creates the machines, the first `left` of them on the left side, and connects them.
+    /// Creates and connects the machines. Machines `0..left` go on the left side of the cable.
     fn join(&self, left: u8) -> Result<()> {
         let (switch, tag) = (self.switch(), &self.tag);
         for side in ["left", "right"] {
@@ -105,13 +104,13 @@ impl TwoSides {
         Ipv4Addr::new(a, b, c, 1)
     }
 
-    /// Returns the words that, put before a command, run it on a machine.
+    /// Returns the `ip netns exec` prefix that runs a command on `machine`.
     pub fn launcher(&self, machine: u8) -> [String; 4] {
         ["ip".to_owned(), "netns".to_owned(), "exec".to_owned(), self.name(machine)]
     }
 
-    /// Puts a machine behind a firewall: the other machines cannot connect to it, but their answers to its own packets
-    /// get through.
+    /// Puts `machine` behind a stateful firewall, which blocks inbound connections from the other machines but allows
+    /// outbound connections.
     ///
     /// # Errors
     /// If there is no `nft`, or it is not permitted.
@@ -130,7 +129,7 @@ impl TwoSides {
     /// Cuts the cable: from now on, packets between the two sides are lost.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If the `ip` command fails.
     pub fn cut(&self) -> Result<()> {
         ip(&format!("-n {} link set cable down", self.switch()))
     }
@@ -138,24 +137,24 @@ impl TwoSides {
     /// Connects the sides again after [`Self::cut`].
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If the `ip` command fails.
     pub fn reconnect(&self) -> Result<()> {
         ip(&format!("-n {} link set cable up", self.switch()))
     }
 
-    /// Cuts the cable, and moves each machine to the right side if `is_right` says so, otherwise to the left. From then
-    /// on, only machines on the same side are connected.
+    /// Cuts the cable and regroups the machines: machine `i` goes on the right side if `is_right[i]`, otherwise on the
+    /// left. Afterwards, only machines on the same side can reach each other.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If `is_right` has the wrong length, or an `ip` command fails.
     pub fn divide(&self, is_right: &[bool]) -> Result<()> {
         ensure!(
             is_right.len() == usize::from(self.machines),
             "{} sides are given, but the number of machines is different",
             is_right.len()
         );
-        // Cut the cable first. Each side then forgets which machines it reached through the cable, and so finds them
-        // when they move to its own side.
+        // Cut the cable first, so that each bridge flushes the MAC addresses that it learned through the cable. Stale
+        // entries would make a machine unreachable after it changes sides.
         self.cut()?;
         for (machine, is_right) in (0u8..).zip(is_right) {
             let side = if *is_right { "right" } else { "left" };
@@ -175,7 +174,7 @@ impl TwoSides {
 
 impl Drop for TwoSides {
     fn drop(&mut self) {
-        // Errors are ignored: the namespaces disappear at the latest when this host stops.
+        // Ignore errors: at worst, the namespaces remain until the next reboot.
         for machine in 0..self.machines {
             let _ = ip(&format!("netns del {}", self.name(machine)));
         }

@@ -1,4 +1,4 @@
-//! Waits for conditions that no event reports, by checking them again and again.
+//! Helpers that poll until a condition holds.
 
 use std::{future::ready, time::Duration};
 use tokio::time::{Instant, sleep, timeout};
@@ -9,7 +9,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 /// The pause between two checks.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Waits until `look` returns something. `what` describes it in the panic.
+/// Polls `look` until it returns `Some`. `what` describes the awaited condition in the panic message.
 ///
 /// # Panics
 /// If that takes more than a minute.
@@ -33,8 +33,7 @@ pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     until(what, || ready(holds().then_some(()))).await;
 }
 
-/// Checks a condition until it holds or the time is over, and says whether it holds. The pause between two checks is a
-/// thousandth of `limit`.
+/// Polls `holds` every `limit / 1000`, and returns whether it became true within `limit`.
 pub async fn holds_within(limit: Duration, mut holds: impl AsyncFnMut() -> bool) -> bool {
     let deadline = Instant::now() + limit;
     while !holds().await {

@@ -1,5 +1,5 @@
-//! Simulates a Raft cluster with many seeds or a single one. Can also put deliberate defects into the code, and check
-//! that the simulation notices each of them.
+//! Runs the Raft cluster simulation with one or many random seeds. Can also inject deliberate defects into the
+//! production code, to check that the simulation catches them.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! A peer that replays what a peer of a live cluster sent.
+//! A test peer that replays traffic recorded from a real peer.
 
 use super::{GossipRecorder, Session, config, flood, metric_bytes, metric_of, read_metric, victim};
 use anyhow::{Context, Result};
@@ -27,17 +27,16 @@ use std::{
 /// How long the player's metrics are valid, from the time of each broadcast.
 const METRIC_TTL: Duration = Duration::from_secs(600);
 
-/// How long a caller may take to send its call.
+/// Timeout for reading an incoming RPC request.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
 
-/// Limit on the length of a call, in bytes. A longer one gets no answer.
+/// Maximum length of an RPC request, in bytes. Longer requests get no reply.
 const MAX_CALL: usize = 64 * 1024;
 
 /// The pause between two broadcasts of heads.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// A peer with the identity of another one. It repeats what the other peer sent: metrics, heads, blocks, and answers to
-/// calls.
+/// A test peer that takes on a recorded peer's identity and replays its metrics, heads, blocks and RPC replies.
 pub struct Player {
     host: Host,
     session: Session,
@@ -45,7 +44,7 @@ pub struct Player {
     _tasks: Tasks,
 }
 
-/// The recorded answers, and what was requested.
+/// The recorded replies to play back, and a tally of the requests received during playback.
 #[derive(Debug)]
 struct Script {
     calls: HashMap<Vec<u8>, Vec<u8>>,
@@ -53,22 +52,22 @@ struct Script {
     requests: Mutex<Requests>,
 }
 
-/// What was requested of a player.
+/// A tally of the RPC calls and block requests that a [`Player`] has received.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Requests {
-    /// How many calls were answered from the session.
+    /// Number of RPC calls answered with a recorded reply.
     pub answered: usize,
-    /// How many blocks were sent from the session.
+    /// Number of recorded blocks served.
     pub served: usize,
-    /// Calls that are not in the session, in hex.
+    /// The RPC requests that had no recorded reply, in hex.
     pub unknown_calls: Vec<String>,
-    /// Blocks that are not in the session.
+    /// The requested blocks that were missing from the recording.
     pub unknown_blocks: Vec<String>,
 }
 
 impl Player {
-    /// Starts a player and connects it to the peer at `address`, which ends in `/p2p/<id>`. Returns once that peer
-    /// gets what the player publishes.
+    /// Starts a player and connects it to the peer at `address`, which ends in `/p2p/<id>`. Returns once that peer is
+    /// subscribed to the player's gossip.
     ///
     /// # Errors
     /// If the session is invalid, or the two peers cannot connect.
@@ -116,7 +115,7 @@ impl Player {
         flood(1, || self.host.counters().dropped_publishes.get(), |_| publish(&self.host)).await;
     }
 
-    /// Returns what was requested so far.
+    /// Returns a tally of the requests received so far.
     pub fn requests(&self) -> Requests {
         self.script.requests.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -140,7 +139,7 @@ impl Script {
         change(&mut self.requests.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
-    /// Answers one call. Resets the stream of a call that is not in the session.
+    /// Answers one RPC call with its recorded reply, or resets the stream if no reply was recorded.
     async fn answer(&self, mut stream: BoxedStream) {
         let (mut call, mut piece) = (Vec::new(), [0; 4096]);
         let reply = async {
@@ -180,7 +179,7 @@ impl BlockSource for Script {
     }
 }
 
-/// Passes all events to the recorder, and events about peers to bitswap too.
+/// Forwards all swarm events to the [`GossipRecorder`], and peer events to bitswap as well.
 struct EventDispatcher {
     bitswap: Arc<Bitswap>,
     recorder: Arc<GossipRecorder>,
@@ -201,14 +200,14 @@ impl SwarmListener for EventDispatcher {
     }
 }
 
-/// Passes incoming streams to bitswap or to the recorded calls.
+/// Routes each incoming stream to bitswap or, for an RPC call, to the [`Script`] of recorded replies.
 struct Streams {
     bitswap: Arc<Bitswap>,
     script: Arc<Script>,
 }
 
 impl InboundStreams for Streams {
-    /// The protocols of a Go peer. The first one in the list is left out, because only ipfs-cluster-rs speaks it.
+    /// Returns the protocols that a Go peer speaks. Skips `STREAM_PROTOCOLS[0]`, which is specific to ipfs-cluster-rs.
     fn protocols(&self) -> &'static [StreamProtocol] {
         &STREAM_PROTOCOLS[1..]
     }

@@ -1,4 +1,4 @@
-//! A peer that sends any bytes on any stream and answers nothing.
+//! A test peer that can send arbitrary bytes on any protocol, and never replies to requests.
 
 use super::{GossipRecorder, Heard, Identity, config, flood, metric_bytes, metric_of, read_metric, victim};
 use anyhow::{Context, Result};
@@ -19,13 +19,13 @@ use std::{
 const GO_RPC: &[StreamProtocol] = &[RPC_PROTOCOL];
 const OWN_RPC: &[StreamProtocol] = &[OWN_RPC_PROTOCOL];
 
-/// How long the victim may take to read what was sent, before the stream is dropped.
+/// How long to keep a stream open after writing, so that the peer under test can read the data.
 const SEEN_OFF: Duration = Duration::from_millis(200);
 
-/// How long the ping of a member is valid.
+/// Lifetime of the `ping` metric that [`RawPeer::become_member`] broadcasts.
 const PING_TTL: Duration = Duration::from_secs(600);
 
-/// A peer that sends any bytes on any stream. It keeps streams that others open to it, but never reads them.
+/// A test peer that can send arbitrary bytes on any protocol. It keeps inbound streams open but never reads them.
 pub struct RawPeer {
     host: Host,
     victim: PeerId,
@@ -61,17 +61,17 @@ impl Basic {
 pub struct RawStream(BoxedStream);
 
 impl RawPeer {
-    /// How many protocols [`RawPeer::open`] knows: two for calls, then those of bitswap.
+    /// Number of protocols that [`RawPeer::open`] can open: the two RPC protocols, followed by the bitswap versions.
     pub const PROTOCOLS: usize = 2 + BITSWAP_PROTOCOLS.len();
 
-    /// The number of Go's protocol for calls, as [`RawPeer::open`] takes it.
+    /// The index to pass to [`RawPeer::open`] for the RPC protocol of Go IPFS Cluster.
     pub const CALLS: usize = 0;
 
-    /// The number of the first bitswap protocol, as [`RawPeer::open`] takes it.
+    /// The index to pass to [`RawPeer::open`] for the first bitswap protocol.
     pub const BLOCKS: usize = 2;
 
-    /// Starts a peer and connects it to the victim, whose address ends in `/p2p/<id>`. `secret` is in hex. Returns once
-    /// the victim gets what this peer publishes.
+    /// Starts a peer and connects it to the victim (the peer under test), whose `address` ends in `/p2p/<id>`. `secret`
+    /// is the cluster secret in hex. Returns once the victim is subscribed to this peer's gossip.
     ///
     /// # Errors
     /// If the two peers cannot connect.
@@ -99,7 +99,7 @@ impl RawPeer {
         Ok(Self { host, victim, recorder, _tasks: tasks })
     }
 
-    /// Opens a stream of the protocol with this number, which is below [`RawPeer::PROTOCOLS`].
+    /// Opens a stream to the victim. `protocol` is an index less than [`RawPeer::PROTOCOLS`].
     ///
     /// # Errors
     /// If the victim refuses, or too many streams are open.
@@ -113,7 +113,7 @@ impl RawPeer {
         Ok(RawStream(stream))
     }
 
-    /// Sends bytes on a new stream of one of libp2p's own protocols, and then closes this side of the stream.
+    /// Opens a stream for a standard libp2p protocol, sends `bytes`, and closes the write half.
     ///
     /// # Errors
     /// If the victim refuses the stream or resets it.
@@ -126,9 +126,9 @@ impl RawPeer {
         Ok(())
     }
 
-    /// Makes a call as a Go peer does, and returns the whole answer. `protocol` is a number as for [`RawPeer::open`].
-    /// For a streaming method (`streams`), this side of the stream is closed before the answer is read, otherwise after
-    /// it.
+    /// Makes an RPC call as a Go peer does, and returns the whole reply. `protocol` is an index, as in
+    /// [`RawPeer::open`]. Set `streams` for a streaming method: the write half is then closed before reading the reply
+    /// rather than afterwards.
     ///
     /// # Errors
     /// If the victim refuses the stream, or ends it in the middle of the answer.
@@ -164,18 +164,18 @@ impl RawPeer {
         .await;
     }
 
-    /// Closes all connections, so that another peer can use the same identity. The victim sends its topics only on the
-    /// first connection of an identity, so the other peer would not get them while this peer is connected.
+    /// Closes all connections, so that another test peer can reuse this identity. The victim sends its gossip
+    /// subscriptions only on the first connection from a peer ID, so a second, concurrent connection would miss them.
     pub async fn leave(self) {
         self.host.stop().await;
     }
 
-    /// Returns what was published since the victim was met, with the authors, in order of arrival.
+    /// Returns the gossip messages received so far, with their authors, in order of arrival.
     pub fn heard(&self) -> Vec<(PeerId, Heard)> {
         self.recorder.heard()
     }
 
-    /// Broadcasts a ping that stays valid for long, so that the victim counts this peer as a member.
+    /// Broadcasts a long-lived `ping` metric, so that the victim counts this peer as a cluster member.
     pub async fn become_member(&self) {
         let mut ping = b"\x85\xa1n\xa4ping\xa1p\xda\x00\x26".to_vec();
         ping.extend_from_slice(&self.host.local_peer().to_bytes());
@@ -200,12 +200,12 @@ impl RawStream {
     /// Reads exactly enough bytes to fill the buffer.
     ///
     /// # Errors
-    /// If the stream ends before that.
+    /// If the stream ends before the buffer is full.
     pub async fn read_exact(&mut self, buffer: &mut [u8]) -> io::Result<()> {
         self.0.read_exact(buffer).await
     }
 
-    /// Waits until the victim closes or resets the stream, and returns how many bytes it sent before.
+    /// Reads until the victim closes or resets the stream, and returns the number of bytes read.
     pub async fn until_end(&mut self) -> usize {
         let (mut all, mut buffer) = (0, [0; 4096]);
         loop {

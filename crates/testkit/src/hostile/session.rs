@@ -1,27 +1,26 @@
-//! A recording of what a peer of a live cluster sent. A [`Player`](super::Player) replays it.
+//! Traffic recorded from a real peer, for a [`Player`](super::Player) to replay.
 
 use super::Identity;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fs, path::Path};
 
-/// What a peer of a live cluster sent, and what its REST API answered. Bytes are written in hex.
+/// A recording of a real peer's libp2p traffic and REST API responses. Binary data is hex-encoded.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     /// A description of the session.
     pub about: String,
     /// The secret of the cluster, which was made for the recording and is used nowhere else.
     pub secret: String,
-    /// The private key of the peer, as in `identity.json`; also used nowhere else.
+    /// The peer's private key, in the format of `identity.json`. It is a throwaway key, made for the recording.
     pub key: String,
-    /// All heads that were broadcast in the cluster, by the recorded peer or others, in order. Each entry is a
-    /// message's payload.
+    /// The payloads of all head announcements in the cluster, in order, whichever peer sent them.
     pub heads: Vec<String>,
     /// The last payload of each of the peer's metrics.
     pub metrics: Vec<String>,
     /// Blocks of the Merkle-DAG.
     pub blocks: Vec<String>,
-    /// Calls to the peer, and what it answered.
+    /// The RPC calls made to the peer, with its replies.
     pub calls: Vec<Call>,
     /// Responses of the peer's REST API, by path.
     #[serde(rename = "told")]
@@ -30,7 +29,7 @@ pub struct Session {
     pub export: Vec<String>,
 }
 
-/// A call, and the answer to it.
+/// A recorded RPC request and its reply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
     /// Everything the caller sends.

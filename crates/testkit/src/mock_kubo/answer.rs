@@ -1,22 +1,22 @@
-//! The answers that Kubo itself would give.
+//! The mock's default responses, which imitate Kubo's.
 
 use super::{Endpoint, PinnedAs, import::import, pins::Page, request::Call, shared::State};
 use std::fmt::Write;
 
-/// How many pins one piece of a listing contains.
+/// Maximum number of pins per chunk of a `pin/ls` response.
 const LIST_PIECE: usize = 1024;
 
 /// The mock's peer ID. It is valid, but belongs to nobody.
 const PEER_ID: &str = "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X";
 
-/// A piece of a body. `next` is the CID after which a listing continues; `None` if this is the last piece.
+/// A chunk of a response body. `next` is the CID after which a pin listing resumes, or `None` for the last chunk.
 pub(crate) struct Piece {
     pub(crate) text: String,
     pub(crate) next: Option<Box<str>>,
 }
 
-/// Removes the pin if `pin/add` asks for a recursive pin that already exists. Kubo does so too, and makes the pin again
-/// after it has walked the graph. If the walk fails, the pin is gone.
+/// Imitates how Kubo starts a `pin/add` for an existing recursive pin: it removes the pin, and restores it only after
+/// traversing the DAG. If the traversal fails, the pin is lost.
 pub(crate) fn begin(call: &Call, state: &mut State) {
     if call.endpoint == Endpoint::PinAdd
         && call.recursive
@@ -103,7 +103,7 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
     Ok(Piece { text, next: None })
 }
 
-/// Returns the next piece of a listing.
+/// Returns the next chunk of a `pin/ls` response.
 pub(crate) fn list(call: &Call, after: Option<&str>, state: &State) -> Piece {
     let Page { pins, next } = state.pins.page(call.kind, after, LIST_PIECE);
     let mut text = String::with_capacity(pins.len() * 100);

@@ -9,17 +9,17 @@ pub enum Endpoint {
     Version,
     /// `pin/add`.
     PinAdd,
-    /// `pin/update`; its argument is the old CID, a space, and the new CID.
+    /// `pin/update`. The mock logs and matches its argument as `"<old CID> <new CID>"`.
     PinUpdate,
     /// `pin/rm`.
     PinRm,
     /// `pin/ls` of one CID.
     PinLs,
-    /// `pin/ls` of everything; its argument is the type.
+    /// `pin/ls` without a CID. The mock treats the pin type as the call's argument.
     PinLsAll,
     /// `block/stat`.
     BlockStat,
-    /// `dag/import`; its argument says whether roots are pinned.
+    /// `dag/import`. The mock treats the `pin-roots` option as the call's argument.
     DagImport,
     /// `resolve`.
     Resolve,
@@ -33,7 +33,7 @@ pub enum Endpoint {
     SwarmPeers,
     /// `repo/gc`.
     RepoGc,
-    /// Anything else; its argument is the path.
+    /// Any other endpoint. The mock treats the URL path as the call's argument.
     Other,
 }
 

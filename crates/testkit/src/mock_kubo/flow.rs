@@ -1,4 +1,4 @@
-//! Streams a body piece by piece, until the end that the script asks for.
+//! Streams a response body in chunks, and ends it as the test's script specifies.
 
 use super::{
     End, Step,
@@ -30,9 +30,9 @@ pub(crate) struct Flow {
 
 enum At {
     Progress,
-    /// Within a listing, after this CID.
+    /// A pin listing is in progress, and resumes after this CID.
     Listing(Box<str>),
-    /// The last object was sent; only the end of the body still has to follow.
+    /// The last JSON object has been sent, but the body has not been terminated yet.
     Last,
     Over,
 }
@@ -67,7 +67,8 @@ impl Flow {
         }
     }
 
-    /// Sends what follows the lines of progress: Kubo's answer, or as much of it as the script lets through.
+    /// Returns the call's result, which follows the progress lines. Depending on `self.end`, the result may be
+    /// truncated or omitted.
     async fn finish(&mut self, after: Option<Box<str>>) -> Piecewise {
         let listing = self.call.endpoint.is_listing();
         let says_all = matches!(self.end, End::Proper);
@@ -96,7 +97,7 @@ impl Flow {
                     // Cut off in the middle of the last object.
                     End::HalfObject => text(said[..said.len().saturating_sub(6)].to_owned()),
                     _ => {
-                        // The first half, up to the end of a line.
+                        // Send only the first half of the response, cut at a line boundary.
                         let half = said[..said.len() / 2].rfind('\n').map_or(0, |at| at + 1);
                         text(said[..half].to_owned())
                     }
@@ -113,7 +114,7 @@ impl Flow {
             End::Error(message) | End::Trailer(message) => trailer(&message),
             End::ErrorLine(message) => text(error_object(&message)),
             End::Break => {
-                // Let the server send the earlier pieces first.
+                // Yield, so that the server flushes the earlier chunks before the connection breaks.
                 tokio::task::yield_now().await;
                 Some(Err(io::Error::other("scripted to break")))
             }
@@ -121,7 +122,7 @@ impl Flow {
             End::Endless(bytes) => {
                 self.at = At::Last;
                 self.end = End::Endless(bytes.clone());
-                // This stream never has to wait, so give other tasks a chance to run.
+                // This endless stream is always ready, so yield to avoid starving other tasks.
                 tokio::task::yield_now().await;
                 Some(Ok(Frame::data(bytes)))
             }
@@ -138,7 +139,7 @@ fn trailer(message: &str) -> Piecewise {
     Some(Ok(Frame::trailers(HeaderMap::from_iter([(STREAM_ERROR, value)]))))
 }
 
-/// Makes a line of progress. Like Kubo, it leaves out zeros.
+/// Formats a `pin/add` progress line. Fields that are zero are omitted, as in Kubo.
 fn progress_line(step: Step) -> String {
     let blocks = (step.blocks > 0).then(|| format!("\"Progress\":{}", step.blocks));
     let bytes = step.bytes.filter(|b| *b > 0).map(|b| format!("\"Bytes\":{b}"));

@@ -7,14 +7,14 @@ use std::fmt::Write;
 /// Limit on the size of a block, in bytes. The import of a larger one fails.
 const MAX_BLOCK: usize = 8 << 20;
 
-/// Carries out `dag/import` for a form that contains one CAR file.
+/// Handles `dag/import`. `form` is a multipart body that contains one CAR file.
 ///
 /// # Errors
 /// If the form or the CAR file is invalid. The error resembles Kubo's message as far as tests need it.
 pub(crate) fn import(form: &[u8], pin_roots: bool, state: &mut State) -> Result<String, String> {
     let line = form.iter().position(|byte| *byte == b'\r').ok_or("the form has no boundary")?;
     let head = form.windows(4).position(|four| four == b"\r\n\r\n").ok_or("the part has no head")?;
-    // After the file come a line end (two bytes), the boundary again, and `--` with a line end (four bytes).
+    // The file is followed by CRLF (2 bytes), the boundary (`line` bytes), and `--` plus CRLF (4 bytes).
     let end = form.len().checked_sub(line + 6).filter(|end| *end > head).ok_or("the form has no end")?;
     let mut car = CarReader::new(MAX_BLOCK);
     car.push(&form[head + 4..end]);

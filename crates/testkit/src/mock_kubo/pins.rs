@@ -12,7 +12,7 @@ pub enum PinnedAs {
 }
 
 impl PinnedAs {
-    /// Returns Kubo's word for it.
+    /// Returns Kubo's name for this pin type.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Recursive => "recursive",
@@ -43,8 +43,8 @@ impl Pins {
         self.by_cid.values().filter(|k| **k == kind).count()
     }
 
-    /// Looks at the next `limit` CIDs after `after`. Returns those that are pinned as `kind` (all, if `kind` is
-    /// `None`), and after which CID to continue.
+    /// Scans up to `limit` pins, starting past the cursor `after`. Returns the pins of type `kind` (of any type, if
+    /// `None`) and the cursor for the next page.
     pub(crate) fn page(&self, kind: Option<PinnedAs>, after: Option<&str>, limit: usize) -> Page {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut page = Page { pins: Vec::new(), next: None };
@@ -58,7 +58,7 @@ impl Pins {
     }
 }
 
-/// Some pins. `next` is `None` if there are no more.
+/// One page of a pin listing. `next` is `None` on the last page.
 #[derive(Debug)]
 pub(crate) struct Page {
     pub(crate) pins: Vec<(Box<str>, PinnedAs)>,

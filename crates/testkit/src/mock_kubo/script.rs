@@ -1,9 +1,9 @@
-//! Scripts for the answers of the mock.
+//! Scripts with which tests control how the mock responds.
 
 use bytes::Bytes;
 use std::time::Duration;
 
-/// How a call is answered: a delay, lines of progress (only for `pin/add`), and an end.
+/// Describes a mock response: its initial delay, its progress lines (`pin/add` only), and how it ends.
 #[derive(Debug, Clone, Default)]
 pub struct Script {
     /// Time before the answer begins.
@@ -21,50 +21,53 @@ pub struct Step {
     pub after: Duration,
     /// Blocks so far.
     pub blocks: u64,
-    /// Bytes so far. `None` leaves them out, as Kubo did before version 0.40.
+    /// Bytes fetched so far. `None` omits the field, as Kubo did before version 0.40.
     pub bytes: Option<u64>,
 }
 
 /// How an answer ends.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum End {
-    /// As Kubo would.
+    /// Completes normally, as Kubo would.
     #[default]
     Proper,
-    /// Never. What was sent before still arrives.
+    /// Hangs forever. Data that was already sent still reaches the client.
     Hang,
-    /// With this status and body, if nothing was sent before.
+    /// Responds with this HTTP status and body, unless the response has already started.
     Status(u16, Vec<u8>),
-    /// With Kubo's error object and status 500 if nothing was sent before; otherwise as [`End::Trailer`].
+    /// Responds with status 500 and Kubo's error object. Acts like [`End::Trailer`] if the response has already
+    /// started.
     Error(String),
-    /// With a message in the trailer `X-Stream-Error`.
+    /// Ends with this message in the `X-Stream-Error` trailer.
     Trailer(String),
-    /// With an error object in the body, and then properly.
+    /// Writes a JSON error object to the body, then ends the body normally.
     ErrorLine(String),
-    /// Properly, but without the last object (`pin/add`) or the second half of the list (`pin/ls`, `repo/gc`).
+    /// Ends without an error, but omits the last JSON object (`pin/add`) or the second half of the list (`pin/ls`,
+    /// `repo/gc`).
     Early,
-    /// In the middle of an object, but otherwise properly.
+    /// Ends without an HTTP error, but in the middle of a JSON object.
     HalfObject,
     /// The connection breaks before the last object.
     Break,
-    /// With these bytes instead of Kubo's answer.
+    /// Sends these bytes instead of Kubo's response.
     Garbage(Vec<u8>),
-    /// Never: repeats these bytes forever.
+    /// Repeats these bytes forever.
     Endless(Bytes),
 }
 
 impl Script {
-    /// Answers properly after a delay.
+    /// Creates a script that responds normally after `delay`.
     pub fn after(delay: Duration) -> Self {
         Self { delay, ..Self::default() }
     }
 
-    /// Answers without a delay, and ends in this way.
+    /// Creates a script that responds immediately and finishes with `end`.
     pub fn ending(end: End) -> Self {
         Self { end, ..Self::default() }
     }
 
-    /// Adds `count` lines of progress with the time `every` between them. Each line adds one block and `bytes` bytes.
+    /// Adds `count` progress lines, sent at intervals of `every`. Each line raises the reported block count by one and
+    /// the byte count by `bytes`.
     #[must_use]
     pub fn with_progress(mut self, count: u64, every: Duration, bytes: Option<u64>) -> Self {
         let steps = (1..=count).map(|n| Step { after: every, blocks: n, bytes: bytes.map(|b| b * n) });

@@ -57,7 +57,7 @@ async fn handle(request: Request<Incoming>, shared: Arc<Shared>) -> Result<Respo
         tokio::time::sleep(script.delay).await;
     }
     if call.endpoint == Endpoint::DagImport {
-        // A body that breaks off is treated as empty, so the import fails.
+        // Treat a truncated request body as empty, which makes the import fail.
         call.body = request.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     }
     Ok(answer(call, script, open, shared).await)

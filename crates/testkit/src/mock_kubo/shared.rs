@@ -1,4 +1,4 @@
-//! What all connections of the mock share.
+//! State shared by all connections to the mock.
 
 use super::{Endpoint, Script, blocks::Blocks, pins::Pins};
 use std::{
@@ -18,8 +18,7 @@ pub(crate) struct Shared {
     pub(super) changed: Notify,
 }
 
-/// For one endpoint: how many calls have begun so far, how many are running now, and the highest number that ran at the
-/// same time.
+/// Call counters for one endpoint: total started, currently running, and peak concurrency.
 #[derive(Debug, Default)]
 pub(super) struct Count {
     pub(super) begun: AtomicU64,

@@ -47,7 +47,7 @@ pub(super) fn path(text: &str) -> Option<PathBuf> {
     Some(PathBuf::from(OsString::from_vec(string(text)?)))
 }
 
-/// Reads a decimal or hexadecimal number. Ignores what `strace` prints after it as an explanation.
+/// Parses a decimal or hexadecimal number, ignoring any annotation that `strace` appends.
 pub(super) fn number(text: &str) -> Option<i64> {
     let text = text.split([' ', '<']).next()?;
     if let Some(digits) = text.strip_prefix("0x") {

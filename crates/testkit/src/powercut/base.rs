@@ -1,4 +1,4 @@
-//! What the folder of a recorded program contained when the recording began.
+//! The contents of the traced program's folder at the start of the recording.
 
 use super::{
     error::PowercutError,
@@ -16,12 +16,12 @@ use std::{
 #[derive(Debug, Clone)]
 pub(super) struct Base {
     pub(super) names: Namespace,
-    /// Where the copy of each file is.
+    /// For each file, the path of a copy of its initial contents.
     pub(super) files: BTreeMap<Inode, PathBuf>,
 }
 
 impl Base {
-    /// Finds all files and folders in the folder `copy`, and numbers them in the order of their names.
+    /// Scans the folder `copy` recursively, and assigns inode numbers to its entries in name order.
     pub(super) fn scan(copy: &Path) -> Result<Self, PowercutError> {
         let mut base = Self { names: Namespace::new(), files: BTreeMap::new() };
         let mut next = 1;
@@ -44,7 +44,7 @@ impl Base {
         Ok(())
     }
 
-    /// Returns the first free number for a new file or folder.
+    /// Returns the next unused inode number.
     pub(super) fn next_inode(&self) -> u64 {
         let folders = self.names.folders().max().map_or(0, |inode| inode.0);
         let files = self.files.keys().max().map_or(0, |inode| inode.0);

@@ -1,5 +1,4 @@
-//! Turns traced calls into events. For this, it keeps track of all names in the folder, and of the file and the offset
-//! that belong to each descriptor.
+//! Converts traced system calls into events, by tracking the directory tree and each descriptor's file and offset.
 
 use super::{
     arguments::Descriptor,
@@ -20,7 +19,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// A call that matters for the folder or for clients.
+/// A system call that affects the recorded folder or the program's communication with clients.
 struct Step {
     thread: u32,
     returned: Option<i64>,
@@ -29,7 +28,7 @@ struct Step {
     call: SystemCall,
 }
 
-/// What a [`Builder`] has read from a trace.
+/// The result of parsing a trace with a [`Builder`].
 pub(super) struct Built {
     pub(super) events: Vec<Event>,
     pub(super) streams: Vec<StreamIo>,
@@ -42,7 +41,7 @@ pub(super) struct Builder<'a> {
     root: &'a Path,
     base: &'a Base,
     names: Namespace,
-    /// All folders that ever existed. Only their numbers are used, not the names in them.
+    /// All folders that ever existed. Only their inode numbers are used, not their entries.
     folders: Namespace,
     lengths: HashMap<Inode, u64>,
     first_names: BTreeMap<Inode, PathBuf>,

@@ -22,10 +22,10 @@ use std::{
 /// How many failures a summary shows.
 const SHOWN: usize = 12;
 
-/// How many power cuts to make, and how.
+/// Settings for a [`Campaign`] of simulated power cuts.
 #[derive(Debug, Clone)]
 pub struct CampaignOptions {
-    /// How many power cuts to simulate, over all recordings. The folder that a cut leaves is called a disk.
+    /// Total number of power cuts to simulate. Each cut produces one "disk": the program's folder as the cut left it.
     pub disks: usize,
     /// How often to run the program under load and record it.
     pub recordings: usize,
@@ -37,14 +37,14 @@ pub struct CampaignOptions {
     pub keep: PathBuf,
 }
 
-/// What a campaign found, counted over all its recordings and disks.
+/// The results of a [`Campaign`], summed over all recordings and power cuts.
 #[derive(Debug, Clone, Default)]
 pub struct Summary {
     /// Name of the workload.
     pub name: String,
     /// The seed of all random choices.
     pub seed: u64,
-    /// Recordings that were made and turned out to be complete.
+    /// Number of recordings that were verified to reproduce the program's real folder.
     pub recordings: usize,
     /// Recorded changes and syncs of files and folders.
     pub events: usize,
@@ -52,18 +52,18 @@ pub struct Summary {
     pub operations: usize,
     /// Operations that were acknowledged.
     pub acknowledged: usize,
-    /// Acknowledged operations whose own bytes were written and synced before the answer.
+    /// Number of operations whose data was found to be written and synced before their acknowledgement.
     pub proven: usize,
-    /// Acknowledged operations for which some bytes were written and synced between the request and the answer, but
-    /// were not recognised as the operation's own.
+    /// Number of operations with only weak evidence of durability: some data was written and synced between request and
+    /// acknowledgement, but it could not be matched to the operation.
     pub weak: usize,
     /// Power cuts that were simulated.
     pub cuts: usize,
-    /// Disks on which the program started again.
+    /// Number of power cuts after which the program restarted successfully.
     pub reopened: usize,
-    /// How many acknowledged operations were checked, summed over all disks.
+    /// Number of acknowledged operations checked, summed over all power cuts.
     pub checked: usize,
-    /// How many keys had a wrong value, summed over all disks.
+    /// Number of keys with a wrong value, summed over all power cuts.
     pub lost: usize,
     /// How long the program was under load while it was recorded.
     pub load_time: Duration,
@@ -124,7 +124,7 @@ impl<'a> Campaign<'a> {
     /// Records the workload, cuts the power and checks the disks.
     ///
     /// # Errors
-    /// If the check itself is not possible. Lost operations are no error here: the summary lists them.
+    /// If the checks cannot be run. Lost operations are reported in the summary, not as an error.
     pub fn run(mut self) -> Result<Summary> {
         let recordings = self.options.recordings.clamp(1, self.options.disks.max(1));
         for round in 0..recordings {
@@ -144,8 +144,8 @@ impl<'a> Campaign<'a> {
         Ok(self.summary)
     }
 
-    /// Repeats the power cuts of a recording that was kept after a failure: as many as the options say, or only the one
-    /// whose disk has the number `only` in the report.
+    /// Repeats the power cuts on a recording saved by a failed run. If `only` is set to a disk number from the failure
+    /// report, repeats just that cut.
     ///
     /// # Errors
     /// As [`Campaign::run`].
@@ -236,8 +236,8 @@ impl<'a> Campaign<'a> {
         Ok(())
     }
 
-    /// Rebuilds one disk, starts the program on it and checks its content. The outer error means that the check was not
-    /// possible. The inner error says what is wrong with the disk.
+    /// Rebuilds the folder after one power cut, restarts the program on it and checks its data. The outer error means
+    /// that the check could not be run; the inner error describes a failed check.
     fn check(
         &mut self,
         recording: &Recording,

@@ -7,9 +7,9 @@ use super::{
 };
 use crate::dice::Dice;
 
-/// Chooses `count` cuts of a recording by `seed`: about a third at the position of an answer, a third at or soon after
-/// a sync or a change of names, and the rest anywhere. `answers` are the positions at which the program acknowledged
-/// operations.
+/// Picks `count` random points in a recording at which to cut the power. About a third are taken from `answers`, the
+/// positions at which the program acknowledged operations. Another third are at or soon after a sync or a directory
+/// change, and the rest can be anywhere.
 pub fn choose_cuts(
     recording: &Recording,
     answers: &[Position],

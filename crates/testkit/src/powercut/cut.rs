@@ -6,27 +6,26 @@ use std::fmt;
 /// What happens to changes that were not synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Loss {
-    /// They are all lost.
+    /// All unsynced changes are lost.
     Dropped,
-    /// They are all lost, except in one file. That file keeps its first unsynced writes, and the last of these only in
-    /// part.
+    /// One file keeps its unsynced writes up to a random point, possibly in the middle of a write. All other files lose
+    /// their unsynced writes.
     Torn,
-    /// Some survive and some do not, sector by sector and in no order. Files may have grown without their content.
+    /// An arbitrary subset of the unsynced sectors survives. A file may have its new length but lack the new data.
     Reordered,
-    /// They all survive, as after `kill -9`.
+    /// All unsynced changes survive, as after `kill -9`.
     Nothing,
 }
 
-/// When the name of a file or folder survives.
+/// The rules for when directory changes (create, rename, unlink) become durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NameModel {
-    /// Only a sync of the folder makes changes of its names durable, and a rename between two folders becomes durable
-    /// in each folder separately. This is what POSIX promises, and less than what usual file systems do.
+    /// A directory change is durable only once that directory is synced. The two halves of a cross-directory rename
+    /// become durable separately. This is all that POSIX guarantees; common file systems guarantee more.
     Strict,
-    /// Changes of names reach the disk in the order in which they were made. A sync of any file or folder makes all
-    /// earlier ones durable. Of the later ones, any number may survive, but none without those before it. This is what
-    /// ext4 does with its default options. (ext4 also flushes a file that is renamed over another; that is *not*
-    /// assumed.)
+    /// Directory changes reach the disk in order, as on ext4 with default options. Syncing any file or folder makes all
+    /// earlier directory changes durable, and any prefix of the unsynced changes may survive. (ext4 also flushes a file
+    /// that is renamed over another; this model does *not* assume that.)
     Ext4Ordered,
 }
 
@@ -35,11 +34,11 @@ pub enum NameModel {
 pub struct Cut {
     /// The last line of the trace before the cut.
     pub position: Position,
-    /// What is lost.
+    /// How the cut affects unsynced changes.
     pub loss: Loss,
     /// Which file names (directory entries) survive.
     pub names: NameModel,
-    /// The seed of the random choices that `loss` and `names` leave open.
+    /// The seed for choosing which unsynced changes survive, within the rules of `loss` and `names`.
     pub seed: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Turns the text of a traced call into its meaning.
+//! Parses the `strace` output for a call into a `SystemCall`.
 
 use super::{
     arguments::{self, Descriptor},
@@ -7,16 +7,15 @@ use super::{
 };
 use std::path::{Component, Path, PathBuf};
 
-/// The system calls that `strace` records. Calls with a `?` do not exist on every kind of machine. Without the `?`,
-/// `strace` would fail where one is missing.
+/// The system calls to trace. A `?` prefix tells `strace` not to fail if the call does not exist on this architecture.
 pub(super) const TRACED: &str = "?open,openat,?openat2,?creat,close,?close_range,?dup,?dup2,dup3,fcntl,\
     write,pwrite64,writev,pwritev,?pwritev2,read,readv,?preadv2,lseek,truncate,ftruncate,fallocate,\
     copy_file_range,sendfile,splice,fsync,fdatasync,sync,syncfs,?rename,renameat,renameat2,?unlink,unlinkat,\
     ?rmdir,?mkdir,mkdirat,?link,linkat,?symlink,symlinkat,mmap,clone,?clone3,?fork,?vfork,execve,execveat,\
     ?io_uring_setup,sendto,sendmsg,?sendmmsg,recvfrom,recvmsg,ioctl,chdir,fchdir";
 
-/// Decodes one call. Returns `Some(None)` if the call does not matter, and `None` if its text is not understood. In
-/// calls without a folder argument, relative paths start at `working_folder`.
+/// Decodes one system call. Returns `Some(None)` for an irrelevant call, and `None` if parsing fails. If the call has
+/// no `dirfd` argument, relative paths are resolved against `working_folder`.
 pub(super) fn decode(call: &Call, working_folder: &Path) -> Option<Option<SystemCall>> {
     if call.end.is_some() && call.returned().is_none_or(|returned| returned == -1) {
         // A failed or interrupted call has done nothing.
@@ -201,8 +200,7 @@ impl Parts<'_> {
     }
 }
 
-/// Removes each `.` from a path, and each `..` together with the name before it. That is right only because the
-/// recorded folder has no symbolic links.
+/// Resolves `.` and `..` lexically. This is correct only because the recorded folder has no symbolic links.
 fn normal(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
     for part in path.components() {

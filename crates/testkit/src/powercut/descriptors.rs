@@ -1,9 +1,9 @@
-//! Tracks which file of the recorded folder each descriptor of each thread refers to.
+//! Models the traced program's file descriptor tables, for the files in the recorded folder.
 
 use super::event::Inode;
 use std::collections::HashMap;
 
-/// What one call of `open` has opened. Duplicated descriptors share it, including the offset.
+/// An open file description, as created by `open`. Duplicated descriptors share it, including the offset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct OpenFile {
     pub(super) inode: Inode,
@@ -80,7 +80,7 @@ impl Descriptors {
         };
     }
 
-    /// Closes the descriptors that are marked `close_on_exec`, after a thread has replaced its program (`execve`).
+    /// Handles an `execve` by `thread`: closes the descriptors marked `close_on_exec`.
     pub(super) fn execute(&mut self, thread: u32) {
         if let Some(table) = self.table(thread) {
             table.retain(|_, entry| !entry.close_on_exec);

@@ -37,7 +37,7 @@ impl<'a> Disk<'a> {
         self.write_folder(ROOT, target, 0)
     }
 
-    /// For reports: lists the names that were added or removed before `cut`, but were not yet durable at that time.
+    /// Lists the directory changes that were not yet durable at `cut`, for use in failure reports.
     pub fn open_names(recording: &Recording, cut: &Cut) -> Vec<String> {
         let units = recording.units(cut.names);
         let describe = |change: Change| {
@@ -62,8 +62,8 @@ impl<'a> Disk<'a> {
             if !self.recording.is_folder(inode) {
                 self.write_file(inode, &path)?;
             } else if depth < 64 {
-                // Without this limit, the recursion might not end: if a rename survives in only one of its two folders,
-                // a folder may contain itself.
+                // The depth must be limited: if only half of a cross-directory rename survives, a folder may contain
+                // itself.
                 self.write_folder(inode, &path, depth + 1)?;
             }
         }

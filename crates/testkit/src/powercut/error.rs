@@ -9,7 +9,7 @@ pub enum PowercutError {
     /// Access to a file or folder failed.
     #[error("cannot {action} {path}: {source}")]
     Io {
-        /// What was tried.
+        /// The action that failed, such as "create".
         action: &'static str,
         /// The file or folder.
         path: PathBuf,
@@ -40,7 +40,7 @@ pub enum PowercutError {
         /// The contradiction.
         detail: String,
     },
-    /// All recorded calls together do not result in the real folder.
+    /// Replaying the whole recording does not reproduce the program's real folder.
     #[error("replaying the recorded calls does not result in the program's real folder: {difference}")]
     Unfaithful {
         /// The first difference.

@@ -2,22 +2,21 @@
 
 use std::ffi::OsString;
 
-/// The number of a line in the trace, starting at 1. It says when something happened, compared with everything else in
-/// the recording.
+/// A 1-based line number in the `strace` output. Serves as a logical timestamp within a recording.
 pub type Position = u64;
 
 /// A file or folder, independent of its current names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Inode(pub u64);
 
-/// A name that is added to a folder, replaced or removed.
+/// The creation, replacement or removal of a directory entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     /// The folder.
     pub folder: Inode,
-    /// The name in it.
+    /// The name of the entry in `folder`.
     pub name: OsString,
-    /// What the name refers to afterwards; `None` if it is removed.
+    /// The inode that the entry points to after the change; `None` if the entry is removed.
     pub becomes: Option<Inode>,
 }
 
@@ -42,7 +41,7 @@ pub enum EventKind {
         /// The new length in bytes.
         len: u64,
     },
-    /// Names changed in one step.
+    /// A single system call, such as `rename`, changed these directory entries.
     Names(Vec<Change>),
     /// A file or folder was synced.
     Sync {
@@ -56,9 +55,9 @@ pub enum EventKind {
 /// A change of the folder, or a sync, with its start and end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// The start of the call. The effect may be on the disk from here on.
+    /// The trace position at which the call started. Its effect may reach the disk at any later time.
     pub start: Position,
-    /// The end of the call; `None` if the recording ended before.
+    /// The trace position at which the call returned; `None` if the recording ended first.
     pub end: Option<Position>,
     /// What happened.
     pub kind: EventKind,

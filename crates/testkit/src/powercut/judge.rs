@@ -1,4 +1,4 @@
-//! Checks the content after a power cut: what must be there, and what may be.
+//! Checks the keys and values found after a power cut against the operations that clients had requested.
 
 use super::{
     event::Position,
@@ -37,12 +37,12 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Compares the state `found` after a power cut at `cut` with what may be there, if the program started with the state
-/// `initial` and then got these operations.
+/// Checks that `found` is a valid state for a program that started with `initial`, received `operations`, and lost
+/// power at position `cut`.
 ///
-/// An acknowledged operation must be visible, unless a later one has replaced it: one that was requested after the
-/// answer, and was acknowledged as well. An operation that had started but was not acknowledged may have taken effect
-/// at any moment, or never. A key that is neither in the initial state nor in any operation must not exist.
+/// An acknowledged operation must be visible, unless it was overwritten by another acknowledged operation that started
+/// after the first was acknowledged. An unacknowledged operation may have taken effect at any time after its start, or
+/// never. A key that appears neither in `initial` nor in any operation must not exist.
 pub fn judge(initial: &State, operations: &[Operation], cut: Position, found: &State) -> Vec<Violation> {
     let mut by_key: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations.iter().filter(|operation| operation.requested <= cut) {

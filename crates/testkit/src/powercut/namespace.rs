@@ -10,7 +10,7 @@ use std::{
 /// The recorded folder itself.
 pub(super) const ROOT: Inode = Inode(0);
 
-/// What each folder contains.
+/// The directory entries of each folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Namespace {
     folders: BTreeMap<Inode, BTreeMap<OsString, Inode>>,
@@ -24,7 +24,7 @@ impl Namespace {
         namespace
     }
 
-    /// Adds an empty folder. It has no name yet.
+    /// Adds an empty folder, without linking it into a parent folder.
     pub(super) fn add_folder(&mut self, inode: Inode) {
         self.folders.entry(inode).or_default();
     }
@@ -38,7 +38,7 @@ impl Namespace {
         path.iter().try_fold(ROOT, |folder, name| self.folders.get(&folder)?.get(name).copied())
     }
 
-    /// Returns the folder that contains a path, and the last name of the path.
+    /// Returns the inode of the parent folder of `path`, and the final component of `path`.
     pub(super) fn place<'p>(&self, path: &'p Path) -> Option<(Inode, &'p OsStr)> {
         let folder = self.find(path.parent()?)?;
         self.is_folder(folder).then_some((folder, path.file_name()?))
@@ -52,7 +52,7 @@ impl Namespace {
         self.folders.keys().copied()
     }
 
-    /// Adds or removes a name.
+    /// Adds or removes a directory entry.
     pub(super) fn apply(&mut self, change: &Change) {
         let entries = self.folders.entry(change.folder).or_default();
         match change.becomes {

@@ -15,34 +15,34 @@ pub enum Effect {
 /// How an operation was answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// At this position, the program answered that the operation is done.
+    /// The program acknowledged the operation at this trace position.
     Done(Position),
-    /// At this position, the program answered that nothing changed.
+    /// The program rejected the operation at this trace position, so it had no effect.
     Refused(Position),
-    /// There was no answer, or it does not say what happened.
+    /// There was no response, or the response left the outcome unknown.
     Unknown,
 }
 
 /// One operation on one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Operation {
-    /// Its name in reports.
+    /// The operation's name in failure reports.
     pub label: String,
     /// The key.
     pub key: String,
-    /// What it does.
+    /// The operation's effect on `key`.
     pub effect: Effect,
     /// The position at which the request started to arrive.
     pub requested: Position,
     /// The answer.
     pub answer: Answer,
-    /// Byte strings that the program writes to the disk for this operation. The check that the operation was synced
-    /// looks for them in the recorded writes. The bytes of one string must be next to each other in one file.
+    /// Byte strings to search for in the recorded writes, to verify that this operation was synced. The program must
+    /// write each string contiguously to a single file.
     pub needles: Vec<Vec<u8>>,
 }
 
 impl Operation {
-    /// Returns the position at which the operation was acknowledged, if that was not after `cut`.
+    /// Returns the trace position of the operation's acknowledgement, or `None` if there was none by position `cut`.
     pub fn acknowledged_by(&self, cut: Position) -> Option<Position> {
         match self.answer {
             Answer::Done(at) if at <= cut => Some(at),

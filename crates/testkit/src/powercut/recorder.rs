@@ -93,7 +93,7 @@ impl Running {
     /// Says whether the program has ended.
     ///
     /// # Errors
-    /// If the system cannot tell.
+    /// If the process status cannot be queried.
     pub fn has_ended(&mut self) -> Result<bool> {
         Ok(self.strace.try_wait()?.is_some())
     }
@@ -122,8 +122,8 @@ impl Running {
         }
     }
 
-    /// Returns the program, a child of `strace`. Looks it up each time, because at its start `strace` has other
-    /// short-lived children, with which it tests what the system supports.
+    /// Returns the PID of the traced program, a child of `strace`. The PID is not cached, because at startup `strace`
+    /// also forks short-lived children to probe for kernel features.
     fn program(&self) -> Option<Pid> {
         let children = format!("/proc/{0}/task/{0}/children", self.strace.id());
         let text = fs::read_to_string(children).unwrap_or_default();

@@ -23,8 +23,7 @@ const TRACE: &str = "trace";
 /// Name of the file with the path of the recorded folder.
 const ROOT_PATH: &str = "root";
 
-/// A recording: the initial folder, and what happened since, namely all changes of the folder and all communication
-/// with clients.
+/// A traced run of a program: the initial contents of its folder, all later changes, and all traffic with clients.
 #[derive(Debug)]
 pub struct Recording {
     base: Base,
@@ -53,8 +52,8 @@ impl Recording {
         folder.join(TRACE)
     }
 
-    /// Loads the recording in `folder`. Relative paths in the trace count from `folder`, because the recorder starts
-    /// the program there.
+    /// Loads the recording in `folder`. Relative paths in the trace are resolved against `folder`, which was the
+    /// program's working directory.
     ///
     /// # Errors
     /// [`PowercutError::Unsupported`] if the program did something that the simulation of power cuts does not support;
@@ -86,7 +85,7 @@ impl Recording {
         self.last
     }
 
-    /// For messages: returns the first path that a file or folder had.
+    /// Returns the original path of `inode`, before any rename, for use in error messages.
     pub fn path_of(&self, inode: Inode) -> PathBuf {
         if inode == ROOT {
             return PathBuf::new();
@@ -96,7 +95,7 @@ impl Recording {
         made.or_else(base).unwrap_or_else(|| PathBuf::from(format!("inode {}", inode.0)))
     }
 
-    /// Returns the positions at which a sync or a change of names started or ended.
+    /// Returns the trace positions at which a sync or a directory change started or ended.
     pub(super) fn corners(&self) -> Vec<Position> {
         let is_corner =
             |event: &&Event| !matches!(event.kind, EventKind::Write { .. } | EventKind::Resize { .. });

@@ -15,7 +15,7 @@ use std::{
 /// How many bytes a disk writes as a unit.
 const SECTOR: u64 = 512;
 
-/// A change of a file that survived.
+/// A file modification that survived the power cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Piece<'a> {
     Write {
@@ -31,7 +31,7 @@ pub(super) enum Piece<'a> {
     },
 }
 
-/// Everything that survived.
+/// All changes that survived the power cut.
 #[derive(Debug)]
 pub(super) struct Selection<'a> {
     pub(super) names: Namespace,
@@ -80,7 +80,7 @@ pub(super) fn select<'a>(units: &[Unit<'a>], base: &Namespace, cut: &Cut) -> Sel
     selection
 }
 
-/// Lists the changes of names that had started before the cut but were not durable.
+/// Lists the directory changes that had started before the power cut but were not yet durable.
 pub(super) fn open_names(units: &[Unit<'_>], cut: &Cut) -> Vec<Change> {
     let is_open =
         |unit: &&Unit<'_>| unit.start <= cut.position && unit.durable_at.is_none_or(|at| at > cut.position);
@@ -114,13 +114,13 @@ fn kept_names(
 #[derive(Debug, Clone, Copy)]
 struct Torn {
     inode: Inode,
-    /// Index of the unit of which only a part survives.
+    /// Index of the torn change, which survives only in part.
     unit: usize,
 }
 
-/// For [`Loss::Torn`]: chooses a file, and one of its unsynced changes. The file keeps all changes before this one, and
-/// a part of this one. Only a file whose name survives can be chosen. If there is none, this function lets all names
-/// survive in half of the cases, and looks again.
+/// Picks the unsynced change to tear for [`Loss::Torn`]. Its file keeps all earlier changes and part of the torn
+/// change. Only files reachable through `names` are candidates. If there is no candidate then, with 50% probability,
+/// applies all unsynced directory changes to `names` and tries again.
 fn choose_torn(
     begun: &[&Unit<'_>],
     is_durable: &impl Fn(&Unit<'_>) -> bool,
@@ -169,7 +169,7 @@ fn whole<'a>(unit: &Unit<'a>) -> Option<Piece<'a>> {
     }
 }
 
-/// Cuts a write off at a random byte, or at the border of a sector, and returns the part before.
+/// Returns a random prefix of a write. Half of the time, the end is rounded down to a sector boundary.
 fn beginning<'a>(unit: &Unit<'a>, dice: &mut Dice) -> Option<Piece<'a>> {
     let UnitKind::Write { offset, data, .. } = unit.kind else { return whole(unit) };
     let mut end = dice.below(data.len() as u64 + 1);
@@ -200,7 +200,7 @@ fn reorder<'a>(unit: &Unit<'a>, percent: u64, seen: u64, pieces: &mut Vec<Piece<
     }
 }
 
-/// Splits a write at the borders of sectors.
+/// Splits a write at sector boundaries.
 fn sectors(offset: u64, len: usize) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
     let mut start = 0;

@@ -14,9 +14,9 @@ pub enum Direction {
 /// One transfer over a pipe or socket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamIo {
-    /// The start of the call. Written bytes may have reached the client from here on.
+    /// The trace position at which the call started. Written bytes may reach the client at any later time.
     pub start: Position,
-    /// The end of the call; `None` if the recording ended before.
+    /// The trace position at which the call returned; `None` if the recording ended first.
     pub end: Option<Position>,
     /// The pipe or socket, as the kernel names it (`socket:[4711]`). The name is unique while it is open.
     pub channel: String,

@@ -1,4 +1,4 @@
-//! Checks that the bytes of every acknowledged operation were synced before its answer.
+//! Checks that the program synced each operation's data before acknowledging the operation.
 
 use super::{
     event::{Event, EventKind, Inode, Position},
@@ -6,15 +6,15 @@ use super::{
     recording::Recording,
 };
 
-/// The results for all acknowledged operations of a recording.
+/// The acknowledged operations of a recording, grouped by the evidence that they were synced in time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SyncProof {
-    /// Operations whose own bytes were written to a file and synced before the answer.
+    /// Number of operations whose data was written and synced before their acknowledgement.
     pub proven: usize,
-    /// Operations whose own bytes were not found, for instance because they are compressed or encrypted. But some file
-    /// was written and then synced between the request and the answer.
+    /// Number of operations for which some file was written and synced between request and acknowledgement, but whose
+    /// data was not found in any write (perhaps because it is compressed or encrypted).
     pub weak: usize,
-    /// The other operations, with what is missing.
+    /// One message for each operation that was acknowledged without being written or without being synced.
     pub missing: Vec<String>,
 }
 
@@ -58,8 +58,8 @@ fn window(events: &[Event], from: Position, to: Position) -> &[Event] {
     &events[first..last]
 }
 
-/// Says whether bytes that `matches` accepts were synced before the answer. Returns `None` if no such bytes were
-/// written. `needle` is their length.
+/// Searches the writes in `window` for data that satisfies `matches`, and returns whether it was synced before position
+/// `answered`. Returns `None` if there is no match. `needle` is the length of the data searched for.
 fn is_synced(
     window: &[Event],
     matches: impl Fn(&[u8]) -> bool,

@@ -1,4 +1,4 @@
-//! Recordings written by hand, with cuts at chosen positions.
+//! Tests that simulate power cuts at fixed positions in small synthetic traces.
 
 use super::{event::Position, *};
 use std::{
@@ -34,7 +34,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// Makes a recording of the folder `/d`, which contained the files `base` before.
+    /// Builds a recording from the trace `lines`, for a folder `/d` that initially contains the files in `base`.
     fn new(base: &[(&str, &str)], lines: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("base")).unwrap();

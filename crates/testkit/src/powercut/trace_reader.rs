@@ -1,4 +1,4 @@
-//! Combines the lines of a trace into calls. If another thread makes a call in the meantime, `strace` prints the start
+//! Reassembles system calls from `strace` output. When calls from different threads overlap, `strace` prints the start
 //! and the end of a call on separate lines.
 
 use super::{error::PowercutError, event::Position};

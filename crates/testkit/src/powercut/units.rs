@@ -1,4 +1,4 @@
-//! Splits events into units, each of which can be lost or survive on its own, and finds out when each became durable.
+//! Splits events into units (changes that a power cut can lose independently), and determines when each became durable.
 
 use super::{
     cut::NameModel,
@@ -6,7 +6,7 @@ use super::{
 };
 use std::collections::{BTreeMap, HashMap};
 
-/// What a unit changes.
+/// The kind of file system change in a [`Unit`].
 #[derive(Debug, Clone, Copy)]
 pub(super) enum UnitKind<'a> {
     Write { inode: Inode, offset: u64, data: &'a [u8] },
@@ -19,12 +19,12 @@ pub(super) enum UnitKind<'a> {
 pub(super) struct Unit<'a> {
     pub(super) start: Position,
     pub(super) kind: UnitKind<'a>,
-    /// The position at which the first sync that covers this change had returned; `None` if there was none.
+    /// The trace position at which a completed sync made this change durable; `None` if it was never synced.
     pub(super) durable_at: Option<Position>,
 }
 
 impl Unit<'_> {
-    /// Returns the changes of names in this unit.
+    /// Returns this unit's changes to directory entries.
     pub(super) fn changes(&self) -> impl Iterator<Item = &Change> {
         let (changes, folder) = match self.kind {
             UnitKind::Names { changes, folder } => (changes, folder),
@@ -74,8 +74,8 @@ pub(super) fn units(events: &[Event], model: NameModel) -> Vec<Unit<'_>> {
     units
 }
 
-/// A group of changes that the same sync makes durable: those of one file or folder, or with [`NameModel::Ext4Ordered`]
-/// all changes of names.
+/// The set of changes that a sync makes durable: the changes to one inode or, under [`NameModel::Ext4Ordered`], all
+/// directory changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Domain {
     Of(Inode),

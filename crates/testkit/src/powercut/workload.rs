@@ -1,16 +1,16 @@
-//! What the simulation of power cuts must know about a program.
+//! The interface between the power-cut simulation and the program under test.
 
 use super::{judge::State, operation::Operation, recorder::Running, recording::Recording};
 use std::{path::Path, process::Command};
 
-/// A program that stores keys and values in a folder, with the load for it and a way to read everything back.
+/// Describes how to run a program that stores keys and values in a folder, put it under load, and read its data back.
 pub trait Workload {
-    /// Returns its name for reports.
+    /// Returns the workload's name, for reports.
     fn name(&self) -> String;
 
-    /// Prepares the folder `root` for the first start, and returns the keys and values in it. All of them count as
-    /// durable. `round` is the number of the recording. With it, a workload can start some recordings with an empty
-    /// folder and others with one that was already used.
+    /// Prepares the folder `root` before the program first starts, and returns the initial keys and values, which are
+    /// assumed to be durable. `round` is the index of the recording, so that a workload can start some recordings with
+    /// an empty folder and others with existing data.
     ///
     /// # Errors
     /// If the folder cannot be prepared.
@@ -34,9 +34,10 @@ pub trait Workload {
     /// If the communication cannot be understood.
     fn operations(&self, recording: &Recording) -> anyhow::Result<Vec<Operation>>;
 
-    /// Starts the program on a rebuilt `root`, reads its whole content, and checks everything else that must hold.
+    /// Restarts the program on `root`, the folder left by a power cut, and returns all its keys and values. Also checks
+    /// any invariants specific to this workload.
     ///
     /// # Errors
-    /// If it does not start, or something is wrong. The text goes into the report.
+    /// If the program does not start, or an invariant is violated. The message appears in the failure report.
     fn read_back(&self, root: &Path) -> anyhow::Result<State>;
 }

@@ -1,5 +1,5 @@
-//! The calls between simulated peers. They guarantee what `RaftCalls` promises, and no more: messages of one kind (a
-//! *lane*) arrive in order and never twice, but may be lost.
+//! The RPC transport between simulated peers. It provides only the guarantees of `RaftCalls`: messages in the same
+//! *lane* (class of traffic) arrive in order and at most once, but may be lost.
 
 use super::{
     network::{Answer, Arrived, Line},
@@ -19,7 +19,7 @@ use tokio::{
     time::Instant,
 };
 
-/// After how many milliseconds a silent connection is given up.
+/// Timeout for an unresponsive connection, in milliseconds.
 const LINE_DEAD: u64 = 20_000;
 
 fn not_sent() -> RaftCallError {
@@ -30,7 +30,7 @@ fn not_answered() -> RaftCallError {
     RaftCallError::NotAnswered { cause: "the connection broke".to_owned() }
 }
 
-/// The calls that one peer makes.
+/// One peer's handle for making RPC calls over the simulated network.
 pub(super) struct Calls {
     world: Arc<World>,
     from: usize,
@@ -60,8 +60,8 @@ impl RaftCalls for Calls {
                 }
                 Err(false) => {}
             }
-            // The message was lost, or the other peer is gone. Half of the callers notice this soon, the others only
-            // when the connection is given up.
+            // The message was lost, or the other peer is down. Half of the time, fail quickly; otherwise wait up to the
+            // connection timeout.
             let longest = if world.permille(500) { 2_000 } else { LINE_DEAD };
             let wait = world.millis(0..longest);
             tokio::time::sleep(wait).await;
@@ -87,8 +87,8 @@ impl World {
         is_lost
     }
 
-    /// Sends a request. If it is lost, returns an error: `true` if the sender learns that the request never arrived,
-    /// `false` if the sender only gets no answer.
+    /// Sends a request. A lost request yields `Err(true)` if the sender can tell that it was never delivered, or
+    /// `Err(false)` if the sender merely gets no reply.
     fn send(
         self: &Arc<Self>,
         line: Line,
@@ -122,7 +122,7 @@ impl World {
         Ok(answer)
     }
 
-    /// Delivers the oldest request that is on its way in a lane.
+    /// Delivers the oldest in-flight request on the given connection and lane.
     fn arrive(&self, line: Line, lane: RaftLane) {
         let first = self.network.lock().on_their_way.get_mut(&(line, lane)).and_then(VecDeque::pop_front);
         let Some(arrived) = first else { return };
@@ -155,8 +155,7 @@ impl World {
     }
 }
 
-/// Passes requests to a peer in the order of arrival. The peer starts to work on each request before it gets the next
-/// one.
+/// Dispatches incoming requests to a peer, and ensures that their handlers start in order of arrival.
 pub(super) async fn accept(
     world: Arc<World>,
     number: usize,

@@ -1,8 +1,8 @@
-//! Checks whether what clients learned about one pin is linearizable: if the requests were carried out one after the
-//! other in some order, they would give the same answers.
+//! Checks that the client history of one pin is linearizable: some sequential order of the requests must produce the
+//! responses that the clients received.
 //!
-//! The search is that of `todc-utils` (the algorithm of Wing and Gong, with Lowe's cache). The rules below are written
-//! independently: they share no code with `pinset::plan`, which decides in production.
+//! `todc-utils` searches for that order (Wing and Gong's algorithm, with Lowe's cache). The sequential specification
+//! below deliberately shares no code with the production logic in `pinset::plan`.
 
 use super::history::{Call, If, Name, Outcome, Request};
 use anyhow::{Result, bail, ensure};
@@ -18,14 +18,13 @@ use todc_utils::{
 /// The state of a pin: its name, or `None` if it does not exist.
 type Register = Option<Name>;
 
-/// One step of the order that the search looks for: a change or a read. Requests with the same ID are attempts at the
-/// same change, and together make one step.
+/// One operation to linearize: a change or a read. Retries with the same request ID count as a single step.
 #[derive(Debug, Clone, Copy)]
 struct Step {
     request: Request,
     outcome: Outcome,
     began: u64,
-    /// The latest time at which it can have taken effect; `None` if there is no such limit.
+    /// The latest time at which the step can have taken effect; `None` if there is no upper bound.
     ended: Option<u64>,
 }
 
@@ -77,7 +76,7 @@ fn steps(calls: &[Call]) -> Result<Vec<Step>> {
     let mut attempts: BTreeMap<u64, Vec<&Call>> = BTreeMap::new();
     for call in calls.iter().filter(|call| call.outcome != Outcome::NotDone) {
         match (call.request, call.outcome) {
-            // Nobody learned the result of this read, so it does not matter.
+            // A read that never returned a result does not constrain the order.
             (Request::Read, Outcome::Nothing) => {}
             (
                 Request::Pin(.., Some(id)) | Request::Unpin(_, Some(id)),
@@ -113,7 +112,7 @@ fn steps(calls: &[Call]) -> Result<Vec<Step>> {
     Ok(steps)
 }
 
-/// Says whether the steps, carried out one after the other in some order, give the answers that clients got.
+/// Returns whether some sequential order of `steps` produces the responses that the clients received.
 fn is_explained(steps: &[Step]) -> bool {
     if steps.is_empty() {
         return true;
@@ -121,8 +120,8 @@ fn is_explained(steps: &[Step]) -> bool {
     let mut events = Vec::new();
     for (process, step) in steps.iter().enumerate() {
         events.push((step.began, process, Action::Call(*step)));
-        // A step with an unknown outcome may take effect at any time, or never. Its end is therefore left open. "Never"
-        // needs no special case: nobody can tell it from "after all other steps".
+        // A step with an unknown outcome may take effect at any time, so it ends at `u64::MAX`. This also covers a step
+        // that never takes effect, which is indistinguishable from one that comes last.
         events.push((step.ended.unwrap_or(u64::MAX), process, Action::Response(*step)));
     }
     events.sort_by_key(|(at, process, _)| (*at, *process));
@@ -130,8 +129,8 @@ fn is_explained(steps: &[Step]) -> bool {
     WGLChecker::<Rules>::is_linearizable(History::from_actions(history))
 }
 
-/// Leaves out each read during which another read began, ended and had the same result. Every order of the steps that
-/// explains the shorter read also explains the longer one.
+/// Drops each read whose time span encloses another read with the same result. The outer read is redundant, because it
+/// can be linearized at the same point as the inner read.
 fn without_needless_reads(steps: Vec<Step>) -> Vec<Step> {
     let is_around = |outer: &Step, inner: &Step| {
         outer.outcome == inner.outcome && outer.began < inner.began && outer.ended > inner.ended
@@ -141,10 +140,11 @@ fn without_needless_reads(steps: Vec<Step>) -> Vec<Step> {
     steps.iter().copied().filter(|step| step.request != Request::Read || !is_needless(step)).collect()
 }
 
-/// Takes the changes with an unknown outcome, and returns the sets of them that the search should assume to have taken
-/// effect, one set after the other. The smallest sets come first: usually they explain what clients saw, and each
-/// additional step doubles the time of the search. Of several changes that request the same, a set contains the
-/// earliest ones, because they explain everything that later ones would.
+/// Given the changes whose outcome is unknown, returns the subsets to try as "the changes that took effect".
+///
+/// Small subsets come first: they usually suffice, and each extra step doubles the search time. Among changes with the
+/// same kind and precondition, a subset always takes the earliest, since an earlier change can stand in for a later
+/// one.
 fn fewest_first(mut steps: Vec<Step>) -> Vec<Vec<Step>> {
     steps.sort_by_key(|step| step.began);
     let mut alike: Vec<Vec<Step>> = Vec::new();
@@ -176,11 +176,11 @@ fn request_the_same(one: Request, other: Request) -> bool {
 /// Checks the answers to all requests for one pin.
 ///
 /// # Errors
-/// If no order of the requests explains the answers. The error lists the requests.
+/// If the requests are not linearizable. The error lists them.
 pub fn check(key: usize, calls: &[Call]) -> Result<()> {
     let mut steps = steps(calls)?;
-    // If a client saw a name, the request that set it had taken effect before this client got its answer. This limits
-    // when requests with an unknown outcome took effect.
+    // Each pin request sets a unique name, so it must have taken effect by the time any client saw that name. This
+    // gives an end time to some requests whose outcome is unknown.
     let seen: BTreeMap<Name, u64> = calls
         .iter()
         .rev()
@@ -262,7 +262,7 @@ mod tests {
                 call(pin(2), 3, 4, done(2)),
                 call(Request::Read, 5, 6, Outcome::Is(Some(1))),
             ],
-            // A change is seen, and then no longer.
+            // One read sees a change, but a later read does not.
             vec![
                 call(pin(1), 1, 0, Outcome::Nothing),
                 call(Request::Read, 2, 3, Outcome::Is(Some(1))),

@@ -1,4 +1,4 @@
-//! Simulated clients: what they request, from which peer, and what they do if the outcome is unknown.
+//! Simulated clients, which send random requests to the peers and retry them when that is safe.
 
 use super::{
     disk::Disk,
@@ -15,13 +15,13 @@ use cluster_core::{
 use cluster_runtime::simulation::spawn_on;
 use std::{sync::Arc, time::Duration};
 
-/// The client number for reads that the simulation makes in addition to those of the clients.
+/// The client ID used for extra reads that the simulator itself makes.
 pub(super) const READER: usize = 99;
 
-/// How often a client tries a request at most.
+/// Maximum number of attempts per request.
 const ATTEMPTS: usize = 4;
 
-/// What a client knows about a pin: the name and the tag from its last read.
+/// A pin's name and ETag, as of the client's last read.
 type Known = Option<(Name, Etag)>;
 
 /// Runs one client.
@@ -82,7 +82,7 @@ async fn strong_read(world: Arc<World>, peer: usize, disk: Arc<Disk>, serving: S
     }
 }
 
-/// Reads a peer's own store, if the peer runs, and checks what is in it.
+/// Reads directly from a peer's store and checks the result for consistency. Does nothing if the peer is down.
 pub(super) fn local_read(world: &World, peer: usize) {
     let Some((_, disk, serving)) = world.peers[peer].serving() else { return };
     let seen = match world.look(disk.store()) {
@@ -107,7 +107,7 @@ async fn change(world: &Arc<World>, client: usize, key: usize, dice: u64, known:
     let request = if dice < 80 {
         Request::Pin(world.number(), condition, id)
     } else {
-        // Unpinning a pin only if it does not exist would do nothing.
+        // An unpin with `If::Absent` could never have an effect, so make it unconditional.
         let condition = if condition == If::Absent { If::Always } else { condition };
         Request::Unpin(condition, id)
     };
@@ -118,8 +118,8 @@ async fn change(world: &Arc<World>, client: usize, key: usize, dice: u64, known:
         match outcome {
             // The request had no effect, so it may be repeated even without an ID.
             Some(Outcome::NotDone) | None => {}
-            // The outcome is unknown. Only a request with an ID may be repeated, because peers recognise the
-            // repetition.
+            // The outcome is unknown, so a retry is safe only with a request ID, which lets the peers detect
+            // duplicates.
             Some(Outcome::Nothing) if id.is_some() => {}
             Some(_) => return,
         }

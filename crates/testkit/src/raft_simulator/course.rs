@@ -1,4 +1,4 @@
-//! The course of one seed: everything starts, the faults end, and the checks follow.
+//! Drives one simulation run: starts the peers and clients, injects faults for a while, then runs the final checks.
 
 use super::{client, life, members, nemesis, summary::RaftSummary, verdict, world::World};
 use crate::simulation::Trace;
@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use cluster_runtime::simulation::{Host, spawn_on};
 use std::sync::Arc;
 
-/// Runs one seed.
+/// Runs the simulation with the given random seed.
 pub(super) async fn play(seed: u64, trace: Trace) -> Result<RaftSummary> {
     let world = Arc::new(World::new(seed, trace)?);
     world.say(|| format!("seed {seed}: {:?}", world.faults));

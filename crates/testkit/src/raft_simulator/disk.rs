@@ -11,14 +11,14 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// A store in memory that can lose its power at any write. A lazy write usually reaches the disk with the next flush.
-/// Some reach it earlier, as with a real operating system.
+/// An in-memory store that can lose power during any write. Unsynced (lazy) writes usually become durable at the next
+/// flush, but sometimes earlier, as with an operating system's background writeback.
 pub(super) struct Disk {
     inner: MemoryStore,
-    /// Called after each write that changes what a power failure would leave.
+    /// Called after each write that changes the store's durable contents.
     watch: Box<dyn Fn(&MemoryStore) + Send + Sync>,
-    /// Called when the installation of a snapshot begins, to read the store at that moment. Reads at random times would
-    /// miss it, because the installation takes almost no virtual time.
+    /// Called when a snapshot installation begins, so that the simulator can read the store mid-installation. Randomly
+    /// timed reads would miss this state, which lasts almost no virtual time.
     on_install: Box<dyn Fn() + Send + Sync>,
     state: Mutex<State>,
     dead: CancellationToken,
@@ -26,8 +26,8 @@ pub(super) struct Disk {
 
 struct State {
     chance: Chance,
-    /// Set if the power will fail: how many writes are left until then, and whether the interrupted write is still
-    /// made.
+    /// The scheduled power failure, if any: the number of writes left before it, and whether the interrupted write is
+    /// applied.
     cut: Option<(u64, bool)>,
     survivor: Option<MemoryStore>,
     /// Whether one of the next writes will fail.
@@ -36,7 +36,7 @@ struct State {
     cut_after_install: Option<u64>,
 }
 
-/// How many of 1000 lazy writes reach the disk early.
+/// Probability, per thousand, that an unsynced write becomes durable before the next flush.
 const EAGER: u32 = 100;
 
 impl Disk {
@@ -60,14 +60,14 @@ impl Disk {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes the power fail after this many writes, during the next one. `is_last_made` says whether that one is still
-    /// made.
+    /// Lets `writes` more writes complete, then cuts the power during the following write. The interrupted write is
+    /// applied only if `is_last_made` is true.
     pub(super) fn cut_after(&self, writes: u64, is_last_made: bool) {
         self.lock().cut = Some((writes, is_last_made));
     }
 
-    /// Makes the power fail this many writes after the next installation of a snapshot. The write that the failure
-    /// interrupts is not made.
+    /// Like [`Self::cut_after`], but starts counting writes once the next snapshot has been installed. The interrupted
+    /// write is not applied.
     pub(super) fn cut_after_install(&self, writes: u64) {
         self.lock().cut_after_install = Some(writes);
     }
@@ -89,12 +89,12 @@ impl Disk {
         self.dead.clone()
     }
 
-    /// Returns what the power failure has left. If there was none, returns what one would leave now.
+    /// Takes the data that survived the power failure. If the power is still on, returns the data that would survive.
     pub(super) fn left(&self) -> MemoryStore {
         self.lock().survivor.take().unwrap_or_else(|| self.inner.power_cut())
     }
 
-    /// Returns what a power failure would leave now.
+    /// Returns the data that would survive if the power failed now.
     pub(super) fn would_be_left(&self) -> MemoryStore {
         self.lock().survivor.clone().unwrap_or_else(|| self.inner.power_cut())
     }
@@ -108,7 +108,7 @@ impl Disk {
         StoreError::Io { action: "write", path: PathBuf::from("(disk)"), source }
     }
 
-    /// Makes a write, unless the power is off or fails now.
+    /// Performs the write `work`, and triggers the scheduled power failure if it is due. Fails once the power is off.
     fn write(&self, work: impl FnOnce() -> Result<(), StoreError>) -> Result<(), StoreError> {
         if self.dead.is_cancelled() {
             return Err(Self::off());

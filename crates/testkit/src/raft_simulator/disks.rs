@@ -1,4 +1,4 @@
-//! Checks what must still be on the disks after a power failure: Raft is only correct if flushed writes survive.
+//! Checks that the state on which Raft's safety depends would survive a power failure.
 
 use super::{
     shown::{APPLIED, CLUSTER},
@@ -13,11 +13,11 @@ use cluster_core::ports::{
 };
 use cluster_datastore::MemoryStore;
 
-/// Checks what a power failure left on a peer's disk. `has_snapshots` says whether snapshots may have replaced log
-/// entries.
+/// Checks that the Raft state that survived a power failure is consistent. `has_snapshots` says whether snapshots may
+/// have replaced log entries.
 ///
 /// # Errors
-/// If the content of the disk contradicts itself. A flushed write must then have been lost.
+/// If the state is inconsistent, which means that a flushed write was lost.
 fn check(store: &MemoryStore, has_snapshots: bool) -> Result<()> {
     let OnDisk { purged, entries, applied, is_installing, .. } = OnDisk::read(&*store.snapshot()?)?;
     for pair in entries.windows(2) {
@@ -40,7 +40,7 @@ fn check(store: &MemoryStore, has_snapshots: bool) -> Result<()> {
     Ok(())
 }
 
-/// Says whether a store knows to which cluster it belongs. A peer learns this from a leader or from Raft's log.
+/// Returns whether `store` records which cluster it belongs to. A peer learns that from a leader or from Raft's log.
 fn belongs_to_cluster(store: &MemoryStore) -> Result<bool> {
     let view = store.snapshot()?;
     let applied = view.get(Tree::RaftState, APPLIED)?.and_then(|row| AppliedRow::decode(&row));
@@ -48,7 +48,8 @@ fn belongs_to_cluster(store: &MemoryStore) -> Result<bool> {
 }
 
 impl World {
-    /// Says whether all peers run and list this peer as a voter, and this peer belongs to their cluster.
+    /// Returns whether peer `number` is an established voter: every peer is running and lists it as a voter, and its
+    /// own disk records that it belongs to the cluster.
     pub(super) fn has_vote(&self, number: usize) -> bool {
         let id = self.peers[number].id;
         let is_known = self.peers.iter().all(|peer| {
@@ -56,13 +57,12 @@ impl World {
                 serving.node.is_settled() && serving.node.roles().contains(&(id, RaftRole::Voter))
             })
         });
-        // The second check is for a peer that came back with an empty disk. The other members may still list it as a
-        // voter, but it belongs to the cluster again only after its old vote was removed.
+        // `is_known` is not enough: a peer that restarted with an empty disk may still be listed as a voter, but it
+        // rejoins the cluster only after it has been stripped of its old voter role.
         is_known && belongs_to_cluster(&self.peers[number].left()).unwrap_or_default()
     }
 
-    /// Says whether a peer lost its disk and has not become a voter again since. Nobody may rely on what such a peer
-    /// holds.
+    /// Returns whether a peer lost its disk and has not yet become a voter again. Durability checks skip such a peer.
     fn is_emptied(&self, number: usize) -> bool {
         let mut emptied = self.emptied();
         if emptied.contains(&number) && self.has_vote(number) {
@@ -71,18 +71,18 @@ impl World {
         emptied.contains(&number)
     }
 
-    /// Checks what a power failure has left on a peer's disk, or would leave now.
+    /// Checks the consistency of `left`, the part of a peer's store that survives a power failure.
     ///
     /// # Errors
-    /// If the content of the disk contradicts itself. A flushed write must then have been lost.
+    /// If the data is inconsistent, which means that a flushed write was lost.
     pub(super) fn check_disk(&self, number: usize, left: &MemoryStore) -> Result<()> {
         check(left, self.faults.has_snapshots()).with_context(|| format!("disk of peer {number}"))
     }
 
-    /// Checks that the entries that members have acknowledged to a leader are on their disks.
+    /// Checks that each member has durably stored the log entries that it acknowledged to `leader`.
     ///
     /// # Errors
-    /// If a power failure would lose them.
+    /// If a power failure would lose an acknowledged entry.
     pub(super) fn check_acknowledged(&self, leader: &RaftHealth) -> Result<()> {
         for member in &leader.members {
             let (Some(number), Some(lag), Some(last)) =
@@ -95,8 +95,8 @@ impl World {
             }
             let left = self.peers[number].left();
             let disk = OnDisk::read(&*left.snapshot()?).context("cannot read the disk of a peer")?;
-            // A member that follows another leader by now, or installs a snapshot in place of its log, may have dropped
-            // entries.
+            // Skip a member that has moved on to a later term or is installing a snapshot: it may legitimately have
+            // dropped log entries.
             if disk.term > leader.term || disk.is_installing {
                 continue;
             }
@@ -113,11 +113,10 @@ impl World {
         Ok(())
     }
 
-    /// Checks that a leader is the only one in its term, and that a majority of the voters would still know the term
-    /// after a power failure.
+    /// Checks that peer `number` is the only leader in `term`, and that a majority of voters has persisted the term.
     ///
     /// # Errors
-    /// If another peer leads in the same term, or too few voters would know the term.
+    /// If another peer leads in the same term, or too few voters have persisted the term.
     pub(super) fn check_leader(&self, number: usize, term: u64) -> Result<()> {
         let other = *self.leaders().entry(term).or_insert(number);
         ensure!(other == number, "peers {other} and {number} both lead in term {term}");
@@ -138,7 +137,7 @@ impl World {
             let disk = OnDisk::read(&*left.snapshot()?).context("cannot read the disk of a peer")?;
             know += usize::from(disk.term >= term);
         }
-        // Add 1, because a voter that was just added may not know the term yet.
+        // The `+ 1` accepts exactly half of the voters, because a newly added voter may not know the term yet.
         ensure!(
             know * 2 + 1 > voters.len(),
             "peer {number} leads in term {term}, of which only {know} of {} voters would know after a power failure",

@@ -1,14 +1,14 @@
-//! Chooses the faults of a seed, and how many there are.
+//! Derives the kinds and numbers of faults in a simulation run from its random seed.
 
 use crate::simulator::Chance;
 use std::time::Duration;
 
-/// The faults of one seed, and how often they happen. Rates are per thousand.
+/// The fault settings of one simulation run. Rates are per thousand.
 #[derive(Debug, Clone)]
 pub(super) struct Faults {
     /// How many members the cluster starts with.
     pub(super) founders: usize,
-    /// How many peers may be added later, besides the founders.
+    /// Number of extra peers that may join the cluster later.
     pub(super) spares: usize,
     pub(super) keys: usize,
     pub(super) clients: usize,
@@ -16,12 +16,12 @@ pub(super) struct Faults {
     pub(super) requests: u64,
     /// Time until all faults end.
     pub(super) duration: Duration,
-    /// The longest usual time of a disk access, in milliseconds.
+    /// Upper bound of the normal disk latency, in milliseconds.
     pub(super) disk: u64,
-    /// The longest usual time of a message, in milliseconds.
+    /// Upper bound of the normal network latency, in milliseconds.
     pub(super) way: u64,
     pub(super) lost: u32,
-    /// Rate of messages that take seconds.
+    /// Messages per thousand that are delayed by up to several seconds.
     pub(super) slow: u32,
     pub(super) crashes: u64,
     pub(super) restarts: u64,
@@ -32,14 +32,14 @@ pub(super) struct Faults {
     /// How many disks are replaced by empty ones.
     pub(super) lost_disks: u64,
     pub(super) member_changes: u64,
-    /// After how many entries of Raft's log a snapshot is made, and how many of the entries that it covers stay in the
-    /// log.
+    /// The number of Raft log entries between snapshots, and the number of entries that are kept in the log although a
+    /// snapshot covers them.
     pub(super) snapshot: (u64, u64),
-    /// How many strong reads are made in addition to those of the clients.
+    /// Number of strongly consistent reads that the simulator makes on top of the clients' reads.
     pub(super) reads: u64,
 }
 
-/// More entries than any seed has, so no snapshot is made.
+/// A snapshot threshold that no run reaches, which effectively disables snapshots.
 const NO_SNAPSHOTS: u64 = 10_000;
 
 impl Faults {
@@ -49,13 +49,13 @@ impl Faults {
     }
 
     pub(super) fn of(chance: &mut Chance) -> Self {
-        // In some seeds some faults are switched off, so that each fault also occurs alone.
+        // Randomly disable each kind of fault, so that some runs test a fault in isolation.
         let mut up_to = |max: u64| if chance.permille(400) { 0 } else { chance.within(1..max + 1) };
         let (crashes, restarts, pauses, partitions) = (up_to(5), up_to(2), up_to(4), up_to(4));
         let (failed_writes, clock_jumps, member_changes) = (up_to(3), up_to(3), up_to(5));
         let (lost, slow) = (up_to(120) as u32, up_to(60) as u32);
-        // After a peer has lost its disk, the remaining majority has to remove its vote. Other changes of the members
-        // would interfere, so a seed has either lost disks or such changes.
+        // Never combine lost disks with membership changes. After a peer loses its disk, the remaining majority must
+        // remove it from the voters, and another membership change would interfere with that.
         let lost_disks = if member_changes == 0 { chance.within(0..4) } else { 0 };
         let threshold = if chance.permille(600) { chance.within(5..40) } else { NO_SNAPSHOTS };
         Self {

@@ -1,11 +1,11 @@
-//! Records what clients requested and learned, in order.
+//! Records the clients' requests and their outcomes, in order.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The name of a pin. Each request to pin gives a name that was not used before.
+/// The name of a pin. Every pin request sets a new, unique name.
 pub type Name = u64;
 
-/// What a client requests for a pin. The number at the end of a change is the request's ID, if it has one.
+/// A client's request for one pin. The last field of `Pin` and `Unpin` is the optional request ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Request {
     /// Pin with this name, or rename the pin if it exists.
@@ -27,7 +27,7 @@ pub enum If {
     Is(Name),
 }
 
-/// What the client learned from the answer.
+/// The outcome of a request, as the client saw it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     /// Nothing: there was no answer, or the outcome is unknown.
@@ -36,16 +36,16 @@ pub enum Outcome {
     NotDone,
     /// The request was carried out, now or by an earlier attempt with the same ID.
     Done {
-        /// The name of the pin, or for an unpin its last name.
+        /// The name that was set or, for an unpin, the name of the removed pin.
         name: Name,
-        /// Whether an earlier attempt carried it out.
+        /// Whether an earlier attempt with the same request ID had already applied the change.
         repeated: bool,
     },
     /// The precondition does not hold.
     Differs,
     /// The pin does not exist.
     NotPinned,
-    /// The name of the pin; `None` if it does not exist.
+    /// The result of a read: the pin's name, or `None` if the pin does not exist.
     Is(Option<Name>),
 }
 
@@ -54,17 +54,17 @@ pub enum Outcome {
 pub struct Call {
     /// The client.
     pub client: usize,
-    /// The peer that got it.
+    /// The peer that received the request.
     pub peer: usize,
     /// The pin.
     pub key: usize,
     /// What was requested.
     pub request: Request,
-    /// The number of the event at which it started.
+    /// The logical time at which the request started.
     pub began: u64,
-    /// The number of the event at which its outcome was known; `None` if it stayed unknown.
+    /// The logical time at which the client learned the outcome; `None` if it never did.
     pub ended: Option<u64>,
-    /// What the client learned.
+    /// The outcome, as the client saw it.
     pub outcome: Outcome,
 }
 
@@ -92,8 +92,8 @@ impl History {
         calls.calls.len() - 1
     }
 
-    /// Records the outcome of a request. If it is unknown, the request gets no end, because it may still take effect at
-    /// any time.
+    /// Records the outcome of a request. A request with an unknown outcome gets no end time, because it may still take
+    /// effect later.
     pub fn end(&self, number: usize, outcome: Outcome) {
         let mut calls = self.lock();
         calls.events += 1;

@@ -1,4 +1,4 @@
-//! Records what happens: the last events as text, and all events as a digest.
+//! The event log of a simulation run. Keeps the most recent events as text, and a hash of all events.
 
 use crate::simulation::Trace;
 use std::{
@@ -33,7 +33,7 @@ impl Journal {
         self.began.elapsed()
     }
 
-    /// Records an event with a line of text. Reports of failures contain the last of these lines.
+    /// Logs an event as a line of text. The most recent lines appear in failure reports.
     pub(super) fn say(&self, text: &str) {
         let millis = self.elapsed().as_millis();
         let line = format!("{:>4}.{:03} {text}", millis / 1000, millis % 1000);
@@ -48,7 +48,8 @@ impl Journal {
         lines.last.push_back(line);
     }
 
-    /// Records a small event, such as a message. It counts for the digest, but reports of failures do not contain it.
+    /// Logs a minor event, such as a network message. It is hashed into the run's digest but omitted from failure
+    /// reports.
     pub(super) fn note(&self, what: &str, parts: &[u64]) {
         if self.trace == Trace::On {
             let millis = self.elapsed().as_millis();

@@ -1,4 +1,4 @@
-//! The lives of the simulated peers: they start, stop, lose power or their disks, and start again.
+//! The lifecycle of simulated peers: start, stop, power failure, disk loss and restart.
 
 use super::{
     calls::{Calls, accept},
@@ -35,7 +35,7 @@ const INBOX: usize = 4096;
 /// How long a read with strong consistency may wait before it is refused.
 const BARRIER_WAIT: Duration = Duration::from_secs(3);
 
-/// How long a change waits for its outcome.
+/// How long to wait for the outcome of a submitted change.
 const SUBMIT_WAIT: Duration = Duration::from_secs(3);
 
 /// Starts a peer, unless it runs already.
@@ -72,7 +72,7 @@ pub(super) fn start(world: &Arc<World>, number: usize) {
     let booted = spawn_on(host, boot(world.clone(), number, host, disk));
     let booting = world.clone();
     world.spawn(async move {
-        // Only a failed start needs handling. If the task was cancelled, the peer no longer runs.
+        // Report only startup errors. A cancelled task just means that the peer has gone down again.
         if let Ok(Err(error)) = booted.await {
             booting.say(|| format!("peer {number} does not start: {error:#}"));
             crash(&booting, number, host);
@@ -127,8 +127,8 @@ async fn boot(world: Arc<World>, number: usize, host: Host, disk: Arc<Disk>) -> 
     Ok(())
 }
 
-/// Cuts a peer's power and starts it again later. Does nothing if the peer has been restarted in the meantime, and
-/// therefore no longer runs on `host`.
+/// Cuts a peer's power and schedules its restart. `host` identifies the process to crash: if the peer has since
+/// restarted on a new `Host`, this does nothing.
 pub(super) fn crash(world: &Arc<World>, number: usize, host: Host) {
     let peer = &world.peers[number];
     let mut state = peer.lock();
@@ -172,7 +172,7 @@ fn start_later(world: &Arc<World>, number: usize) {
     });
 }
 
-/// Stops a peer properly, as an operator does. With `is_emptied`, its disk is emptied before it starts again.
+/// Stops a peer gracefully. If `is_emptied` is true, its disk is wiped before it restarts.
 pub(super) async fn stop(world: &Arc<World>, number: usize, is_emptied: bool) {
     let peer = &world.peers[number];
     let Some((host, disk, serving)) = peer.serving() else { return };

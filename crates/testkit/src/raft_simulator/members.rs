@@ -5,10 +5,10 @@ use cluster_core::ports::consensus::{MembershipError, RaftRole};
 use cluster_runtime::simulation::spawn_on;
 use std::{sync::Arc, time::Duration};
 
-/// The longest time for one change.
+/// Timeout for one membership change.
 const LIMIT: Duration = Duration::from_secs(8);
 
-/// Makes the changes of a seed, one after the other.
+/// Performs this run's membership changes, one at a time.
 pub(super) async fn change(world: Arc<World>) {
     let changes = world.faults.member_changes;
     let gap = u64::try_from(world.faults.duration.as_millis()).unwrap_or(u64::MAX) / (changes + 1);

@@ -1,4 +1,4 @@
-//! Causes the faults of a simulated cluster.
+//! Injects faults into the simulated cluster.
 
 use super::{client, life, world::World};
 use cluster_core::ports::consensus::RaftState;
@@ -7,10 +7,10 @@ use cluster_runtime::simulation::{self, HostClock};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Semaphore;
 
-/// How many additional reads may run at the same time. Each of them doubles the time of the checker's search.
+/// Maximum number of concurrent reads made by the simulator itself. Each doubles the time of the linearizability check.
 const READERS: usize = 5;
 
-/// Causes faults until their time is over, and then ends all of them.
+/// Injects faults for the configured duration, then heals them all.
 pub(super) async fn rage(world: Arc<World>) {
     let watching = world.clone();
     world.spawn(async move { client::look_around(watching).await });
@@ -110,7 +110,7 @@ pub(super) async fn rage(world: Arc<World>) {
     }
 }
 
-/// Plans `count` actions at random times.
+/// Schedules `count` runs of `act` at random times.
 fn many<F>(world: &Arc<World>, count: u64, act: impl Fn(Arc<World>) -> F)
 where
     F: Future<Output = ()> + Send + 'static,
@@ -129,17 +129,19 @@ where
     }
 }
 
-/// Takes a peer's disk away, as soon as the others can do without it. Often some other peers are cut off first, so that
-/// they miss the last changes. The peer then comes back with an empty disk, and at first reaches only these others, or
-/// nobody. Together they are a majority, but they must not elect a leader, because none of them has the last changes.
+/// Wipes a random peer's disk, once the cluster can tolerate the loss.
+///
+/// Often a minority of other peers is partitioned off first, so that it misses the latest changes. After its restart,
+/// the wiped peer can at first reach only these stale peers, or none. The wiped and the stale peers together form a
+/// majority, but must not elect a leader, because they all lack the latest changes.
 async fn lose_a_disk(world: &Arc<World>) {
     let number = world.index(world.peers.len());
     // If more peers than this lose their disks or lag behind, acknowledged changes may be lost.
     let most = (world.faults.founders - 1) / 2;
     let without =
         || (0..world.peers.len()).filter(|other| *other != number && !world.has_vote(*other)).count();
-    // Wait until enough peers have kept their votes for a while. One look is not enough: a leader may be about to
-    // remove the vote of a founder that came late.
+    // Wait until enough peers have stayed voters for 40 consecutive polls. A single poll is not enough: the leader may
+    // be about to demote an initial member that started late.
     let mut quiet = 0;
     for _ in 0..150 {
         quiet = if without() < most { quiet + 1 } else { 0 };
@@ -187,7 +189,7 @@ async fn lose_a_disk(world: &Arc<World>) {
     world.say(|| "all connections work again".to_owned());
 }
 
-/// Breaks the connections between some peers and all others.
+/// Partitions the peers that satisfy `is_inside` from all other peers.
 fn cut(world: &World, is_inside: impl Fn(usize) -> bool) {
     let all = 0..world.peers.len();
     let lines = all.clone().flat_map(|from| all.clone().map(move |to| (from, to)));
@@ -238,7 +240,7 @@ fn partition(world: &World) -> Vec<(usize, usize)> {
     lines
 }
 
-/// Watches who leads, and checks each leader.
+/// Watches for leader changes, and checks Raft's safety invariants for each leader.
 async fn follow_leader(world: Arc<World>) {
     let mut known = vec![None; world.peers.len()];
     loop {

@@ -22,10 +22,10 @@ pub(super) type Line = (usize, usize);
 
 #[derive(Default)]
 pub(super) struct Lines {
-    /// Connections on which nothing arrives.
+    /// Connections that drop all messages.
     pub(super) broken: BTreeSet<Line>,
     pub(super) on_their_way: BTreeMap<(Line, RaftLane), VecDeque<Arrived>>,
-    /// When the newest message in each lane will arrive. Messages sent after it arrive no earlier.
+    /// The arrival time of the last message sent in each lane. Used to keep later messages from overtaking it.
     pub(super) last: BTreeMap<(Line, RaftLane), Instant>,
     pub(super) lost: u32,
     pub(super) slow: u32,

@@ -17,14 +17,14 @@ pub(super) struct Peer {
     state: Mutex<State>,
 }
 
-/// What changes while a peer lives: its store, its clock, and its process if it runs.
+/// A simulated peer's mutable state: its store, its clock, and its process if it is running.
 pub(super) struct State {
     pub(super) store: MemoryStore,
     pub(super) clock: HostClock,
     pub(super) life: Option<Life>,
 }
 
-/// A peer from its start until it stops or its power fails.
+/// One run of a peer's process, from startup until shutdown or power failure.
 #[derive(Clone)]
 pub(super) struct Life {
     pub(super) host: Host,
@@ -55,7 +55,7 @@ impl Peer {
         self.lock().life.clone()
     }
 
-    /// Returns the running parts, and the host and disk that they run on.
+    /// Returns the peer's host, disk and running components, or `None` unless the peer is fully started.
     pub(super) fn serving(&self) -> Option<(Host, Arc<Disk>, Serving)> {
         let Life { host, disk, serving } = self.life()?;
         Some((host, disk, serving?))
@@ -67,7 +67,7 @@ impl Peer {
         state.life.as_ref().map_or_else(|| state.store.clone(), |life| life.disk.store().clone())
     }
 
-    /// Returns what a power failure would leave now.
+    /// Returns the data that would survive if the peer lost power now.
     pub(super) fn left(&self) -> MemoryStore {
         let state = self.lock();
         state.life.as_ref().map_or_else(|| state.store.clone(), |life| life.disk.would_be_left())

@@ -1,5 +1,5 @@
-//! Checks what each peer shows of its own store: it must never go back to an older state, and at the same index of the
-//! log all peers must have the same pinset.
+//! Checks local reads: a peer must never return an older state than it returned earlier, and all peers must have the
+//! same pinset at the same Raft log index.
 
 use super::history::Name;
 use anyhow::{Context, Result, ensure};
@@ -19,13 +19,12 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-/// What one snapshot of a store contains.
+/// The state of a peer's store at one point in time.
 #[derive(Debug, Clone)]
 pub(super) struct Seen {
-    /// The name and tag of each pin.
+    /// The name and ETag of each pin.
     pub(super) pins: Vec<Option<(Name, Etag)>>,
-    /// The last applied log index, and a digest of the rows that all peers must have in common; `None` while a snapshot
-    /// is being installed.
+    /// The last applied log index and a digest of the replicated rows; `None` while a Raft snapshot is being installed.
     place: Option<(u64, [u8; 32])>,
     is_installing: bool,
 }
@@ -35,7 +34,7 @@ pub(super) const APPLIED: &[u8] = b"applied";
 pub(super) const CLUSTER: &[u8] = b"cluster";
 pub(super) const INSTALLING: &[u8] = b"installing";
 
-/// Reads from one snapshot of a store what a reader would see.
+/// Reads the pins in `keys` and the applied log index from a single consistent view of `store`.
 pub(super) fn look(store: &dyn Datastore, keys: &[PinKey]) -> Result<Seen> {
     let view = store.snapshot()?;
     let mut pins = Vec::new();
@@ -92,11 +91,11 @@ pub(super) fn replicated(store: &dyn Datastore) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// What one peer has shown of one pin.
+/// The names that one peer has returned to readers for one pin.
 #[derive(Debug, Default)]
 struct Pin {
     last: Option<Name>,
-    /// Names that were replaced. They must not come back, because no name is given twice.
+    /// The pin's former names. Names are never reused, so seeing one again means that the read was stale.
     gone: BTreeSet<Name>,
 }
 
@@ -116,13 +115,13 @@ impl Pin {
 #[derive(Debug, Default)]
 struct Known {
     pins: BTreeMap<(usize, usize), Pin>,
-    /// The last log index that each peer showed.
+    /// The latest applied log index observed on each peer.
     places: BTreeMap<usize, u64>,
-    /// The digest at each log index, and the first peer that had it.
+    /// For each log index, the digest of the replicated rows and the peer on which it was first observed.
     digests: BTreeMap<u64, ([u8; 32], usize)>,
 }
 
-/// What all peers have shown.
+/// The results of earlier local reads on all peers, against which new reads are checked.
 #[derive(Default)]
 pub(super) struct Shown(Mutex<Known>);
 
@@ -131,10 +130,10 @@ impl Shown {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records what a peer showed while it was ready for reads.
+    /// Checks and records the result of a local read on a peer that is ready to serve reads.
     ///
     /// # Errors
-    /// If the peer showed a later state before, or another peer had a different pinset at the same log index.
+    /// If an earlier read on this peer saw a newer state, or another peer had a different pinset at the same log index.
     pub(super) fn show(&self, peer: usize, seen: &Seen) -> Result<()> {
         ensure!(!seen.is_installing, "peer {peer} shows a pinset while a snapshot is being installed");
         let mut known = self.lock();
@@ -150,7 +149,7 @@ impl Shown {
         known.compare(peer, seen)
     }
 
-    /// Compares what is in a peer's store with other peers, whether or not the peer shows it.
+    /// Compares a peer's store with the other peers' stores. The peer need not be ready to serve reads.
     ///
     /// # Errors
     /// If another peer had a different pinset at the same log index.
@@ -158,13 +157,13 @@ impl Shown {
         self.lock().compare(peer, seen)
     }
 
-    /// Returns the last name that a peer showed for a pin.
+    /// Returns the name that pin `key` had in the last local read on `peer`.
     pub(super) fn last(&self, peer: usize, key: usize) -> Option<Name> {
         self.lock().pins.get(&(peer, key)).and_then(|pin| pin.last)
     }
 
-    /// Records that a peer has acknowledged a change, which removed or replaced the name `gone`. From now on, the peer
-    /// must show neither this name nor a state older than `seen`, the content of its store at that time.
+    /// Records that `peer` acknowledged a change to a client. Later reads on that peer must return neither `gone` (the
+    /// pin's name before the change) nor a state older than `seen` (the store at the time of the acknowledgement).
     ///
     /// # Errors
     /// As [`Shown::compare`].
@@ -180,7 +179,7 @@ impl Shown {
         known.compare(peer, seen)
     }
 
-    /// Forgets a peer whose disk was emptied.
+    /// Discards the read history of a peer whose disk was wiped.
     pub(super) fn forget(&self, peer: usize) {
         let mut known = self.lock();
         known.pins.retain(|(number, _), _| *number != peer);

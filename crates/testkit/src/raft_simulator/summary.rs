@@ -1,8 +1,8 @@
-//! Counts what happened in one seed or in many.
+//! Statistics of one or more simulation runs.
 
 use std::ops::AddAssign;
 
-/// Counts what happened. What has a count of zero was not tested by these seeds.
+/// Event counts of one or more simulation runs. A zero count means that the runs never exercised that case.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RaftSummary {
     /// Changes that were acknowledged.
@@ -11,9 +11,9 @@ pub struct RaftSummary {
     pub rejected: u64,
     /// Changes whose outcome stayed unknown.
     pub unknown: u64,
-    /// Requests that were recognised as repetitions.
+    /// Retried requests that were recognised as duplicates by their ID.
     pub repeated: u64,
-    /// Strong reads.
+    /// Strongly consistent reads.
     pub strong_reads: u64,
     /// Reads of a peer's own store.
     pub local_reads: u64,
@@ -23,13 +23,13 @@ pub struct RaftSummary {
     pub lost_messages: u64,
     /// Power failures.
     pub crashes: u64,
-    /// Restarts of peers that were stopped properly, without a power failure.
+    /// Restarts after a graceful shutdown.
     pub restarts: u64,
     /// Disks that were replaced by empty ones.
     pub lost_disks: u64,
     /// Writes that failed.
     pub failed_writes: u64,
-    /// Changes of the members.
+    /// Membership changes.
     pub member_changes: u64,
     /// How often the leader changed.
     pub leaders: u64,
@@ -56,7 +56,7 @@ impl AddAssign for RaftSummary {
         self.member_changes += other.member_changes;
         self.leaders += other.leaders;
         self.millis += other.millis;
-        // Add the digests, so that the order of the seeds does not matter.
+        // Combine the digests by addition, so that the result does not depend on the order in which runs finish.
         self.course = self.course.wrapping_add(other.course);
     }
 }

@@ -1,11 +1,11 @@
-//! The checks at the end of a seed.
+//! The checks at the end of a simulation run.
 
 use super::{checker, client, shown::replicated, world::World};
 use anyhow::{Context, Result, bail, ensure};
 use cluster_core::{pinset::check, ports::consensus::RaftState};
 use std::{sync::Arc, time::Duration};
 
-/// The virtual time in which all members must agree after the faults have ended.
+/// How long the members may take to converge after the faults have ended, in virtual time.
 const QUIET_LIMIT: Duration = Duration::from_secs(120);
 
 /// Returns the members, according to the leader of the latest term.
@@ -19,7 +19,7 @@ fn members(world: &World) -> Option<Vec<usize>> {
     members.iter().map(|peer| world.number_of(peer)).collect()
 }
 
-/// Returns the first reason why the cluster has not settled yet.
+/// Returns why the cluster has not converged yet, or `None` if it has.
 fn unrest(world: &World) -> Result<Option<String>> {
     let Some(members) = members(world) else { return Ok(Some("nobody leads".to_owned())) };
     let mut rows = None;

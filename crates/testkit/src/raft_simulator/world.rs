@@ -1,4 +1,4 @@
-//! The state that everything in one seed shares.
+//! State shared by all tasks of one simulation run.
 
 use super::{
     faults::Faults,
@@ -43,7 +43,7 @@ pub(super) struct World {
     names: Mutex<u64>,
     /// The leader of each term.
     leaders: Mutex<BTreeMap<u64, usize>>,
-    /// Peers that lost their disks and may not have received everything again.
+    /// Peers that lost their disks and may not have caught up yet.
     emptied: Mutex<BTreeSet<usize>>,
 }
 
@@ -129,13 +129,13 @@ impl World {
         self.peers.iter().filter(|peer| peer.is_founder).map(|peer| peer.id).collect()
     }
 
-    /// Sleeps, but ends early when all faults end.
+    /// Sleeps for `time` or until fault injection ends, whichever comes first.
     pub(super) async fn sleep_during_faults(&self, time: Duration) {
-        // Both results mean that the sleep is over.
+        // A timeout is not an error here: it only means that `time` has elapsed.
         let _ = tokio::time::timeout(time, self.faults_ended.cancelled()).await;
     }
 
-    /// Ends the seed with an error if a check has failed.
+    /// Fails the simulation run if `done`, the result of a check, is an error.
     pub(super) fn require(&self, done: Result<()>) {
         if let Err(error) = done {
             locked(&self.failure).get_or_insert(error);

@@ -1,4 +1,4 @@
-//! The only source of random choices.
+//! The simulators' only source of randomness.
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -12,7 +12,7 @@ impl Chance {
         Self(ChaCha8Rng::seed_from_u64(seed))
     }
 
-    /// Returns true in `permille` of 1000 cases.
+    /// Returns true with a probability of `permille` / 1000.
     pub(crate) fn permille(&mut self, permille: u32) -> bool {
         self.0.random_range(0..1000) < permille
     }

@@ -9,7 +9,7 @@ use cluster_core::{
     ports::consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
 };
 
-/// Limit on how often a request is repeated while its outcome is unknown.
+/// Maximum number of retries of a request whose outcome is unknown.
 const REPEATS: u32 = 6;
 
 /// Generates requests.
@@ -17,13 +17,13 @@ pub(super) struct Clients {
     keys: Vec<Cid>,
     peers: Vec<PeerId>,
     made: u64,
-    /// Requests with an ID, which may be repeated.
+    /// Earlier requests that have a request ID, kept so that they can be sent again.
     past: Vec<(Peer, Request)>,
 }
 
 impl Clients {
     pub(super) fn new(keys: usize, peers: Vec<PeerId>) -> Self {
-        // CIDs that contain one byte of content each.
+        // Identity CIDs, each with one byte of inline content.
         let cid = |n: usize| PinKey::from_bytes(&[1, 0x55, 0, 1, n as u8]).map(|key| key.cid());
         Self { keys: (0..keys).filter_map(|n| cid(n).ok()).collect(), peers, made: 0, past: Vec::new() }
     }
@@ -32,7 +32,7 @@ impl Clients {
         self.keys.iter().map(PinKey::from_cid)
     }
 
-    /// Generates the next request to `peer`. `tag` returns the tag that a client gets if it reads a pin now.
+    /// Generates the next request to `peer`. `tag` looks up a pin's current ETag.
     pub(super) fn next(
         &mut self,
         chance: &mut Chance,
@@ -46,7 +46,7 @@ impl Clients {
         if !mine.is_empty() && chance.permille(80) {
             let (_, mut request) = self.past[mine[chance.index(mine.len())]].clone();
             if chance.permille(300) {
-                // Ask for another change with the same ID, as a faulty client may do.
+                // Reuse the request ID for a different change, as a buggy client might.
                 request.operation.kind = self.kind(chance, now);
             }
             return request;

@@ -1,11 +1,11 @@
-//! Chooses the faults of a seed, and how many there are.
+//! Derives the kinds and numbers of faults in a simulation run from its random seed.
 
 use super::chance::Chance;
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_core::Backoff;
 use std::time::Duration;
 
-/// The faults of one seed, and how often they happen. Rates are per thousand.
+/// The fault settings of one simulation run. Rates are per thousand.
 #[derive(Debug, Clone)]
 pub(super) struct Faults {
     pub(super) replicas: usize,
@@ -15,11 +15,11 @@ pub(super) struct Faults {
     pub(super) requests: u64,
     pub(super) crashes: u64,
     pub(super) partitions: u64,
-    /// How many replicas start late and empty.
+    /// Number of replicas that join mid-run, with an empty store.
     pub(super) late: usize,
     pub(super) lost: u32,
     pub(super) repeated: u32,
-    /// Rate of messages that take seconds.
+    /// Messages per thousand that are delayed by up to several seconds.
     pub(super) slow: u32,
     pub(super) corrupt: u32,
     pub(super) unanswered: u32,
@@ -29,7 +29,7 @@ pub(super) struct Faults {
 
 impl Faults {
     pub(super) fn of(chance: &mut Chance) -> Self {
-        // In some seeds some faults are switched off, so that each fault also occurs alone.
+        // Randomly disable each kind of fault, so that some runs test a fault in isolation.
         let mut rate = |max: u64| {
             if chance.permille(300) { 0 } else { u32::try_from(chance.within(0..max)).unwrap_or(0) }
         };
@@ -65,7 +65,7 @@ impl Faults {
     }
 }
 
-/// Chooses how a replica packs deltas, and intervals that fit a short simulation.
+/// Returns a CRDT engine configuration with random delta batching, and with timers shortened for the simulation.
 pub(super) fn engine_config(chance: &mut Chance) -> EngineConfig {
     let millis = Duration::from_millis;
     let (mut batching, mut slow_delta_time) = (None, Duration::ZERO);

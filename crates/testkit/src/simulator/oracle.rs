@@ -1,8 +1,8 @@
-//! The oracle: derives from the operations and blocks alone what every replica must hold.
+//! The test oracle, which computes each replica's expected state from only the operations and blocks.
 //!
-//! It shares no code with what it checks: it has its own interpretation of operations, its own set of elements, and its
-//! own decoder of blocks. For each replica, it gets the operations and blocks that have become durable, in order, and
-//! says after each of them what a reader of the replica must see.
+//! The oracle shares no code with the implementation: it has its own rules for operations, its own CRDT set and its own
+//! block decoder. It is fed each replica's operations and blocks in the order in which they become durable, and after
+//! each one predicts the result of reading from that replica.
 
 mod block;
 mod model;

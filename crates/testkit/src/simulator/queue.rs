@@ -1,4 +1,4 @@
-//! The queue of everything that will happen, in virtual time.
+//! The queue of scheduled events, ordered by virtual time.
 
 use cluster_consensus::crdt::{BlockId, CrdtInput};
 use cluster_core::{
@@ -12,15 +12,15 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 /// The position of a replica in the list of replicas.
 pub(super) type Peer = usize;
 
-/// A request, and how often it may still be repeated.
+/// A client request and its remaining number of retries.
 #[derive(Debug, Clone)]
 pub(super) struct Request {
     pub(super) operation: Operation,
     pub(super) repeats: u32,
 }
 
-/// An event at a replica. `life` is the number of the process that caused the event. If that process has ended, the
-/// event is dropped.
+/// An event at a replica. `life` is the generation number of the replica's process when the event was scheduled. If
+/// that process has since crashed, the event is dropped.
 #[derive(Debug)]
 pub(super) enum Happening {
     /// A client makes a new request.
@@ -33,31 +33,31 @@ pub(super) enum Happening {
     BlockRequest { life: u32, id: BlockId },
     /// The answer to a request for a block arrives; `None` if nobody has the block.
     Answer { life: u32, id: BlockId, bytes: Option<Vec<u8>> },
-    /// An input from the Merkle-CRDT's engine reaches the writer.
+    /// An input from the CRDT engine reaches the pinset writer.
     Stage { life: u32, input: CrdtInput },
-    /// An input from the tracker reaches the writer.
+    /// An input from the tracker reaches the pinset writer.
     Transition { life: u32, input: TrackerInput },
-    /// The writer commits its batch.
+    /// The pinset writer commits its batch.
     Commit { life: u32 },
-    /// A deadline of the Merkle-CRDT's engine has come.
+    /// The CRDT engine's timer fires.
     EngineTick { life: u32 },
-    /// The tracker checks the time.
+    /// The tracker's periodic timer fires.
     TrackerTick { life: u32 },
     /// A request to the IPFS daemon ends.
     JobEnd { life: u32, key: PinKey, revision: u64, action: Action },
-    /// A part of the listing of the IPFS daemon's pins arrives. A part without pins ends the listing.
+    /// A page of the IPFS daemon's pin listing arrives. An empty page ends the listing.
     Listed { life: u32, pins: Vec<IpfsPin> },
-    /// The store is tried again after a failed write.
+    /// The replica tries to recover its store after a failed write.
     Recover { life: u32 },
     /// The power fails.
     Crash,
     /// The process starts.
     Start,
-    /// The rows that are derived from others, such as counters, are compared with a recount.
+    /// The store's derived rows, such as counters, are checked against recomputed values.
     Audit,
     /// The network splits into two parts. This event belongs to no single replica.
     Split,
-    /// The network is whole again. This event belongs to no single replica.
+    /// The network partition heals. This event is not specific to a replica.
     Join,
 }
 
@@ -88,7 +88,7 @@ impl Ord for Entry {
     }
 }
 
-/// All planned events in order. Events at the same time happen in the order in which they were planned.
+/// The scheduled events, ordered by time. Simultaneous events run in the order in which they were scheduled.
 #[derive(Default)]
 pub(super) struct Queue {
     entries: BinaryHeap<Reverse<Entry>>,

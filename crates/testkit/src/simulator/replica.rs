@@ -1,4 +1,4 @@
-//! A simulated replica: its process, and what survives the process.
+//! A simulated replica: its running process, and the state that survives a crash.
 
 use super::{
     ipfs::Ipfs,
@@ -32,7 +32,7 @@ pub(super) struct Job {
     pub(super) cancelled: bool,
 }
 
-/// A running process. All of it is lost in a power failure.
+/// The in-memory state of a running replica, which is lost in a power failure.
 pub(super) struct Process {
     pub(super) writer: Writer<CrdtBackend>,
     pub(super) engine: CrdtEngine,
@@ -41,7 +41,7 @@ pub(super) struct Process {
     pub(super) jobs: BTreeMap<(PinKey, u64), Job>,
     /// Whether a commit has failed and the store has not recovered yet.
     pub(super) broken: bool,
-    /// When the newest message to the writer will arrive. Messages sent after it arrive no earlier.
+    /// The arrival time of the last message sent to the pinset writer. Used to keep later messages from overtaking it.
     pub(super) pipe: UnixMillis,
     /// The time of the earliest planned `EngineTick`.
     pub(super) tick: Option<UnixMillis>,
@@ -51,15 +51,16 @@ pub(super) struct Replica {
     pub(super) local: PeerId,
     pub(super) store: Arc<MemoryStore>,
     pub(super) config: EngineConfig,
-    /// How many waiting pins the tracker checks one by one. If more pins wait, it lists all pins of the IPFS daemon
-    /// instead.
+    /// Maximum number of pending pins that the tracker looks up on the IPFS daemon individually. With more, it lists
+    /// all of the daemon's pins instead.
     pub(super) look_up_each: u64,
     pub(super) ipfs: Ipfs,
     pub(super) model: Model,
-    /// The number of the current process. Events of earlier processes are dropped.
+    /// The generation number of the current process, incremented on each crash. Events of older generations are
+    /// dropped.
     pub(super) life: u32,
     pub(super) process: Option<Process>,
-    /// How the next write of the store will fail; `None` if it will not.
+    /// The failure to inject into the store's next write, if any.
     pub(super) armed: Option<FailMode>,
     /// A batch that reached the disk although its commit failed. It becomes visible after a recovery or a power
     /// failure.

@@ -1,17 +1,17 @@
-//! Counts what happened in the simulations of one or more seeds.
+//! Statistics of one or more simulation runs.
 
 use std::ops::AddAssign;
 
-/// Counts what happened. What has a count of zero was not tested by these seeds.
+/// Event counts of one or more simulation runs. A zero count means that the runs never exercised that case.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Summary {
     /// Operations that were acknowledged.
     pub acknowledged: u64,
-    /// Operations that a rule refused.
+    /// Operations that were rejected, for example because of a failed precondition.
     pub rejected: u64,
-    /// Operations whose outcome stayed unknown, or that were lost with the process.
+    /// Operations whose outcome the client never learned, or that were lost in a crash.
     pub unknown: u64,
-    /// Requests with an ID that were recognised as repetitions.
+    /// Retried requests that were recognised as duplicates by their ID.
     pub repeated: u64,
     /// Blocks that were written.
     pub blocks: u64,
@@ -23,7 +23,7 @@ pub struct Summary {
     pub failed_commits: u64,
     /// Messages that were lost, including those lost to partitions.
     pub lost_messages: u64,
-    /// How often a replica's counters and other derived rows were compared with a recount.
+    /// Checks of a replica's counters and other derived rows against recomputed values.
     pub audits: u64,
     /// Virtual time, in milliseconds.
     pub millis: u64,

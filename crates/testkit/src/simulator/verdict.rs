@@ -1,4 +1,4 @@
-//! Checks the replicas at the end of a simulation, and some of their rows during it.
+//! Consistency checks on the replicas. Most run at the end of a simulation; some also run while it is in progress.
 
 use super::{
     oracle::{BlockContent, Name},
@@ -22,7 +22,7 @@ fn rows(replica: &Replica, tree: Tree) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Returns the first reason why the cluster has not settled yet.
+/// Returns why the cluster has not converged yet, or `None` if it has.
 pub(super) fn unrest(replicas: &[Replica]) -> Result<Option<String>> {
     let mut heads: Option<Vec<Row>> = None;
     for (peer, replica) in replicas.iter().enumerate() {
@@ -55,7 +55,7 @@ pub(super) fn unrest(replicas: &[Replica]) -> Result<Option<String>> {
     Ok(None)
 }
 
-/// Compares all derived rows of a replica with a recount.
+/// Recomputes a replica's derived rows, such as counters, and checks that the stored rows match.
 pub(super) fn recount(replica: &Replica) -> Result<()> {
     let report = pinset::check::check(&*replica.store, &replica.local)?;
     ensure!(report.total_mismatches() == 0, "a recount of the pinset finds differences: {report}");
@@ -67,7 +67,7 @@ pub(super) fn recount(replica: &Replica) -> Result<()> {
     Ok(())
 }
 
-/// Checks a cluster that has settled.
+/// Runs the final checks, once the cluster has converged.
 pub(super) fn judge(
     replicas: &[Replica],
     blocks: &BTreeMap<Name, BlockContent>,
@@ -160,7 +160,8 @@ fn judge_tracker(replica: &Replica, shown: &BTreeMap<Vec<u8>, Vec<u8>>) -> Resul
     Ok(())
 }
 
-/// Checks one row of the tracker: if it says *pinned*, the IPFS daemon must hold the pin now, in the right mode.
+/// Checks the tracker's stored status for `key`: if it is *pinned*, the IPFS daemon must hold the pin in the right
+/// mode.
 pub(super) fn judge_row(replica: &Replica, key: &PinKey) -> Result<()> {
     let view = replica.store.snapshot()?;
     if read::tracker_row(&*view, key)?.is_none_or(|row| row.state != TrackedState::Pinned) {
@@ -172,7 +173,7 @@ pub(super) fn judge_row(replica: &Replica, key: &PinKey) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the events, applied in order, lead to the current pinset.
+/// Checks that replaying the replica's pinset change events reproduces its current pinset, `shown`.
 fn judge_events(replica: &Replica, shown: &BTreeMap<Vec<u8>, Vec<u8>>) -> Result<()> {
     let mut followed = BTreeMap::new();
     for (_, row) in rows(replica, Tree::Events)? {

@@ -1,4 +1,4 @@
-//! Simulates a cluster as one seed decides: plans the events, and carries them out in virtual time.
+//! One simulation run: schedules events based on the random seed, and executes them in virtual time.
 
 mod commits;
 mod jobs;
@@ -28,10 +28,10 @@ use std::{collections::BTreeMap, time::Duration};
 /// The start of virtual time.
 const BEGIN: UnixMillis = UnixMillis(1_700_000_000_000);
 
-/// The virtual time in which the cluster must settle after the faults have ended.
+/// How long the cluster may take to converge after the faults have ended, in virtual time.
 const QUIET_LIMIT: Duration = Duration::from_secs(900);
 
-/// Limit on the number of events in one seed. A seed with more fails, because it is probably in an endless loop.
+/// Maximum number of events per run. A run that exceeds it is assumed to be in an endless loop, and fails.
 const MAX_EVENTS: u64 = 2_000_000;
 
 /// A simulated cluster.
@@ -44,7 +44,7 @@ pub(super) struct World {
     faults: Faults,
     clients: Clients,
     replicas: Vec<Replica>,
-    /// The part of a split network that each replica is in.
+    /// For each replica, the side of the network partition that it is on.
     parts: Vec<usize>,
     /// All blocks that were ever durable on some replica.
     blocks: BTreeMap<Name, BlockContent>,
@@ -78,7 +78,7 @@ impl World {
         })
     }
 
-    /// Runs the seed: first with faults, then without them until the cluster has settled, and then checks it.
+    /// Runs the simulation: injects faults, lets the cluster converge without faults, and then checks the final state.
     pub(super) fn play(mut self) -> Result<Summary> {
         let result = self.play_all();
         let millis = self.now.0 - BEGIN.0;
@@ -234,7 +234,7 @@ impl World {
         Ok(())
     }
 
-    /// Plans to repeat a request that got no answer, if it may still be repeated.
+    /// Schedules a retry of an unanswered request, if it has retries left.
     fn repeat_later(&mut self, peer: Peer, mut request: Request) {
         self.summary.unknown += 1;
         if request.repeats > 0 {
@@ -256,7 +256,7 @@ impl World {
         Ok(())
     }
 
-    /// Passes an input to the engine and carries out its outputs.
+    /// Passes an input to the replica's CRDT engine, and performs the actions that the engine returns.
     fn run_engine(&mut self, peer: Peer, input: EngineInput) -> Result<()> {
         let now = self.now;
         let replica = &mut self.replicas[peer];
@@ -314,8 +314,8 @@ impl World {
         self.queue.plan(self.now.plus(Duration::from_millis(millis)), peer, happening);
     }
 
-    /// Returns when a message that is sent now reaches the writer: usually at once, sometimes late, but always in
-    /// order.
+    /// Picks the arrival time of a message sent to the pinset writer now. Messages are sometimes delayed, but never
+    /// reordered.
     fn through_pipe(&mut self, peer: Peer) -> UnixMillis {
         let wait =
             if self.chance.permille(100) { self.chance.within(5..150) } else { self.chance.within(0..4) };
@@ -338,7 +338,7 @@ impl World {
         self.plan_in(1, peer, Happening::TrackerTick { life });
         self.run_tracker(peer, vec![TrackerEvent::Resync])?;
         self.run_engine(peer, EngineInput::Start { random })?;
-        // Tell the engine that a slow peer is connected, if it is configured to write more slowly for such peers.
+        // If the engine is configured to throttle its deltas for slow peers, pretend that such a peer is connected.
         let slow = !self.replicas[peer].config.slow_delta_time.is_zero();
         self.run_engine(peer, EngineInput::SlowPeers(slow))
     }

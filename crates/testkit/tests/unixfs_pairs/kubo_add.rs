@@ -1,4 +1,4 @@
-//! Imports a pair with Kubo, by its RPC.
+//! Imports a test case (a pair of content and options) through Kubo's RPC API.
 
 use crate::{
     Imported,
@@ -24,7 +24,7 @@ impl KuboApi {
         Self { client: Client::new(), base: format!("http://127.0.0.1:{port}/api/v0") }
     }
 
-    /// Adds the content and reads back every block. The error is Kubo's text.
+    /// Adds the content and reads back every block. On failure, returns Kubo's error message.
     pub(crate) async fn import(&self, pair: &Pair) -> Result<Imported, String> {
         let request = self.client.post(format!("{}/add", self.base)).query(&query(pair));
         let request = request.header("te", "trailers").multipart(form(pair));
@@ -51,7 +51,7 @@ impl KuboApi {
     }
 }
 
-/// Reads an answer. If an error occurs after the answer has begun, Kubo sends the error in a trailer.
+/// Reads a response body. Also checks the trailers, where Kubo reports errors that occur mid-response.
 async fn answer(response: Response) -> Result<String, String> {
     let is_good = response.status().is_success();
     let body = http::Response::<reqwest::Body>::from(response).into_body().collect().await.unwrap();
@@ -103,7 +103,7 @@ fn form(pair: &Pair) -> Form {
         };
         let path: String = entry.path.bytes().map(|byte| format!("%{byte:02X}")).collect();
         let part = Part::bytes(bytes).file_name(path).mime_str(kind).unwrap();
-        // Go's file modes have a bit for the kind of entry, besides the permissions.
+        // Go's `os.FileMode` encodes the file type as well as the permissions.
         let kind = match entry.content {
             Content::File(_) => 0,
             Content::Symlink(_) => 1 << 27,
@@ -114,7 +114,7 @@ fn form(pair: &Pair) -> Form {
     form
 }
 
-/// Writes attributes in the form that Kubo's clients use.
+/// Formats an entry's mode and mtime as Kubo's clients send them.
 fn own(attributes: Attributes, kind: u32) -> String {
     let mode = attributes.mode.map(|mode| format!("mode=0{:o}", mode | kind));
     let mtime = attributes.mtime.map(|mtime| format!("mtime={}&mtime-nsecs={}", mtime.seconds, mtime.nanos));

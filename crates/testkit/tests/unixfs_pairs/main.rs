@@ -1,5 +1,6 @@
 //! Imports the same content with the same options in Kubo and in `cluster-unixfs`: every output line and every block
-//! must be equal. Each pair depends only on its number; `UNIXFS_PAIR=NUMBER cargo unixfs-pairs` repeats one.
+//! must be equal. Each test case (a "pair" of content and options) is generated from its number, so
+//! `UNIXFS_PAIR=NUMBER cargo unixfs-pairs` reproduces it.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod kubo_add;
@@ -34,7 +35,7 @@ async fn compare(binary: &KuboBinary, daemon: Daemon, numbers: impl Iterator<Ite
         match (expected, found) {
             (Ok(_), Ok(found)) if may_be_miscounted(&pair, &found) => passed_over += 1,
             (Ok(expected), Ok(found)) => check(number, &pair, &expected, &found),
-            // Kubo's text also starts with the step that failed.
+            // Compare only the suffix: Kubo prefixes its error message with the step that failed.
             (Err(expected), Err(found)) if expected.ends_with(&found) => {}
             (expected, found) => {
                 let errors = (expected.err(), found.err());
@@ -63,7 +64,7 @@ fn check(number: u64, pair: &Pair, expected: &Imported, found: &Imported) {
     assert_eq!(more, None, "pair {number}: ours has a block that Kubo does not have\n{pair:?}");
 }
 
-/// Distributes the pairs to daemons with different settings.
+/// Runs the test cases in `numbers`, each against a Kubo daemon with the settings that the case needs.
 async fn compare_all(numbers: std::ops::Range<u64>) {
     let binary = match KuboBinary::find_or_build(None) {
         Ok(binary) => binary,

@@ -1,8 +1,8 @@
-//! Finds folders that Kubo may leave in one block although they are too large.
+//! Detects folders that Kubo may leave unsharded although they exceed the sharding threshold.
 //!
-//! When a folder inside a sharded folder has changed, Kubo updates its entry. It then calculates the size of the outer
-//! folder without the name of the new entry. If that size is below the threshold, Kubo puts the outer folder back into
-//! one block.
+//! When a subfolder of a sharded folder changes, Kubo replaces its entry and recomputes the parent's size, but omits
+//! the name of the new entry. If this underestimate is below the threshold, Kubo converts the parent back to a single
+//! block.
 
 use crate::{
     Imported,
@@ -10,10 +10,11 @@ use crate::{
 };
 use cluster_unixfs::LongCid;
 
-/// By how many bytes Kubo's size may be too small, in addition to the length of the name.
+/// Kubo may underestimate a folder's size by the length of an entry's name plus this many bytes.
 const BESIDE_NAME: usize = 8;
 
-/// Says whether a folder has a size at which the result depends on the order of Kubo's updates.
+/// Returns whether any folder is so little above the sharding threshold that Kubo may or may not shard it, depending on
+/// the order in which Kubo updates its entries.
 pub(crate) fn may_be_miscounted(pair: &Pair, imported: &Imported) -> bool {
     let (estimate, threshold) = pair.daemon.settings();
     let folders = pair.entries.iter().filter(|entry| matches!(entry.content, Content::Folder));

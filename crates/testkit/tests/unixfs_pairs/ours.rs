@@ -1,4 +1,4 @@
-//! Imports a pair with `cluster-unixfs`.
+//! Imports a test case (a pair of content and options) with `cluster-unixfs`.
 
 use crate::{
     Imported,
@@ -6,7 +6,7 @@ use crate::{
 };
 use cluster_unixfs::{Attributes, Block, FileImport, FolderOutput, Link, Options, Tree, cid_format, symlink};
 
-/// Imports as `ipfs add` does. The error is the text of `cluster-unixfs`.
+/// Imports the content as `ipfs add` does. On failure, returns the error message from `cluster-unixfs`.
 pub(crate) fn import(pair: &Pair) -> Result<Imported, String> {
     let options = pair.options().map_err(|error| error.to_string())?;
     let attributes = |own: Attributes| if pair.preserve { own } else { pair.attributes };
@@ -53,7 +53,7 @@ pub(crate) fn import(pair: &Pair) -> Result<Imported, String> {
     Ok(imported)
 }
 
-/// Returns the path relative to the folder that is the root.
+/// Returns `path` relative to the root folder of the import.
 fn below<'a>(path: &'a str, pair: &Pair) -> &'a str {
     if pair.wrap { path } else { path.split_once('/').unwrap().1 }
 }

@@ -22,7 +22,7 @@ impl Daemon {
         Self::ALL[(number % 4) as usize]
     }
 
-    /// Returns how the size of folders is estimated, and above which size they are split.
+    /// Returns the method for estimating a folder's size, and the size above which a folder is sharded.
     pub(crate) fn settings(self) -> (&'static str, usize) {
         match self {
             Self::Default => ("links", 256 << 10),
@@ -33,17 +33,17 @@ impl Daemon {
     }
 }
 
-/// What is added, and with which options.
+/// A test case: the content to add, paired with the options for `ipfs add`.
 pub(crate) struct Pair {
     pub(crate) daemon: Daemon,
     pub(crate) flags: AddFlags,
     /// `--mode` and `--mtime`, which apply to all entries.
     pub(crate) attributes: Attributes,
-    /// Whether each entry keeps its own attributes instead.
+    /// Whether each entry keeps its own mode and mtime instead of using `attributes`.
     pub(crate) preserve: bool,
     /// `--wrap-with-directory`
     pub(crate) wrap: bool,
-    /// A folder comes before its entries.
+    /// The entries to add. Each folder precedes its children.
     pub(crate) entries: Vec<Entry>,
 }
 
@@ -122,7 +122,7 @@ fn flags(random: &mut ChaCha8Rng, daemon: Daemon, has_attributes: bool) -> AddFl
     };
     let maybe = |random: &mut ChaCha8Rng, chance| random.random_bool(chance);
     let hash = maybe(random, 0.3).then(|| *HASHES.choose(random).unwrap());
-    // Kubo refuses a hash function only when it hashes something. If all content is inlined, it never refuses.
+    // Kubo rejects these hash functions only on first use, so it would accept them if all content were inlined.
     let is_refused = matches!(hash, Some("md5" | "keccak-224"));
     AddFlags {
         cid_version: maybe(random, 0.5).then(|| random.random_range(0..=1)),
@@ -147,7 +147,8 @@ fn flags(random: &mut ChaCha8Rng, daemon: Daemon, has_attributes: bool) -> AddFl
     }
 }
 
-/// Always sets both attributes, as Kubo's clients do. Without a time, Kubo would store the year 1970.
+/// Generates a random mode and mtime. Both are always set, as by Kubo's clients; without an mtime, Kubo would store a
+/// date in 1970.
 fn own_attributes(random: &mut ChaCha8Rng) -> Attributes {
     let (mode, mtime) = (Some(random.random_range(0..0o777)), Some(mtime(random)));
     Attributes { mode, mtime }
@@ -168,8 +169,8 @@ fn attributes(random: &mut ChaCha8Rng) -> Attributes {
     }
 }
 
-/// Makes random bytes, repeated patterns or zeros. Chunkers that cut by content find many ends in some, and few in
-/// others.
+/// Generates random bytes, a repeated pattern or zeros, so that content-defined chunkers find many chunk boundaries in
+/// some files and few in others.
 fn content(random: &mut ChaCha8Rng, longest: usize) -> Content {
     let length = match random.random_range(0..8) {
         0 => 0,
@@ -209,7 +210,7 @@ fn tree(random: &mut ChaCha8Rng) -> Vec<Entry> {
     };
     let top = name(random);
     let mut entries = vec![folder(top.clone(), random)];
-    // Kubo expects all entries of a folder together, so build the tree along one path at a time.
+    // Kubo expects a folder's entries to be contiguous, so generate the tree depth-first.
     let mut way = vec![top];
     let mut seen = std::collections::BTreeSet::new();
     let count = *[0, 1, 5, 30, 100].choose(random).unwrap();

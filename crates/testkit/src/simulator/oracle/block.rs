@@ -4,7 +4,7 @@ use anyhow::{Context, Result, bail, ensure};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// The name of a block: its SHA-256 hash.
+/// A block's ID: its SHA-256 hash.
 pub(in crate::simulator) type Name = [u8; 32];
 
 /// The content of a block.
@@ -105,7 +105,7 @@ fn number(bytes: &mut &[u8]) -> Result<u64> {
     bail!("a number has more than ten bytes")
 }
 
-/// Decodes a key or a block's name in a delta: a slash, and then base32.
+/// Decodes a pin key or block ID as it appears in a delta: a slash followed by base32.
 fn base32(text: &[u8]) -> Result<Vec<u8>> {
     let encoded = text.strip_prefix(b"/").context("a key does not start with a slash")?;
     let (mut bits, mut count, mut bytes) = (0u32, 0, Vec::new());

@@ -15,19 +15,19 @@ enum Waiting {
 /// The removal of a key.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 struct Removal {
-    /// The blocks whose additions it removes.
+    /// The blocks that added the key, and whose additions this removal cancels.
     observed: BTreeSet<Name>,
-    /// The roots of the walks that were open at the time of the removal. A walk starts at its root, a block of the DAG,
-    /// and fetches all missing blocks below it. If the replica had no heads when such a walk began (a first walk), the
-    /// removal also applies to the additions that this walk finds later.
+    /// The root blocks of the DAG walks that were in progress when the key was removed. (A walk fetches all missing
+    /// ancestors of its root.) If such a walk is an initial sync, begun when the replica had no heads, the removal also
+    /// cancels any addition of the key that the walk finds later.
     roots: BTreeSet<Name>,
 }
 
 /// Priority and value of an addition.
 type Add = (u64, Vec<u8>);
 
-/// A request with an ID that was carried out. A later request with the same ID, kind and precondition is a repetition,
-/// and is answered with the same value. If only the ID is the same, the later request is refused.
+/// A completed request, remembered by its request ID. A later request with the same ID, kind and precondition is a
+/// retry and gets the same result. Any other reuse of the ID is rejected.
 #[derive(Debug, Clone)]
 pub(super) struct Past {
     pub(super) kind: OperationKind,
@@ -35,19 +35,19 @@ pub(super) struct Past {
     pub(super) value: Vec<u8>,
 }
 
-/// What must be durable on one replica.
+/// The expected durable state of one replica.
 #[derive(Debug, Default)]
 pub(in crate::simulator) struct Model {
     known: BTreeSet<Name>,
     /// The highest priority of a merged block.
     highest: u64,
-    /// By key, the additions that no tombstone removes, with priority and value.
+    /// The live (not tombstoned) additions of each key, indexed by the block that made them.
     adds: BTreeMap<Vec<u8>, BTreeMap<Name, Add>>,
     tombstones: BTreeSet<(Vec<u8>, Name)>,
     waiting: BTreeMap<Vec<u8>, Waiting>,
     walks: Walks,
-    /// By key, the [`Removal::roots`] of removals that are already in a block. These removals still apply to what an
-    /// open first walk finds.
+    /// For each key whose removal has already been published in a block, the [`Removal::roots`]. Kept because the
+    /// removal must also cancel additions that the unfinished initial sync finds later.
     open: BTreeMap<Vec<u8>, BTreeSet<Name>>,
     pub(super) past: BTreeMap<String, Past>,
 }
@@ -62,13 +62,13 @@ impl Model {
         &self.tombstones
     }
 
-    /// Returns all additions that are not removed: key and block, with priority and value.
+    /// Iterates over the live (not tombstoned) additions, as `(key, block, (priority, value))`.
     pub(in crate::simulator) fn adds(&self) -> impl Iterator<Item = (&Vec<u8>, &Name, &Add)> + '_ {
         self.adds.iter().flat_map(|(key, adds)| adds.iter().map(move |(block, add)| (key, block, add)))
     }
 
-    /// Says whether a change waits to be put into a block. A removal no longer waits if everything that it removes is
-    /// gone.
+    /// Returns whether any local change has yet to be published in a block. A pending removal does not count if all the
+    /// additions that it cancels are already gone.
     pub(in crate::simulator) fn waits(&self) -> bool {
         self.waiting.iter().any(|(key, waiting)| match waiting {
             Waiting::Add(_) => true,
@@ -122,8 +122,8 @@ impl Model {
         }
     }
 
-    /// Handles an addition of `key` in the block `name`, which the walk from `root` has found. If `key` was removed
-    /// while this walk was open, the removal applies to this addition too.
+    /// Extends an earlier removal of `key` to the addition just found in block `name`. Applies only if `key` was
+    /// removed during the DAG walk that found the block, which started at `root`.
     fn catch(&mut self, key: &[u8], name: Name, root: Name) {
         match self.waiting.get_mut(key) {
             Some(Waiting::Remove(removal)) if removal.roots.contains(&root) => {
@@ -155,7 +155,7 @@ impl Model {
         }
     }
 
-    /// Merges a block that this replica has written. It must contain exactly the changes that waited.
+    /// Merges a block written by this replica, and checks that it contains exactly the pending local changes.
     pub(in crate::simulator) fn publish(&mut self, name: Name, block: &BlockContent) -> Result<()> {
         ensure!(block.priority > self.highest, "a new block has no greater priority than an old one");
         ensure!(

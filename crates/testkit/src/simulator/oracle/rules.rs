@@ -1,5 +1,5 @@
-//! The oracle's own interpretation of operations (reference/behaviour.md#taking-in-a-pin), as far as the simulated
-//! clients use them.
+//! The oracle's independent implementation of pin operations (reference/behaviour.md#taking-in-a-pin). Covers only the
+//! features that the simulated clients use.
 
 use super::model::{Model, Past};
 use cluster_core::{

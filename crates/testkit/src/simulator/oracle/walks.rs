@@ -1,30 +1,31 @@
-//! The oracle's own record of the walks through the DAG, and of the blocks that each of them finds.
+//! The oracle's model of DAG walks, in which a replica follows links to fetch missing blocks.
 
 use super::Name;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An open walk: it follows links from a root until the replica has every block below the root.
+/// A DAG walk in progress. It ends when the replica has every block reachable from `root`.
 #[derive(Debug, Clone, Copy)]
 struct Walk {
     root: Name,
-    /// Whether this is a first walk: it began when the replica had no heads.
+    /// Whether the walk is part of the initial sync, that is, it began when the replica had no heads.
     first: bool,
 }
 
-/// The walks of one replica. They are only recorded until all first walks have ended, because no rule depends on later
-/// ones.
+/// The DAG walks of one replica. They are tracked only until its initial sync has finished, because later walks do not
+/// affect the expected state.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
     has_heads: bool,
     open: BTreeMap<u64, Walk>,
     begun: u64,
-    /// Each missing block, with the walk that found a link to it first.
+    /// Maps each missing block to the first walk that found a link to it.
     missing: BTreeMap<Name, u64>,
     links: BTreeMap<Name, Vec<Name>>,
 }
 
 impl Walks {
-    /// Records that an unknown block has arrived. Returns the root of its walk if that is a first walk.
+    /// Records the arrival of a new block. If the walk that found it is part of the initial sync, returns the walk's
+    /// root.
     pub(super) fn find(&mut self, name: Name, links: &[Name], known: &BTreeSet<Name>) -> Option<Name> {
         if self.has_heads && self.open.is_empty() {
             return None;
@@ -42,7 +43,7 @@ impl Walks {
         self.open.get(&walk).filter(|walk| walk.first).map(|walk| walk.root)
     }
 
-    /// Ends the walks whose blocks have all arrived. Says whether a first walk is left.
+    /// Removes the walks whose blocks have all arrived. Returns whether the initial sync is still in progress.
     pub(super) fn end(&mut self, known: &BTreeSet<Name>) -> bool {
         let ended: Vec<u64> =
             self.open.iter().filter(|(_, walk)| self.is_whole(walk.root, known)).map(|(n, _)| *n).collect();
@@ -55,13 +56,13 @@ impl Walks {
         first
     }
 
-    /// Records that the replica has written a block, which is a head.
+    /// Records that the replica now has a head, because it has written a block itself.
     pub(super) fn on_own_head(&mut self) {
         self.has_heads = true;
     }
 
-    /// Says whether all blocks below a root are known. Does not follow links of blocks that the replica itself has
-    /// written, because they lead only to known blocks.
+    /// Returns whether every block reachable from `root` is in `known`. Stops at blocks that the replica wrote itself,
+    /// because their ancestors are always known.
     fn is_whole(&self, root: Name, known: &BTreeSet<Name>) -> bool {
         let (mut seen, mut left) = (BTreeSet::new(), vec![root]);
         while let Some(name) = left.pop() {
@@ -75,12 +76,12 @@ impl Walks {
         true
     }
 
-    /// Returns the roots of all open walks.
+    /// Returns the root blocks of all walks in progress.
     pub(super) fn roots(&self) -> BTreeSet<Name> {
         self.open.values().map(|walk| walk.root).collect()
     }
 
-    /// Says whether a first walk from one of these roots is still open.
+    /// Returns whether an unfinished walk of the initial sync started at one of `roots`.
     pub(super) fn is_first_from(&self, roots: &BTreeSet<Name>) -> bool {
         self.open.values().any(|walk| walk.first && roots.contains(&walk.root))
     }

@@ -1,4 +1,4 @@
-//! Simulates commits, and passes their content to the oracle, which says what readers must see.
+//! Simulates commits, and feeds each durable batch to the oracle (the reference model) to predict the results of reads.
 
 use super::super::verdict;
 use super::{
@@ -80,7 +80,7 @@ impl World {
         for item in &items {
             if let Item::Request { ticket, request, .. } = item {
                 match outcomes.get(ticket) {
-                    // A refusal is final, even if the commit fails.
+                    // A rejected request stays rejected even though the commit failed, so the client does not retry it.
                     Some(Outcome::Submit(Err(SubmitError::Rejected(_)))) => {}
                     Some(Outcome::Submit(Err(_))) => clients.push(request.clone()),
                     other => anyhow::bail!("the commit failed, but a client is told {other:?}"),

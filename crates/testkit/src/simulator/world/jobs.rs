@@ -82,7 +82,7 @@ impl World {
         Ok(())
     }
 
-    /// Reads the next pins of the IPFS daemon now, but passes them to the tracker later, as if the answer took a while.
+    /// Reads the next page of the IPFS daemon's pins now, but delivers it to the tracker later, to simulate latency.
     fn list_on(&mut self, peer: Peer, after: Option<&PinKey>) {
         let life = self.replicas[peer].life;
         let pins = self.replicas[peer].ipfs.page(after, LISTED);
@@ -104,8 +104,8 @@ impl World {
 
     pub(super) fn on_transition(&mut self, peer: Peer, input: TrackerInput) -> Result<()> {
         let now = self.now;
-        // After a failed write, the input is dropped, as in a real peer. Nothing is missed: once the store has
-        // recovered, the tracker reads all rows again.
+        // While the store is failing, drop the input, as a real peer does. This is safe because the tracker rereads all
+        // its rows once the store has recovered.
         let Some(process) = self.replicas[peer].working() else { return Ok(()) };
         process.writer.stage(Input::Tracker(input), now);
         self.plan_commit(peer, 20);

@@ -42,7 +42,7 @@ impl World {
         self.run_engine(to, EngineInput::HeadsHeard { author, heads })
     }
 
-    /// Answers a request for a block with the copy of any replica that has it and is in the same part of the network.
+    /// Serves a block request from any replica that has the block and is not partitioned from the requester.
     pub(super) fn on_block_request(&mut self, from: Peer, id: BlockId) -> Result<()> {
         let life = self.replicas[from].life;
         if self.chance.permille(self.faults.unanswered) {
