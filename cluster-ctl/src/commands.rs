@@ -37,8 +37,7 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
     output.progress().begin();
     let mut session = Session { client, output };
     let done = dispatch(&mut session, command).await;
-    // Objects that arrived before a failure are not lost: `report` flushes them, or they are flushed when `session` is
-    // dropped.
+    // If the command failed, its buffered output is still flushed, either by `report` or when `session` is dropped.
     match done.and_then(|()| Ok(session.output.flush()?)) {
         Ok(()) => Exit::Success.into(),
         Err(failure) => {

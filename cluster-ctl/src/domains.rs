@@ -4,10 +4,10 @@ use crate::failure::Failure;
 use cluster_client::{Multiaddr, PeerId};
 use std::collections::BTreeMap;
 
-/// Peers with their addresses, which do not include the peer ID.
+/// Addresses by peer ID, without the `/p2p/<peer ID>` suffix.
 type Peers = BTreeMap<PeerId, Vec<Multiaddr>>;
 
-/// Returns the peers that a domain lists; `None` if the text is not a `/dnsaddr` address.
+/// Resolves `/dnsaddr/<domain>` to the peers in the domain's DNS records. Returns `None` for any other input.
 #[cfg(feature = "libp2p")]
 pub(crate) async fn peers_at(text: &str) -> Result<Option<Peers>, Failure> {
     use cluster_client::api_types::core::Named;
@@ -25,7 +25,7 @@ pub(crate) async fn peers_at(text: &str) -> Result<Option<Peers>, Failure> {
     Ok(Some(peers))
 }
 
-/// Without the feature `libp2p`, domains cannot be looked up, so no text counts as a `/dnsaddr` address.
+/// Always returns `None`: resolving `/dnsaddr` addresses requires the `libp2p` feature.
 #[cfg(not(feature = "libp2p"))]
 pub(crate) async fn peers_at(_: &str) -> Result<Option<Peers>, Failure> {
     Ok(None)

@@ -25,12 +25,12 @@ struct Drawing<'a> {
     graph: &'a ConnectGraph,
     members: BTreeMap<&'a PeerText, String>,
     ipfs: BTreeMap<&'a PeerText, String>,
-    /// For each member whose IPFS daemon is not known, the node that stands for the daemon.
+    /// Placeholder nodes for unknown IPFS daemons, keyed by cluster peer.
     missing: BTreeMap<&'a PeerText, String>,
 }
 
-/// Writes the graph. The last brace has no line end after it, as in Go IPFS Cluster. IPFS peers outside the cluster are
-/// included only with `all_ipfs_peers`.
+/// Writes the graph. The last brace has no line ending after it, as in Go IPFS Cluster. IPFS peers outside the cluster
+/// are included only with `all_ipfs_peers`.
 pub(crate) fn draw(graph: &ConnectGraph, all_ipfs_peers: bool, out: &mut dyn Write) -> io::Result<()> {
     Drawing::new(graph, all_ipfs_peers).write(out)
 }
@@ -97,7 +97,7 @@ impl<'a> Drawing<'a> {
         write!(out, "}}")
     }
 
-    /// Writes the links between peers that both have a node.
+    /// Writes an edge for each connection, skipping peers that are not drawn.
     fn write_edges(
         &self,
         nodes: &BTreeMap<&PeerText, String>,

@@ -17,7 +17,7 @@ pub(crate) enum Failure {
     /// A request failed. Its error object is printed to standard output.
     #[error(transparent)]
     Call(#[from] ClientError),
-    /// A time limit passed. The text is that of Go IPFS Cluster.
+    /// A timeout expired. The message matches Go IPFS Cluster's.
     #[error("error {doing}: context deadline exceeded")]
     Deadline {
         /// What the program was doing.
@@ -69,7 +69,7 @@ impl Failure {
     }
 }
 
-/// Returns the error object to print. Its message includes a remedy if one is known.
+/// Returns the error object to print, with a troubleshooting hint appended to the message if there is one.
 fn error_object(error: &ClientError) -> Error {
     let Error { code, message } = error.to_object();
     Error { code, message: message + remedy::on_the_way(error).unwrap_or_default() }

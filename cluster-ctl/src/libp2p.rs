@@ -17,7 +17,7 @@ use tokio_util::compat::FuturesAsyncReadCompatExt;
 /// How long opening a stream may take, including the connection to the peer.
 const OPEN_LIMIT: Duration = Duration::from_secs(15);
 
-/// Stands for "no time limit". Timers need a finite duration.
+/// Used in place of an infinite timeout, since timers need a finite duration.
 const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// Reaches libp2p hosts over libp2p, and all others with reqwest.
@@ -28,7 +28,7 @@ pub(crate) struct AnyConnector {
 }
 
 impl AnyConnector {
-    /// Makes a connector. `secret` is the secret of the cluster that the libp2p hosts belong to, if it has one.
+    /// Creates a connector. `secret` is the cluster secret, if any, for connecting to libp2p hosts.
     pub(crate) async fn new(
         tcp: ReqwestConnector,
         secret: Option<ClusterSecret>,
@@ -55,8 +55,8 @@ impl AnyConnector {
         let io = TokioIo::new(stream.compat());
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(io).await.map_err(TransportError::new)?;
-        // This task drives the connection until the answer is complete. It ignores errors, because reading the answer
-        // reports them too.
+        // Drive the connection in the background. Its errors can be ignored here, as they also surface when the
+        // response is read.
         tokio::spawn(async move { drop(connection.await) });
         if let Ok(name) = http::HeaderValue::try_from(peer.to_base58()) {
             request.headers_mut().insert(http::header::HOST, name);

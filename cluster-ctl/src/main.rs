@@ -31,7 +31,7 @@ fn main() -> ExitCode {
     let Some(output) = output::Output::new(&cli.global.encoding) else {
         return Failure::client("", "unsupported encoding").report_as_text();
     };
-    // One thread is enough. Starting more would take longer than most commands.
+    // Use a single-threaded runtime: spawning worker threads would take longer than most commands do.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return Failure::client("starting", error).report_as_text(),

@@ -14,7 +14,7 @@ enum Encoding {
 pub(crate) struct Output {
     encoding: Encoding,
     out: BufWriter<StdoutLock<'static>>,
-    /// Whether standard output is a terminal. If it is, each object appears immediately.
+    /// Whether standard output is a terminal, in which case each object is flushed immediately.
     live: bool,
     progress: Progress,
 }
@@ -36,7 +36,8 @@ impl Output {
         &mut self.progress
     }
 
-    /// Removes the progress line if objects appear on the terminal. Otherwise the progress line counts them.
+    /// Updates the progress line for a printed object: clears the line if stdout is a terminal, otherwise increments
+    /// its count.
     fn on_object(&mut self) {
         if self.live { self.progress.end() } else { self.progress.received() }
     }
@@ -50,7 +51,7 @@ impl Output {
         if self.live { self.out.flush() } else { Ok(()) }
     }
 
-    /// Prints one object above the progress line, which stays.
+    /// Prints one object, keeping the progress line visible below it.
     pub(crate) fn object_above_progress<T: Serialize + Text>(&mut self, object: &T) -> io::Result<()> {
         let Self { encoding, out, live, progress } = self;
         progress.suspend(|| {

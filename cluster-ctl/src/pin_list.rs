@@ -18,7 +18,7 @@ use std::io::{self, BufRead, BufReader, Read};
 /// When the file cannot be read, or its format is unknown.
 pub(crate) fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> {
     let mut input = BufReader::new(TextReader::new(input));
-    // The first line that is neither empty nor a comment shows the format.
+    // Detect the format from the first line that is neither blank nor a comment.
     let (mut first, mut before) = (String::new(), 0);
     while first.trim().is_empty() || is_comment(&first) {
         first.clear();

@@ -10,7 +10,7 @@ const NAMES: [&str; 2] = ["cluster-ctl", "ipfs-cluster-ctl"];
 const DESCRIPTION: &str = "Talks to the REST API of a cluster peer, and shows the cluster as that peer sees it.\n\
 \"pin ls\" lists what is to be pinned, \"status\" shows what the IPFS daemons have pinned.";
 
-/// Describes the program. `called_as` is the name or path by which it was started.
+/// Builds the command-line parser. `called_as` is `argv[0]`.
 pub(crate) fn program(called_as: &str) -> Program {
     Program::new(Cli::command().version(env!("CARGO_PKG_VERSION")), called_as, NAMES, DESCRIPTION)
 }

@@ -1,4 +1,4 @@
-//! The progress line of commands that take long. It appears on standard error, and only if that is a terminal.
+//! The progress line for long-running commands. It is drawn on standard error, and only if that is a terminal.
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// Makes a hidden line.
+    /// Creates a progress line that is initially hidden.
     pub(crate) fn new() -> Self {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden())
             .with_style(style(WAITING))
@@ -44,13 +44,13 @@ impl Progress {
         }));
     }
 
-    /// Sets the text of the line: what the command is waiting for.
+    /// Sets the message that tells the user what the command is waiting for.
     pub(crate) fn says(&self, text: impl Into<String>) {
         self.bar.set_style(style(WAITING));
         self.bar.set_message(text.into());
     }
 
-    /// Counts a received object that does not appear on the terminal, because the output goes elsewhere.
+    /// Increments the count of received objects, which is shown when stdout is redirected.
     pub(crate) fn received(&self) {
         if self.bar.position() == 0 {
             self.bar.set_style(style(RECEIVING));
@@ -58,8 +58,8 @@ impl Progress {
         self.bar.inc(1);
     }
 
-    /// Shows the progress of an upload. `total` is its size in bytes, if that is known. Call the returned function with
-    /// the number of bytes whenever some were sent.
+    /// Switches to showing upload progress. `total` is the upload size in bytes, if known. Returns a callback to call
+    /// with the size of each chunk sent.
     pub(crate) fn measure(&self, total: Option<u64>) -> impl Fn(u64) + Send + 'static {
         self.bar.set_style(style(if total.is_some() { SENDING_OF } else { SENDING }));
         self.bar.reset();
@@ -80,7 +80,7 @@ impl Progress {
         self.bar.suspend(print)
     }
 
-    /// Removes the line for good.
+    /// Clears the progress line permanently.
     pub(crate) fn end(&mut self) {
         if let Some(shows) = self.shows.take() {
             shows.abort();

@@ -1,8 +1,8 @@
-//! Remedies for failed requests.
+//! Troubleshooting hints for failed requests.
 
 use cluster_client::{ClientError, ContactProblem, Host, TlsProblem};
 
-/// Returns the remedy if the peer could not be reached, as a text to append to the error's message.
+/// Returns a hint to append to the message of a connection or TLS error.
 pub(crate) fn on_the_way(error: &ClientError) -> Option<&'static str> {
     match error.tls_problem() {
         Some(TlsProblem::PlainHttp) => {
@@ -20,8 +20,8 @@ pub(crate) fn on_the_way(error: &ClientError) -> Option<&'static str> {
         );
     }
     Some(match error.contact_problem()? {
-        // Scripts search for "connection refused" in lower case. The system's text, which comes before this one, has a
-        // capital letter, so repeat the words here.
+        // Scripts grep for lowercase "connection refused", but the OS error capitalizes it, so the hint repeats the
+        // phrase.
         ContactProblem::Refused => {
             ". Nothing listens at this address (connection refused): start the peer (cluster-service daemon), or give \
              the address of its REST API with --host"
@@ -36,11 +36,11 @@ pub(crate) fn on_the_way(error: &ClientError) -> Option<&'static str> {
     })
 }
 
-/// The remedy if the name of the host has no address.
+/// The hint for a host name that does not resolve.
 pub(crate) const UNKNOWN_NAME: &str = ". Check the name given with --host";
 
-/// Returns the remedy if the server refused the request. It is printed separately, because the server's message must
-/// not change.
+/// Returns a hint for a request that the server rejected. The hint is printed separately, to keep the server's message
+/// verbatim.
 pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
     match error {
         ClientError::Server(error) if error.code == 401 => Some(

@@ -19,7 +19,7 @@ use cluster_client::{
 use serde::{Serialize, de::DeserializeOwned};
 use std::time::Duration;
 
-/// One run of the program.
+/// The API client and the output for the current command.
 pub(crate) struct Session {
     pub(crate) client: Client,
     pub(crate) output: Output,
@@ -38,7 +38,7 @@ impl Session {
     }
 }
 
-/// Makes the client from the global flags (reference/cluster-ctl.md#global-flags).
+/// Creates the client from the global flags (reference/cluster-ctl.md#global-flags).
 pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     let hosts = hosts(&global.host).await?;
     if global.debug {
@@ -75,7 +75,7 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     })
 }
 
-/// Parses the list of hosts. A domain is replaced by all peers that it lists.
+/// Parses the `--host` list, expanding each `/dnsaddr` entry to the peers it resolves to.
 async fn hosts(list: &str) -> Result<Vec<Host>, Failure> {
     let mut hosts = Vec::new();
     for text in list.split(',') {
@@ -89,7 +89,7 @@ async fn hosts(list: &str) -> Result<Vec<Host>, Failure> {
     Ok(hosts)
 }
 
-/// Makes the connector for libp2p hosts. It uses the cluster secret, if one is given.
+/// Creates the connector for libp2p hosts. It uses the cluster secret, if one is given.
 #[cfg(feature = "libp2p")]
 async fn libp2p_connector(
     global: &GlobalArgs,

@@ -1,5 +1,5 @@
-//! Formats answers of the API as text (reference/cluster-ctl.md#text-output). Scripts parse this output, so it has the
-//! same bytes as that of Go IPFS Cluster.
+//! Formats API responses as text (reference/cluster-ctl.md#text-output). Scripts parse this output, so it matches Go
+//! IPFS Cluster's byte for byte.
 
 mod added;
 mod browse;
@@ -27,8 +27,8 @@ impl Text for cluster_client::api_types::Version {
     }
 }
 
-/// Returns the text of a CID. A missing CID becomes `b`, as in Go IPFS Cluster: the prefix of base32 with nothing after
-/// it.
+/// Returns a CID's string form. As in Go IPFS Cluster, an undefined CID prints as `b`, the bare base32 multibase
+/// prefix.
 fn cid(text: &cluster_client::api_types::CidText) -> &str {
     if text.is_defined() { text } else { "b" }
 }

@@ -10,8 +10,8 @@ use cluster_daemon::{Environment, follow::FollowError, logging, memory};
 use std::process::ExitCode;
 use tasks::TaskError;
 
-/// This allocator is faster than the system's for this program: several threads make many small allocations, for rows
-/// of the store and for requests.
+/// mimalloc beats the system allocator on this workload: many small allocations (store rows, requests) from several
+/// threads.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

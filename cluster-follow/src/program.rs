@@ -6,7 +6,7 @@ use cluster_cli::Program;
 use cluster_daemon::{Environment, program_folder};
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
-/// What the arguments request.
+/// The parsed command line.
 pub(crate) struct Parsed {
     /// Name of the program, for messages.
     pub(crate) program: &'static str,
@@ -15,11 +15,11 @@ pub(crate) struct Parsed {
     pub(crate) task: Task,
 }
 
-/// A task that the arguments request.
+/// The action selected on the command line.
 pub(crate) enum Task {
     /// List the followers.
     ListAll,
-    /// Show one follower, and the help.
+    /// Print information about one follower, along with the help text.
     Describe {
         /// Name of the follower's cluster.
         name: String,
@@ -33,7 +33,7 @@ pub(crate) enum Task {
     },
 }
 
-/// The names under which the program may be started. The first is its own, the second is that of Go's program.
+/// The names this binary can be invoked as: its own, and the name of the Go binary it replaces.
 const NAMES: [&str; 2] = ["cluster-follow", GO_NAME];
 
 /// The name of Go IPFS Cluster's program.
@@ -43,8 +43,7 @@ const DESCRIPTION: &str = "Follows clusters that others publish: the IPFS daemon
 Without arguments it lists the configured clusters. \"<clusterName> init <URL>\" configures one,\n\
 \"<clusterName> run\" follows it, and \"<clusterName>\" alone shows its state.";
 
-/// Reads the arguments. If they request only help or the version, or have a mistake, prints the help, the version or
-/// the mistake. The `Err` is then the exit code.
+/// Parses the command line. For help, version or a usage error, prints the message and returns the exit code as `Err`.
 pub(crate) fn parse(
     mut words: impl Iterator<Item = OsString>,
     environment: &Environment,
@@ -53,7 +52,7 @@ pub(crate) fn parse(
     let called_as = called_as.to_string_lossy();
     let program = Program::new(command(&called_as), &called_as, NAMES, DESCRIPTION);
     let (name, words) = take_name(words);
-    // After a wrong flag, Go IPFS Cluster's program exits with 0. This one exits with 1, so that scripts notice.
+    // Exit with 1 on an invalid flag so that scripts notice, even though the Go binary exits with 0.
     let matches = program.parse(words.into_iter()).map_err(|stop| stop.report())?;
     let Arguments { config, verb, .. } = Arguments::from_arg_matches(&matches).map_err(|error| {
         let _ = error.print();
@@ -79,7 +78,7 @@ pub(crate) fn parse(
     Ok(Parsed { program: program.name(), folder, task })
 }
 
-/// Makes the commands. Their usage shows that the name of the cluster comes first.
+/// Builds the clap command, with usage lines that show the cluster name before the subcommand.
 fn command(called_as: &str) -> clap::Command {
     let program = Program::name_of(called_as, NAMES);
     let usages = [
@@ -125,8 +124,8 @@ fn take_name(words: impl Iterator<Item = OsString>) -> (Option<String>, Vec<OsSt
     (None, rest)
 }
 
-/// Says whether a word is one of the commands that need no cluster: `completions` and `man`. If a command such as `run`
-/// follows, the word is the name of a cluster instead.
+/// Returns whether `word` is the `completions` or `man` subcommand, which take no cluster name. If `next` is a
+/// subcommand such as `run`, `word` is treated as a cluster name instead.
 fn is_about_the_program(word: &str, next: Option<&OsString>) -> bool {
     let is_command = |next: &OsString| {
         Arguments::command().get_subcommands().any(|command| next.to_str() == Some(command.get_name()))

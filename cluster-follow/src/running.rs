@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-/// How long to wait for an answer that a follower usually gives at once. After that, the follower counts as offline.
+/// Timeout for quick requests. A follower that does not respond in time is considered offline.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Why a query to a running follower failed.
@@ -59,17 +59,17 @@ impl Api {
         Ok(Self { host, credentials })
     }
 
-    /// Says whether a process listens on the address of the API.
+    /// Returns whether a process listens on the address of the API.
     pub(crate) fn is_listened_on(&self) -> bool {
         match &self.host {
             Host::Unix(path) => is_listened_on(path),
             Host::Tcp(address) => std::net::TcpStream::connect_timeout(address, ANSWER_LIMIT).is_ok(),
-            // For a name or a libp2p address, only a request can show whether a peer listens. Assume that one does.
+            // A DNS or libp2p host cannot be probed without sending a request, so assume it is listening.
             Host::Dns { .. } | Host::Libp2p { .. } => true,
         }
     }
 
-    /// Says whether a peer answers on the address of the API.
+    /// Returns whether a peer answers on the address of the API.
     pub(crate) async fn answers(&self) -> bool {
         let version = async { self.client(Some(ANSWER_LIMIT)).await.ok()?.version().await.ok() };
         version.await.is_some()

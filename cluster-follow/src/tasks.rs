@@ -67,7 +67,7 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
             RemoveAnswer::Removed => println!("The follower peer for \"{name}\" is removed."),
             RemoveAnswer::Kept => println!("Nothing is removed."),
         },
-        // `completions` and `man` have already run when the arguments were read.
+        // `completions` and `man` were already handled during argument parsing.
         Verb::Manuals(_) => {}
     }
     Ok(())
@@ -80,7 +80,7 @@ fn init(
     environment: &Environment,
 ) -> Result<(), FollowError> {
     let gateway = gateway.gateway.or_else(|| environment.text("IPFS_GATEWAY").map(str::to_owned));
-    // Scripts that call this program by the name of Go's program expect Go's `service.json`.
+    // Scripts that invoke this binary as `ipfs-cluster-follow` expect a `service.json`.
     let format = if follower.program() == GO_NAME { ConfigFormat::Json } else { ConfigFormat::Toml };
     let gateway = gateway.unwrap_or_else(|| DEFAULT_GATEWAY.to_owned());
     follow::init(follower, &InitFollower { url, gateway, format }, environment)

@@ -244,8 +244,8 @@ pub(crate) enum CrdtVerb {
 }
 
 impl InitArguments {
-    /// Makes the command. `default_format` is used if the flag `--format` is missing. It depends on the name that the
-    /// program was called by.
+    /// Builds the `init` command. `default_format` applies when `--format` is absent; the caller derives it from
+    /// `argv[0]`.
     pub(crate) fn command(self, base: PathBuf, default_format: &str) -> Command {
         let Self { consensus, datastore, format, custom_secret, peers, force, randomports, source_url } =
             self;

@@ -6,7 +6,7 @@ use cluster_cli::{Program, Stop};
 use cluster_daemon::{Command, Environment, program_folder};
 use std::{ffi::OsString, process::ExitCode};
 
-/// What the arguments request.
+/// The parsed command line.
 pub(crate) enum Parsed {
     /// Print the version and nothing else.
     Version,
@@ -20,7 +20,7 @@ pub(crate) enum Parsed {
     },
 }
 
-/// The names under which the program may be started. The first is its own, the second is that of Go's program.
+/// The names this binary can be invoked as: its own, and the name of the Go binary it replaces.
 const NAMES: [&str; 2] = ["cluster-service", GO_NAME];
 
 /// The name of Go IPFS Cluster's program.
@@ -31,8 +31,7 @@ Runs a peer of a cluster. The peers share a pinset, and make their IPFS daemons 
 \"init\" creates configuration and identity, \"config\" checks the configuration, \"daemon\" runs the peer, and\n\
 \"state\" exports, imports or repairs the pinset of a stopped one.";
 
-/// Reads the arguments. If they request only help or the version, or have a mistake, prints the help, the version or
-/// the mistake. The `Err` is then the exit code.
+/// Parses the command line. For help, version or a usage error, prints the message and returns the exit code as `Err`.
 pub(crate) fn parse(
     mut words: impl Iterator<Item = OsString>,
     environment: &Environment,
@@ -55,7 +54,7 @@ pub(crate) fn parse(
         Verb::Version => return Ok(Parsed::Version),
         Verb::Manuals(manuals) => return Err(program.print_manuals(&manuals)),
         Verb::Init(init) => {
-            // Scripts that call this program by the name of Go's program expect Go's `service.json`.
+            // Scripts that invoke this binary as `ipfs-cluster-service` expect a `service.json`.
             let format = if program.name() == GO_NAME { "json" } else { "toml" };
             init.command(base()?, format)
         }
@@ -66,9 +65,9 @@ pub(crate) fn parse(
     Ok(Parsed::Run { command, levels, debug })
 }
 
-/// Prints a help text, the version or a mistake, and returns the exit code. If the program is called without a command
-/// or with an unknown one, prints its help and returns 1, as Go IPFS Cluster does. After a wrong flag, Go IPFS Cluster
-/// exits with 0; this program exits with 1, so that scripts notice.
+/// Prints help, the version or a usage error, and returns the exit code. A missing or unknown subcommand prints the
+/// help and exits with 1, as in Go IPFS Cluster. An invalid flag also exits with 1 (Go exits with 0), so that scripts
+/// notice.
 fn answer(stop: Stop, program: &Program) -> ExitCode {
     let stop = match stop {
         Stop::NoCommand(help) => Stop::Usage(help),

@@ -1,4 +1,4 @@
-//! Tests with folders in the form of Go IPFS Cluster: `init` can make one, and a peer can use one as it is.
+//! Tests that `init` can create a Go-compatible configuration folder, and that a peer can use a Go peer's folder as is.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod run_daemon;
@@ -23,7 +23,7 @@ const RSA: &str = include_str!("../../crates/daemon/tests/fixtures/rsa.json");
 const PIN: &str = r#"{"cid":"QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn","name":"kept","type":"pin","max_depth":-1,
     "replication_factor_min":-1,"replication_factor_max":-1}"#;
 
-/// A folder as a Go peer leaves it, with free ports in its configuration.
+/// A folder left behind by a Go peer, configured to use free ports.
 struct GoFolder {
     folder: tempfile::TempDir,
 }
@@ -81,7 +81,7 @@ fn failed(output: &Output) -> String {
     text(&output.stderr)
 }
 
-/// Makes a link to the program, with the name of Go's program.
+/// Creates a link to the binary, named `ipfs-cluster-service`.
 fn go_name(folder: &Path) -> PathBuf {
     let name = folder.join("ipfs-cluster-service");
     symlink(PROGRAM, &name).unwrap();
@@ -121,7 +121,7 @@ fn called_by_the_name_of_gos_program_init_writes_gos_file() {
     );
     assert_eq!(read()["datastore"]["fjall"]["folder"], "store");
     assert!(run(&program, &["state", "export"]).status.success(), "its own file is read back");
-    // A folder may have only one configuration.
+    // `init` must not create a `service.toml` next to the existing `service.json`.
     for (program, arguments) in
         [(Path::new(PROGRAM), &["init", "-f"][..]), (&program, &["init", "-f", "--format", "toml"])]
     {
@@ -184,8 +184,8 @@ fn the_decision_is_an_import_that_succeeds() {
     assert!(go.run(&["state", "import", "-f"], PIN).status.success());
     assert!(go.export().contains("\"name\":\"kept\""));
     start_and_stop(go.path(), &["daemon"], &[]);
-    // After `cleanup`, or an import of no pins, the state is empty on purpose, and the Go peer's state no longer
-    // matters.
+    // `state cleanup` or an empty import marks the pinset as intentionally empty, so the leftover Go state is ignored
+    // from then on.
     assert!(go.run(&["state", "cleanup", "-f"], "").status.success());
     assert_eq!(go.export(), "");
     let empty = GoFolder::new().with_store("pebble");
@@ -221,7 +221,7 @@ fn a_raft_folder_says_how_to_move_its_pins() {
     fs::create_dir(go.path().join("raft")).unwrap();
     let error = failed(&go.run(&["daemon"], ""));
     assert!(error.contains("raft holds the state of a Go peer") && error.contains("state export"), "{error}");
-    // The pins of a Go peer come from an export by Go's program.
+    // A Go peer's pins are migrated through a file exported by the Go binary.
     fs::write(go.path().join("pins.json"), PIN).unwrap();
     let pins = go.path().join("pins.json").display().to_string();
     let imported = go.run(&["state", "import", "--force", &pins], "");

@@ -1,4 +1,4 @@
-//! Runs the program as people and scripts do.
+//! End-to-end tests of the `cluster-service` binary.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod run_daemon;
@@ -129,7 +129,7 @@ fn secrets_come_from_environment_and_input_and_are_never_shown() {
         assert!(error.contains(expected), "{error}");
     }
     assert_eq!(config(), before, "a failed init changed the configuration");
-    // With the most verbose logs, run everything that reads the secret: it must not appear in them.
+    // Run each command that reads the secret with debug logging, and check that the secret is never logged.
     run(&base, &["init", "-f", "--randomports"], &[("CLUSTER_SECRET", SECRET)], "");
     assert!(run(&base, &["--debug", "state", "check"], &[], "").status.success());
     for arguments in [&["--debug", "daemon"][..], &["daemon", "--loglevel", "trace"]] {
@@ -154,7 +154,7 @@ fn peers_become_trusted_and_known() {
     let error = failed(&run(&base, &["init", "-f", "--peers", "/ip4/1.2.3.4/tcp/1"], &[], ""));
     assert!(error.contains("/p2p/<peer ID>"), "{error}");
 
-    // A domain is stored as an address to join, but its peers are not trusted.
+    // A `/dnsaddr` entry is saved as an address to connect to, but the peers it resolves to are not trusted.
     let both = format!("{address},/dnsaddr/cluster.example");
     assert!(run(&base, &["init", "-f", "--peers", &both], &[], "").status.success());
     let known = fs::read_to_string(base.join("peerstore")).unwrap();
@@ -253,8 +253,8 @@ fn a_configuration_with_three_mistakes_reports_three() {
 #[test]
 fn an_api_that_the_file_opens_to_the_network_is_refused_before_anything_starts() {
     let (_parent, base) = new_base();
-    // `init` copies the address from the variable into the file. An open address in the file alone is refused, because
-    // the operator may not have chosen it.
+    // `init` writes the 0.0.0.0 address from the environment to the config file. Without the variable, `daemon` rejects
+    // that address, because the operator may not have meant to expose the API.
     run(&base, &["init"], &[OPEN_API], "");
     let error = failed(&run(&base, &["daemon"], &[], ""));
     assert!(error.contains("api.restapi") && error.contains("--allow-open-api"), "{error}");
@@ -308,7 +308,7 @@ fn a_new_consensus_or_datastore_starts_empty_and_the_state_so_far_is_kept() {
     let place = |number: usize| base.join(format!("store.old.{number}"));
     init(&[]);
     assert!(run(&base, &["state", "import", "--force"], &[], pin).status.success());
-    // With the same consensus and datastore, the state stays.
+    // Re-running `init` with the same consensus and datastore keeps the store.
     assert!(!init(&[]).contains("store.old"));
     assert_eq!(pins(), 1);
     assert!(init(&["--consensus", "raft", "--randomports"]).contains(&place(0).display().to_string()));

@@ -235,7 +235,7 @@ fn a_large_import_is_a_history_of_deltas_of_bounded_size() {
     let (pins, name) = (6000, "n".repeat(700));
     let mut input = String::new();
     for number in 0..pins {
-        // Identity CIDs of eight bytes of text.
+        // Build an identity-hash CID that inlines `number` as eight ASCII digits.
         let digits: String = format!("{number:08}").bytes().map(|b| format!("{b:02x}")).collect();
         let cid = format!("f01550008{digits}");
         writeln!(input, r#"{{"cid":"{cid}","name":"{name}","type":"pin","max_depth":-1,"replication_factor_min":-1,"replication_factor_max":-1}}"#).unwrap();

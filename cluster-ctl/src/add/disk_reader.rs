@@ -1,4 +1,4 @@
-//! Reads files in a thread of its own, so that reading goes on while the network is busy.
+//! Reads files on a dedicated thread, so that disk reads overlap with the upload.
 
 use super::{Selection, Source};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use walkdir::DirEntry;
 /// Files are sent in pieces of at most this many bytes.
 const PIECE: usize = 256 << 10;
 
-/// How many pieces (8 MiB at most) may wait in memory for the network. When that many wait, reading pauses.
+/// Maximum number of pieces buffered for upload (8 MiB in total). Reading pauses while the buffer is full.
 const PIECES_AHEAD: usize = 32;
 
 /// Which attributes of files and folders are sent with their content.
@@ -26,8 +26,7 @@ pub(crate) struct SentAttributes {
     pub(crate) mtime: bool,
 }
 
-/// Reads sources in a thread of its own. The program ends without waiting for this thread, because the thread may still
-/// wait for input from the keyboard.
+/// Reads `sources` on a dedicated thread. The thread is never joined, because it may be blocked on standard input.
 pub(super) fn read(
     sources: Vec<Source>,
     selection: Selection,
@@ -106,9 +105,9 @@ impl DiskReader {
         self.send(AddPiece::Symlink { path: name, target, attributes })
     }
 
-    /// Sends the content of a file. Fails if its length is not `size`: the file then changed while it was read.
+    /// Sends a file's content. Fails if the length differs from `size`, which means the file changed while being read.
     fn content(&self, content: &mut dyn Read, path: &Path, size: Option<u64>) -> Result<(), Stop> {
-        // Size 0 is not checked: files in `/proc` and the like have that size whatever they contain.
+        // Skip the length check for size 0: files in `/proc` and the like report 0 regardless of their content.
         let size = size.filter(|size| *size > 0);
         let mut total = 0;
         loop {

@@ -9,7 +9,7 @@ use std::{io, time::Duration};
 /// How long connecting to the server may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
-/// How long the server may pause before it sends the next bytes. After a longer pause the download fails.
+/// Read timeout: the download fails if the server sends nothing for this long.
 const SILENCE_LIMIT: Duration = Duration::from_secs(120);
 
 /// Downloads a file. The download starts when the stream is first polled.

@@ -15,8 +15,8 @@ use std::{
 
 type PieceStream = Pin<Box<dyn futures_util::Stream<Item = io::Result<AddPiece>> + Send>>;
 
-/// The pieces to send. If a source cannot be read, `failure` gets the reason. The server's error does not contain this
-/// reason, because the server sees only that the upload was interrupted.
+/// The content to upload. If reading a source fails, the error is stored in `failure`, because the server can only
+/// report that the upload was interrupted.
 pub(crate) struct Pieces {
     pub(crate) stream: PieceStream,
     pub(crate) failure: Arc<OnceLock<String>>,

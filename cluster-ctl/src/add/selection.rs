@@ -14,10 +14,10 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Makes a selection from the flags, and reads the file with ignore rules.
+    /// Creates a selection from the flags, and reads the file with ignore rules.
     pub(crate) fn new(args: &SelectionArgs) -> Result<Self, Failure> {
         let failed = |error: ignore::Error| Failure::client("reading ignore rules", error);
-        // With an empty root, the rules apply to each folder on the command line as if its `.gitignore` had them.
+        // An empty root makes the rules act like a `.gitignore` in each folder given on the command line.
         let mut rules = GitignoreBuilder::new("");
         if let Some(path) = &args.ignore_rules_path
             && let Some(error) = rules.add(path)

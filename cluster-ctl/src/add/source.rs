@@ -1,4 +1,4 @@
-//! What the paths on the command line mean: files on disk, files on the web, or standard input.
+//! Classifies the arguments of `add` as local paths, URLs or standard input.
 
 use crate::failure::Failure;
 use percent_encoding::percent_decode_str;
@@ -20,8 +20,8 @@ pub(crate) enum Source {
 }
 
 impl Source {
-    /// Decides what an argument means: `-` is standard input, a text that begins with `http://` or `https://` is a file
-    /// on the web, and everything else is a path.
+    /// Parses an argument: `-` is standard input, anything starting with `http://` or `https://` is a URL, and anything
+    /// else is a local path.
     pub(crate) fn parse(argument: &OsStr, stdin_name: &OsStr) -> Result<Self, Failure> {
         if argument == "-" {
             return Ok(Self::Stdin { name: stdin_name.as_encoded_bytes().to_vec() });
@@ -43,7 +43,7 @@ impl Source {
     }
 }
 
-/// Finds the name of a folder whose path does not contain it, such as `.` or `..`.
+/// Resolves a path such as `.` or `..` to the folder's actual name.
 fn real_name(path: &Path) -> std::io::Result<OsString> {
     Ok(path.canonicalize()?.file_name().unwrap_or_default().to_owned())
 }

@@ -1,10 +1,10 @@
-//! Checks everything that is to be added before anything is sent, so that a long upload does not fail half-way.
+//! Checks all files and folders up front, so that a long upload does not fail halfway through.
 
 use super::{Selection, Source};
 use std::{fs::File, os::unix::fs::FileTypeExt, path::Path};
 use walkdir::DirEntry;
 
-/// How many entries with problems the error lists. It only counts the others.
+/// Maximum number of problems listed in the error message. The rest are only counted.
 const MAX_LISTED: usize = 20;
 
 /// Checks all files and folders to add. Returns their total size in bytes; `None` if it is not known beforehand, as for

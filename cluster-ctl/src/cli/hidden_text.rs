@@ -1,4 +1,4 @@
-//! A text that does not appear in `Debug` output.
+//! A string that is redacted in `Debug` output.
 
 use std::{convert::Infallible, fmt, ops::Deref, str::FromStr};
 

@@ -83,7 +83,7 @@ async fn wait(
 /// Prints the added entries in the form that the flags request.
 struct Printer<'a> {
     args: &'a AddArgs,
-    /// Entries that are printed at the end.
+    /// Entries held back until the upload has finished.
     held: Vec<AddedOutput>,
 }
 

@@ -18,8 +18,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// How many pins are sent in one request. More would not be faster, and the progress line, which is updated after each
-/// request, would change less often.
+/// Number of pins per request. Larger batches are no faster, and would update the progress line less often.
 const AT_ONCE: usize = 1000;
 
 /// Pins everything that a file lists.
@@ -40,7 +39,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
         let mut answered = 0;
         while let Some(outcome) = outcomes.next().await {
             let outcome = outcome?;
-            // The peer numbers the lines of each request from 1.
+            // `outcome.line` is 1-based and relative to this batch.
             let line = usize::try_from(outcome.line).unwrap_or_default();
             let Some(change) = line.checked_sub(1).and_then(|at| batch.get(at)) else { break };
             answered = line;
@@ -64,7 +63,7 @@ fn open(from: &Path) -> io::Result<Entries> {
     if from == Path::new("-") { entries(io::stdin()) } else { entries(File::open(from)?) }
 }
 
-/// Replaces the options of a pin from the list by those that are set with flags.
+/// Overrides the options read from the list file with any options given as flags.
 fn override_options(listed: &mut PinOptions, flags: &PinOptions) {
     if flags.replication_factor_min != 0 {
         listed.replication_factor_min = flags.replication_factor_min;

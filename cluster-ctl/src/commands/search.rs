@@ -7,7 +7,7 @@ use crate::{
 };
 use cluster_client::{Order, Search};
 
-/// Turns the flags into a search. Returns `None` if no flag is given, so that the request is the same as that of Go's
+/// Builds a `Search` from the flags. Returns `None` if none is set, so that the caller sends the same request as the Go
 /// client.
 pub(super) fn parse(args: &SearchArgs, filter: &str) -> Result<Option<Search>, Failure> {
     let SearchArgs { name, name_prefix, metadata, order } = args;

@@ -1,5 +1,5 @@
-//! What happens after a change is stored: wait if requested, then print the pin or its status
-//! (reference/cluster-ctl.md#commands).
+//! The last step of `pin add`, `pin rm` and `pin update`: wait for the peers if requested, then print the pin or its
+//! status (reference/cluster-ctl.md#commands).
 
 use super::parse::parse_duration;
 use crate::{cli::WaitArgs, failure::Failure, session::Session};
@@ -12,14 +12,14 @@ use tokio::time::{Instant, sleep, timeout};
 
 const WAITING: &str = "waiting for pin status";
 
-/// Without `--wait`, the status is printed once no peer is busy with the pin, but after this time at the latest.
+/// Without `--wait`, the maximum time to let the peers finish pinning or unpinning before printing the status.
 const SETTLE_FOR: Duration = Duration::from_secs(1);
 
-/// Pause between two requests for the status during [`SETTLE_FOR`].
+/// Interval between status polls during [`SETTLE_FOR`].
 const SETTLE_POLL: Duration = Duration::from_millis(100);
 
-/// What to do after a change is stored. Parse the flags before you send the change, so that an invalid flag changes
-/// nothing.
+/// The parsed flags that control waiting and output after a pin or unpin request. Build this before sending the
+/// request, so that an invalid flag leaves the pinset unchanged.
 pub(super) struct Afterwards {
     target: TrackerStatus,
     no_status: bool,
@@ -58,8 +58,8 @@ impl Afterwards {
     }
 }
 
-/// Waits until `limit` peers have the `wanted` status; 0 and negative limits mean every peer. Fails when the time
-/// `bound` has passed; zero means no time limit.
+/// Waits until `limit` peers (all peers if `limit <= 0`) report the status `wanted`. Times out after `bound`, unless
+/// `bound` is zero.
 pub(super) async fn wait_for(
     session: &mut Session,
     wanted: WaitFor,
@@ -87,7 +87,7 @@ fn summary(look: &Look<'_>) -> String {
     format!("{WAITING}: {} of {} peers, {}", look.there, look.needed, counts.join(", "))
 }
 
-/// Polls the status until no peer is busy with the pin, but at most for [`SETTLE_FOR`]. Returns the last result.
+/// Polls until all peers have finished pinning or unpinning, or [`SETTLE_FOR`] elapses. Returns the last status.
 async fn settled(client: &Client, cid: &Cid, target: TrackerStatus) -> Result<GlobalPinInfo, ClientError> {
     let end = Instant::now() + SETTLE_FOR;
     loop {
@@ -108,7 +108,7 @@ fn is_busy(status: TrackerStatus, target: TrackerStatus) -> bool {
         | S::UnpinQueued
         | S::Undefined
         | S::UnexpectedlyUnpinned => true,
-        // The peer still has the status from before the change, so it does not know of the change yet.
+        // A peer that reports the opposite of `target` has not received the change yet.
         S::Pinned => target == S::Unpinned,
         S::Unpinned => target == S::Pinned,
         _ => false,

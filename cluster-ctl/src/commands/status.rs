@@ -5,10 +5,10 @@ use crate::{cli::SearchArgs, failure::Failure, session::Session};
 use cluster_client::{Cid, Lines, Scope, Search, StatusFilter, TrackerStatus, api_types::GlobalPinInfo};
 use std::{collections::BTreeMap, time::Duration};
 
-/// Pause between two requests with `--watch`.
+/// Polling interval for `--watch`.
 const POLL_PAUSE: Duration = Duration::from_secs(1);
 
-/// How many CIDs are sent in one request. They are part of its URL, whose length is limited.
+/// Maximum number of CIDs per request, to keep the URL within length limits.
 const CIDS_AT_ONCE: usize = 100;
 
 /// The arguments of `status`.
@@ -56,7 +56,7 @@ pub(super) async fn status(session: &mut Session, request: Request<'_>) -> Resul
     follow(session, scope, busy).await
 }
 
-/// The pins that some peer is busy with. Each has the status that was printed last.
+/// The last printed status of each pin that a peer has yet to finish pinning or unpinning.
 struct Busy(BTreeMap<String, GlobalPinInfo>);
 
 impl Busy {
@@ -66,7 +66,7 @@ impl Busy {
         busy
     }
 
-    /// Adds or updates a pin, or removes it if no peer is busy with it any more.
+    /// Records a pin's latest status, or drops the pin once all peers have finished pinning or unpinning it.
     fn note(&mut self, status: GlobalPinInfo) {
         if status.peers().any(|(_, peer)| is_busy(peer.status)) {
             self.0.insert(status.cid.as_str().to_owned(), status);
@@ -81,7 +81,8 @@ fn is_busy(status: TrackerStatus) -> bool {
     matches!(status, S::Pinning | S::PinQueued | S::Unpinning | S::UnpinQueued | S::UnexpectedlyUnpinned)
 }
 
-/// Prints the statuses that match the search. With `watch`, returns those of pins that some peer is busy with.
+/// Prints the statuses that match the search. With `watch`, also returns the status of each pin that a peer has yet to
+/// finish pinning or unpinning.
 async fn print_and_gather(
     session: &mut Session,
     mut statuses: Lines<GlobalPinInfo>,
@@ -103,7 +104,7 @@ async fn print_and_gather(
     Ok(busy)
 }
 
-/// Prints each pin again when its status changes, until no peer is busy with any of the pins.
+/// Polls the pins in `busy` and prints each status change, until all peers have finished pinning or unpinning.
 async fn follow(session: &mut Session, scope: Scope, mut busy: Busy) -> Result<(), Failure> {
     session.output.flush()?;
     while !busy.0.is_empty() {

@@ -5,11 +5,11 @@ use cluster_client::{Client, ClientError, Host, Lines, api_types::Event};
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Pause before connecting again to a peer whose connection was lost.
+/// Delay before reconnecting after the connection is lost.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Prints changes as they happen. If the connection is lost, connects to the same peer again and resumes after the last
-/// change. Another peer would not do, because a cursor is valid only at the peer that gave it.
+/// Prints events as they arrive. If the connection drops, reconnects and resumes after the last event. It never fails
+/// over to another peer, because a cursor is only valid on the peer that issued it.
 pub(super) async fn watch(
     session: &mut Session,
     cursor: Option<String>,
@@ -21,8 +21,8 @@ pub(super) async fn watch(
         match lines.next().await {
             Some(Ok(event)) => {
                 reader.cursor = Some(event.cursor.clone());
-                // An event without a CID reports no change, only a new cursor. Without `follow`, print it, so that the
-                // user can resume from there later.
+                // An event without a CID only advances the cursor. Print it anyway when not following, so that the user
+                // has a cursor to resume from.
                 if event.cid.is_some() || !follow {
                     session.output.line(&event)?;
                 }
@@ -55,7 +55,8 @@ impl Reader {
     async fn reopen(&mut self, client: &Client) -> Result<Lines<Event>, ClientError> {
         let mut reported = false;
         loop {
-            // Pause before the first attempt too, in case the peer accepts every connection but ends it immediately.
+            // Sleep even before the first attempt, to avoid a busy loop if the peer keeps accepting and closing
+            // connections.
             sleep(RETRY_PAUSE).await;
             match self.open(client).await {
                 Err(error @ ClientError::Transport { .. }) => {

@@ -1,4 +1,4 @@
-//! What the lists in all formats have in common.
+//! Types and helpers shared by the parsers of all pin list formats.
 
 use cluster_client::api_types::BulkChange;
 use std::io;
@@ -12,19 +12,19 @@ pub(crate) enum NotInList {
         /// Number of the line, from 1.
         line: u64,
     },
-    /// No column has a known name, and none has a CID in the first row.
+    /// The table's CID column could not be identified from either the header or the first row.
     #[error("cannot find the column with the CIDs in this table: name it \"cid\" in the header")]
     NoColumn,
 }
 
-/// The pins of a list, in its order. Texts that are not CIDs are included, so that the peer reports them as errors.
+/// An iterator over the pins in a list. Invalid CIDs are passed through for the peer to reject.
 pub(crate) type Entries = Box<dyn Iterator<Item = io::Result<BulkChange>> + Send>;
 
 pub(super) fn is_comment(line: &str) -> bool {
     line.trim_start().starts_with('#')
 }
 
-/// Makes a pin with a name and no other options.
+/// Creates a pin with a name and no other options.
 pub(super) fn pin(cid: &str, name: &str) -> BulkChange {
     let mut change = BulkChange { cid: cid.into(), ..BulkChange::default() };
     name.clone_into(&mut change.options.name);

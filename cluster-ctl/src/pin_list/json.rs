@@ -5,16 +5,16 @@ use cluster_client::{PinMode, api_types::BulkChange};
 use serde::Deserialize;
 use std::{collections::BTreeMap, io::Read};
 
-/// A JSON value in the list. Its keys show the format.
+/// A JSON value in the list. The variant is inferred from the value's keys.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Object {
-    /// What an IPFS daemon answers to `pin/ls`: all its pins in one object.
+    /// Kubo's `pin/ls` response: all pins in one object.
     Keys {
         #[serde(rename = "Keys")]
         keys: BTreeMap<String, Kind>,
     },
-    /// What an IPFS daemon answers to `pin/ls` with `stream=true`: one object for each pin.
+    /// Kubo's `pin/ls` response with `stream=true`: one object per pin.
     Streamed {
         #[serde(rename = "Cid")]
         cid: String,
@@ -23,7 +23,7 @@ enum Object {
     },
     /// A pin of a cluster.
     Pin(Box<BulkChange>),
-    /// An array of such objects.
+    /// An array of any of the other variants.
     Array(Vec<Object>),
 }
 

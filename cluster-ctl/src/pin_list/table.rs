@@ -5,10 +5,10 @@ use cluster_client::parse_cid;
 use csv::{ReaderBuilder, StringRecord, Trim};
 use std::io::{self, Read};
 
-/// Possible names of the column with CIDs. The first one that exists is used.
+/// Recognized headers for the CID column, in order of preference.
 const CID_COLUMNS: [&str; 7] = ["cid", "ipfs_hash", "ipfs hash", "ipfs_pin_hash", "ipfshash", "hash", "root"];
 
-/// Possible names of the column with names of pins. The first one that exists is used.
+/// Recognized headers for the pin name column, in order of preference.
 const NAME_COLUMNS: [&str; 5] = ["name", "pin name", "filename", "file name", "title"];
 
 /// Detects the separator between the columns of a header. `None` if the line is not a header.

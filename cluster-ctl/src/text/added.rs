@@ -1,4 +1,4 @@
-//! Text of added entries.
+//! Text output for added files and folders.
 
 use super::{Text, cid};
 use cluster_client::api_types::AddedOutput;

@@ -1,4 +1,4 @@
-//! Text of changes and totals. Go IPFS Cluster has neither, so no old script depends on this format.
+//! Text output for `watch` and `totals`. Go IPFS Cluster has neither command, so there is no format to match.
 
 use super::{Text, cid};
 use cluster_client::api_types::{Event, Totals};

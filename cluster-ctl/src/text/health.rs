@@ -1,4 +1,4 @@
-//! Text of metrics, alerts, the state of the consensus, traffic and garbage collection.
+//! Text output for metrics, alerts, consensus state, bandwidth and garbage collection.
 
 use super::{Text, cid};
 use crate::relative_time::relative;

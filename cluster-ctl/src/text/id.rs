@@ -1,4 +1,4 @@
-//! Text of peers.
+//! Text output for peers.
 
 use super::Text;
 use cluster_client::api_types::{AddrText, Id};

@@ -1,4 +1,4 @@
-//! Text of pins.
+//! Text output for pins.
 
 use super::{Text, cid};
 use cluster_client::{

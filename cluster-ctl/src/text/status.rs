@@ -1,4 +1,4 @@
-//! Text of statuses.
+//! Text output for pin statuses.
 
 use super::{Text, cid};
 use cluster_client::api_types::GlobalPinInfo;

@@ -21,7 +21,7 @@ async fn server() -> FakeServer {
     FakeServer::start([("GET /version", vec![ok(VERSION)]), ("POST /add", vec![stream(added(), "")])]).await
 }
 
-/// Makes a folder `d` with files, an empty folder, a hidden file and a symbolic link.
+/// Creates a folder `d` with files, an empty folder, a hidden file and a symbolic link.
 fn folder() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     let d = folder.path().join("d");
@@ -33,7 +33,7 @@ fn folder() -> tempfile::TempDir {
     folder
 }
 
-/// Formats each part of an upload as one text: its path, its kind unless it is a file, and its content.
+/// Summarizes each part of a multipart upload as a string: path, kind (omitted for regular files) and content.
 fn parts(request: &str) -> Vec<String> {
     let form = &request[request.find("--").unwrap()..];
     let boundary = form.lines().next().unwrap();

@@ -1,4 +1,4 @@
-//! A fake server. It gives the answers of a table, and records the requests.
+//! A fake HTTP server that returns canned responses and records the requests.
 
 use axum::{
     Router,
@@ -14,7 +14,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// An answer. If the table has several answers for a request, they are given in turn, and the last one is repeated.
+/// A canned response. Several responses for the same request are returned in order, and the last one repeats.
 #[derive(Clone)]
 pub(crate) struct Answer {
     status: u16,
@@ -22,22 +22,22 @@ pub(crate) struct Answer {
     stream_error: Option<&'static str>,
 }
 
-/// Makes an answer with status 200.
+/// Builds a response with status 200.
 pub(crate) fn ok(body: impl Into<String>) -> Answer {
     Answer { status: 200, body: body.into(), stream_error: None }
 }
 
-/// Makes an answer with an error object.
+/// Builds a response with an error object.
 pub(crate) fn error(status: u16, message: &str) -> Answer {
     Answer { status, body: format!("{{\"code\":{status},\"message\":\"{message}\"}}\n"), stream_error: None }
 }
 
-/// Makes an answer with status 204.
+/// Builds a response with status 204.
 pub(crate) fn empty() -> Answer {
     Answer { status: 204, body: String::new(), stream_error: None }
 }
 
-/// Makes a streamed answer whose trailer reports `error`.
+/// Creates a streamed response whose trailer reports `error`.
 pub(crate) fn stream(lines: impl Into<String>, error: &'static str) -> Answer {
     Answer { status: 200, body: lines.into(), stream_error: Some(error) }
 }

@@ -66,7 +66,7 @@ async fn incomplete_graphs_are_drawn_as_far_as_possible() {
         "null".to_owned(),
         "{}".to_owned(),
         "{\"cluster_id\":\"é\",\"cluster_links\":{\"é\":[\"\"],\"\":[\"é\",\"x\"]},\"ipfs_links\":{\"i\":null}}".to_owned(),
-        // The daemon is known, but not its connections.
+        // A graph that names the peer's IPFS daemon but has no `ipfs_links`.
         format!("{{\"cluster_links\":{{\"{PEER}\":[]}},\"cluster_to_ipfs\":{{\"{PEER}\":\"{IPFS_A}\"}}}}"),
     ] {
         let server = server(odd.clone()).await;
@@ -97,7 +97,7 @@ async fn the_graph_goes_to_a_file_or_is_json() {
     assert!(nowhere.err.starts_with(&format!("error creating output file: {path}/x: ")), "{}", nowhere.err);
 }
 
-/// Makes the JSON of a metric that expires `seconds` from now, without the closing brace.
+/// Creates the JSON of a metric that expires `seconds` from now, without the closing brace.
 fn metric(name: &str, peer: &str, value: &str, weight: i64, seconds: i64) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs() as i64;
     let expire = (now + seconds) * 1_000_000_000;

@@ -1,4 +1,4 @@
-//! The program as scripts see it: standard output, standard error and exit code, with a fake server.
+//! Runs the binary against a fake server and checks its stdout, stderr and exit code.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod add;
@@ -37,7 +37,7 @@ async fn run_as(name: &str, line: &str) -> Run {
         .arg0(name)
         .args(line.split(' ').filter(|w| !w.is_empty()))
         .env_remove("CLUSTER_CREDENTIALS")
-        // Nothing listens at this proxy, so every request through it fails. Requests to this machine must not use it.
+        // Set a dead proxy, so that tests fail if requests to localhost do not bypass it.
         .env("http_proxy", "http://127.0.0.1:1")
         .stdin(Stdio::null())
         .output()

@@ -73,7 +73,7 @@ async fn waiting_succeeds_for_pin_and_unpin() {
     assert_eq!((ns.code, ns.out), (0, pin_text()), "{}", ns.err);
 }
 
-/// The JSON of the statuses on three peers, for each poll in turn.
+/// Builds one status response per poll. Each step holds the pin's status on three peers.
 fn three(steps: &[[&str; 3]]) -> Vec<String> {
     let of = |[a, b, c]: &[&str; 3]| status_on(&[(PEER, a), (SECOND, b), (THIRD, c)]);
     steps.iter().map(of).collect()

@@ -45,7 +45,8 @@ async fn refused_connections_exit_1_and_name_the_host() {
         "{failed:?}"
     );
     assert!(failed.out.contains("Connection refused (os error 111)"), "{failed:?}");
-    // "connection refused" is what scripts for Go IPFS Cluster search for. The other texts are the remedy.
+    // Scripts written for Go IPFS Cluster grep for "connection refused". The other strings are from the troubleshooting
+    // hint.
     for words in ["connection refused", "cluster-service daemon", "--host"] {
         assert!(failed.out.contains(words), "{words}: {failed:?}");
     }
@@ -79,8 +80,8 @@ async fn server_errors_exit_2_on_standard_output() {
 
 #[tokio::test]
 async fn errors_of_the_first_request_include_a_remedy() {
-    // The name is too long to exist. Without HTTPS the name is looked up before the request, with HTTPS during the
-    // request.
+    // A 64-byte DNS label can never resolve. Test both HTTP, which resolves the name up front, and HTTPS, which
+    // resolves it during the request.
     let host = format!("/dns4/{}/tcp/9094", "x".repeat(64));
     for flags in ["", "--https --no-check-certificate "] {
         let unknown = run(&format!("{flags}--host {host} id")).await;

@@ -1,4 +1,4 @@
-//! Runs shell pipelines from cron jobs, health checks and Makefiles of Go IPFS Cluster's users on the text output.
+//! Feeds the text output to shell pipelines that Go IPFS Cluster users run in cron jobs, health checks and Makefiles.
 
 use super::{
     CID, PEER, SECOND,

@@ -1,4 +1,4 @@
-//! Starts the daemon, and stops it as soon as it runs.
+//! Starts the daemon and stops it as soon as startup completes.
 
 use std::{
     io::{BufRead, BufReader, Read},
@@ -16,7 +16,7 @@ pub(crate) fn start_and_stop(base: &Path, arguments: &[&str], variables: &[(&str
         .envs(variables.iter().copied())
         // No IPFS daemon listens at this address.
         .env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1")
-        // Without these features, the test does not contact other machines in the network.
+        // Disable these features so that the test does not contact other machines on the network.
         .env("CLUSTER_MDNSINTERVAL", "0s")
         .env("CLUSTER_ENABLEPORTMAPPING", "false")
         .stdin(Stdio::null())

@@ -1,4 +1,4 @@
-//! Runs a program to its end.
+//! Runs a program to completion.
 
 use std::{
     io::Write,
@@ -17,7 +17,7 @@ pub(crate) fn run_as(program: &Path, arguments: &[&str], variables: &[(&str, &st
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // A program that reads no input may have ended already.
+    // Ignore write errors: a program that does not read stdin may already have exited.
     let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
     child.wait_with_output().unwrap()
 }

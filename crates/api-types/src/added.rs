@@ -1,4 +1,4 @@
-//! The answer to adding content (reference/objects.md#peers-and-health).
+//! The response to adding content (reference/objects.md#peers-and-health).
 
 use crate::{
     CidText, PeerText,
@@ -14,13 +14,13 @@ pub struct AddedOutput {
     pub name: String,
     /// The CID of its root block; `null` in lines about progress.
     pub cid: CidText,
-    /// Bytes read so far; left out when 0.
+    /// Bytes read so far; omitted when 0.
     #[serde(skip_serializing_if = "is_zero")]
     pub bytes: u64,
-    /// Size in bytes of its block and of all blocks below; left out when 0.
+    /// Cumulative size in bytes of the entry's DAG; omitted when 0.
     #[serde(skip_serializing_if = "is_zero")]
     pub size: u64,
-    /// Peers that are to hold it; left out when empty.
+    /// The peers allocated to the content; omitted when empty.
     #[serde(skip_serializing_if = "is_empty")]
     pub allocations: Option<Vec<PeerText>>,
     /// Only for the root: how many of the peers in `allocations` have all of the content already. Not in Go IPFS

@@ -23,7 +23,7 @@ pub struct BulkChange {
     pub op: BulkAction,
     /// The CID to pin or unpin.
     pub cid: CidText,
-    /// Options of the pin. A removal must not have any.
+    /// Pin options. Not allowed when unpinning.
     #[serde(flatten)]
     pub options: PinOptions,
     /// How long the pin lives from now on, in the format of the parameter `expire-in`.
@@ -40,9 +40,9 @@ pub struct BulkChange {
     pub idempotency_key: Option<String>,
 }
 
-/// Keys of a change, without those of the pin's options.
+/// The JSON keys allowed in a line, apart from `OPTION_KEYS`.
 const KEYS: [&str; 6] = ["op", "cid", "expire_in", "if_match", "if_absent", "idempotency_key"];
-/// Keys of the pin's options, which stand in the same object.
+/// The JSON keys of the pin options, which are flattened into the line's object.
 const OPTION_KEYS: [&str; 10] = [
     "replication_factor_min",
     "replication_factor_max",
@@ -68,7 +68,7 @@ pub enum BulkLineError {
         /// The unknown key.
         key: String,
     },
-    /// A removal has an option of a pin.
+    /// An unpin line contains a pin option.
     #[error("\"{key}\" is not allowed with \"op\":\"unpin\"")]
     OptionOfRemoval {
         /// The key of the option.
@@ -121,9 +121,9 @@ pub struct BulkOutcome {
     pub line: u64,
     /// The CID as written in the line.
     pub cid: CidText,
-    /// The HTTP status that a single request would have got; 200 means success.
+    /// The HTTP status this change would get as a standalone request; 200 means success.
     pub code: u16,
-    /// What went wrong; left out on success.
+    /// What went wrong; omitted on success.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
     /// The tag of the new pin, as in the header `ETag`.

@@ -36,7 +36,7 @@ pub enum ConvertProblem {
 }
 
 impl ConvertError {
-    /// Makes an error from the field's JSON key and what is wrong with it.
+    /// Creates an error from the field's JSON key and what is wrong with it.
     pub fn new(field: &'static str, problem: ConvertProblem) -> Self {
         Self { field, problem }
     }

@@ -16,18 +16,18 @@ pub struct CrdtHealth {
     pub blocks_known: u64,
     /// Merged blocks.
     pub blocks_merged: u64,
-    /// Blocks that this peer lacks, although it knows of them: other blocks link to them, or other peers announced
-    /// them. What a missing block itself links to is not known yet, and not counted.
+    /// Number of blocks that are linked to or were announced, but have not been fetched. Older blocks reachable only
+    /// through them are still unknown and not counted.
     pub blocks_missing: u64,
     /// Unfinished walks. A walk follows the links from a head to older blocks, and fetches those that are missing.
     pub open_walks: u64,
-    /// Whether there are open walks. Until they finish, the pinset is incomplete.
+    /// Whether `open_walks` is nonzero, meaning that the pinset is still incomplete.
     pub dirty: bool,
-    /// Elements without a tombstone. Every addition or replacement of a pin makes an element.
+    /// Number of live (not tombstoned) CRDT elements. Adding or replacing a pin creates one element.
     pub elements: u64,
     /// Tombstones.
     pub tombstones: u64,
-    /// Accepted operations that are not in a delta yet.
+    /// Number of pinset changes that were accepted but not yet batched into a CRDT delta.
     pub pending_operations: u64,
     /// Hexadecimal digest of all elements and tombstones. Compare it between peers to see whether they have the same
     /// state.

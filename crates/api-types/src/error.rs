@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// An error as a server returns it. Code 0 marks an error that the client found itself.
+/// The body of an error response. Code 0 denotes a client-side error.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, thiserror::Error)]
 #[error("{message} ({code})")]
 #[serde(default)]

@@ -31,7 +31,7 @@ pub struct Event {
 }
 
 impl Event {
-    /// Makes an event that says that nothing happened up to `position`.
+    /// Creates a `quiet` event, which reports no change and only advances the cursor to `position`.
     pub fn quiet(position: EventPosition) -> Self {
         Self { cursor: position.to_string(), kind: "quiet".to_owned(), ..Self::default() }
     }

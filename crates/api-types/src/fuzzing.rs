@@ -32,7 +32,7 @@ pub fn lines(bytes: &[u8]) {
     let _ = BulkChange::parse(bytes);
 }
 
-/// Checks that a value settles: writing it and reading it back may change it once, but not again.
+/// Checks that a JSON round trip is idempotent: the first may normalize the value, but a second must not change it.
 fn settles<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
     let Ok(first) = json::from_slice::<T>(bytes) else { return };
     let again = |value: &T| {

@@ -1,4 +1,4 @@
-//! What a peer reports about itself (reference/objects.md#peers-and-health).
+//! A peer's identity, as returned by `GET /id` (reference/objects.md#peers-and-health).
 
 use crate::{AddrText, PeerText, RaftHealth};
 use serde::{Deserialize, Serialize};
@@ -21,13 +21,13 @@ pub struct Id {
     pub commit: String,
     /// Version of its RPC protocol.
     pub rpc_protocol_version: String,
-    /// Why it did not answer; empty when it did.
+    /// The error from contacting the peer; empty on success.
     pub error: String,
     /// Its IPFS daemon.
     pub ipfs: IpfsId,
     /// Its display name.
     pub peername: String,
-    /// State of its Raft. Only in a peer's answer about itself, and left out with another consensus.
+    /// The peer's Raft state. Present only when a Raft peer describes itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raft: Option<RaftHealth>,
 }
@@ -36,7 +36,7 @@ pub struct Id {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct IpfsId {
-    /// The daemon's own peer ID; left out when unknown.
+    /// The daemon's own peer ID; omitted when unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<PeerText>,
     /// The daemon's addresses.

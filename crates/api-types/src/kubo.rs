@@ -15,7 +15,7 @@ pub struct Error<'a> {
     pub r#type: &'static str,
 }
 
-/// The answer to pinning and unpinning.
+/// The response to pinning and unpinning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Pins {
@@ -23,32 +23,31 @@ pub struct Pins {
     pub pins: Vec<CidText>,
 }
 
-/// A pin in a streamed answer to `pin/ls`: one line.
+/// A pin in a streamed response to `pin/ls`: one line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct ListedPin {
     /// The pinned content.
     pub cid: CidText,
-    /// Its name; left out unless the client asked for names.
+    /// Its name; omitted unless the client asked for names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// `recursive` or `direct`.
     pub r#type: &'static str,
 }
 
-/// A pin in an answer to `pin/ls` that is not streamed. That answer is one object, in which the CID is the key of this
-/// value.
+/// A pin in a non-streaming `pin/ls` response, which maps each CID to one of these values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct KeyedPin {
     /// `recursive` or `direct`.
     pub r#type: &'static str,
-    /// Its name; left out unless the client asked for names.
+    /// Its name; omitted unless the client asked for names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
 }
 
-/// A line of the answer to `add`: an added file or folder, or the progress of a file.
+/// A line of the response to `add`: an added file or folder, or the progress of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub struct AddEvent {
@@ -60,12 +59,12 @@ pub struct AddEvent {
     /// Bytes read so far.
     #[serde(skip_serializing_if = "is_zero")]
     pub bytes: u64,
-    /// Size in bytes of its block and of all blocks below, as text.
+    /// Cumulative size in bytes of the entry's DAG, as a string.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub size: String,
 }
 
-/// The answer to `repo/stat`: the repository in which an IPFS daemon stores its blocks.
+/// The response to `repo/stat`: the repository in which an IPFS daemon stores its blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub struct RepoStat {
@@ -100,7 +99,7 @@ pub struct Garbage {
     pub error: String,
 }
 
-/// The daemon's answer to `block/put`.
+/// The daemon's response to `block/put`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct PutBlock {
@@ -108,7 +107,7 @@ pub struct PutBlock {
     pub key: CidText,
 }
 
-/// The daemon's answer to `dag/put`.
+/// The daemon's response to `dag/put`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct PutObject {
@@ -116,7 +115,7 @@ pub struct PutObject {
     pub cid: Link,
 }
 
-/// A line about a root in the answer to `dag/import`. Other lines of that answer have no key `Root`.
+/// A line about a root in the response to `dag/import`. The other lines have no `Root` key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Imported {
@@ -130,6 +129,6 @@ pub struct Imported {
 pub struct ImportedRoot {
     /// Its CID.
     pub cid: Link,
-    /// Why it is not pinned; empty when it is.
+    /// The error from pinning the root; empty on success.
     pub pin_error_msg: String,
 }

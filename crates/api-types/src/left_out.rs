@@ -1,4 +1,4 @@
-//! Conditions under which a field is left out of its JSON object.
+//! Predicates for serde's `skip_serializing_if`.
 
 pub(crate) fn is_zero(number: &u64) -> bool {
     *number == 0

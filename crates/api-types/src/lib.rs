@@ -1,5 +1,5 @@
-//! Structs for the JSON of the REST API (reference/objects.md). Their text is byte-equal to that of Go IPFS Cluster,
-//! also in the order of fields, the choice between `null` and `[]`, the format of times, and HTML escaping.
+//! The JSON types of the REST API (reference/objects.md). They serialize byte for byte as in Go IPFS Cluster, including
+//! field order, `null` versus `[]`, timestamp format and HTML escaping.
 //!
 //! Decoding is as lenient as in Go IPFS Cluster: unknown keys are ignored, missing ones take zero values, `null` is
 //! accepted for lists and maps. [`json`] writes and reads JSON, [`convert`] converts from and to the types of `core`,

@@ -19,7 +19,7 @@ pub struct Metric {
     pub valid: bool,
     /// Peers with a greater weight are preferred for allocations.
     pub weight: i64,
-    /// Whether peers with the same value form a group. Each pin is then spread over the groups.
+    /// Whether the allocator groups peers by this metric's value and spreads each pin's replicas across the groups.
     pub partitionable: bool,
     /// When it arrived, in Unix nanoseconds.
     pub received_at: i64,

@@ -12,7 +12,7 @@ pub struct PeerAddress {
     peer: Option<PeerId>,
 }
 
-/// Why a text is not an address of the intended peer.
+/// An error from parsing a peer address or checking it against the expected peer ID.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PeerAddressError {
     /// The text is not a multiaddress.
@@ -65,7 +65,7 @@ impl PeerAddress {
         self.peer
     }
 
-    /// Says whether there is an address before the peer ID.
+    /// Returns whether there is an address before the peer ID.
     pub fn has_place(&self) -> bool {
         !self.place.is_empty()
     }

@@ -2,7 +2,7 @@
 
 use cluster_core::{Cid, PeerId};
 
-/// The codec of a CID that is a peer ID.
+/// The `libp2p-key` multicodec, used for peer IDs in CID form.
 const LIBP2P_KEY: u64 = 0x72;
 
 /// The text is not a peer ID.

@@ -16,7 +16,7 @@ pub struct Pin {
     /// The type: an ordinary pin, or a part of sharded content.
     #[serde(rename = "type", with = "crate::names::kind", default = "crate::names::kind::bad")]
     pub kind: PinKind,
-    /// Peers that are to hold it; empty means every peer.
+    /// The peers allocated to the pin; empty means every peer.
     #[serde(default)]
     pub allocations: Option<Vec<PeerText>>,
     /// How deep to pin: −1 means the whole graph, 0 only the root, n that many levels.

@@ -20,11 +20,11 @@ pub struct PinOptions {
     pub mode: PinMode,
     /// Size of a shard in bytes; 0 when not sharded.
     pub shard_size: u64,
-    /// Peers that the user prefers for the allocation. They are not stored, so answers have `null` here.
+    /// Peers that the user prefers for the allocation. They are not stored, so responses have `null` here.
     pub user_allocations: Option<Vec<PeerText>>,
     /// When the pin expires; the zero time means never.
     pub expire_at: Timestamp,
-    /// Free key-value pairs; `null` when there are none.
+    /// Arbitrary key-value pairs; `null` when there are none.
     pub metadata: Option<BTreeMap<String, String>>,
     /// The existing pin whose options and allocations were copied to this one, as `pin update` does.
     pub pin_update: Option<CidText>,

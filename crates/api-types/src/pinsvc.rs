@@ -4,7 +4,7 @@ use crate::{AddrText, CidText, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What a client asks to pin. Keys that it left out are `None`.
+/// The body of a pin request. Omitted fields are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Pin {
@@ -16,7 +16,7 @@ pub struct Pin {
     /// Addresses of IPFS nodes that have the content.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origins: Option<Vec<AddrText>>,
-    /// Free key-value pairs.
+    /// Arbitrary key-value pairs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub meta: Option<BTreeMap<String, String>>,
 }
@@ -25,7 +25,7 @@ pub struct Pin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
-    /// It waits for its turn.
+    /// The pin is waiting to be processed.
     #[default]
     Queued,
     /// Its content is being fetched.
@@ -42,10 +42,9 @@ pub enum Status {
 pub struct PinStatus {
     /// Identifies the pin in later requests.
     pub requestid: String,
-    /// How far the cluster is with the pin.
+    /// The pin's overall status across the cluster.
     pub status: Status,
-    /// When the pin was requested. No two pins have the same time, because clients get the next page by asking for pins
-    /// that are older than the last one.
+    /// When the pin was requested. Unique per pin, because clients use this timestamp as the pagination cursor.
     pub created: Timestamp,
     /// The pin.
     pub pin: Pin,

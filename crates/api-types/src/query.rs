@@ -4,7 +4,7 @@ use crate::PinOptions;
 
 impl PinOptions {
     /// Returns the parameters in the order in which they are sent, not yet percent-encoded. Options with default values
-    /// are left out, except the mode.
+    /// are omitted, except the mode.
     pub fn to_query(&self) -> Vec<(String, String)> {
         let mut query: Vec<(String, String)> = Vec::new();
         let mut put = |key: &str, value: String| query.push((key.to_owned(), value));

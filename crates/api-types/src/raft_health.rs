@@ -4,8 +4,7 @@ use crate::PeerText;
 use cluster_core::ports::consensus::{RaftHealth as CoreRaftHealth, RaftRole};
 use serde::{Deserialize, Serialize};
 
-/// State of Raft on one peer. Entries of Raft's log are numbered from 0; `null` in place of a number means that there
-/// is no such entry.
+/// A peer's Raft state. Log indexes start at 0, and are `null` if there is no such entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RaftHealth {
@@ -14,10 +13,10 @@ pub struct RaftHealth {
     pub state: String,
     /// The leader, if the peer knows it.
     pub leader: Option<PeerText>,
-    /// The current term: Raft's number for the time from one election to the next.
+    /// The current Raft election term.
     pub term: u64,
-    /// Whether the peer answers reads. After a restart, its pinset must first have everything that the peer
-    /// acknowledged or returned before the restart.
+    /// Whether the peer serves reads. After a restart, this is false until the pinset again includes every change that
+    /// the peer had acknowledged or shown to clients.
     pub ready: bool,
     /// The number of the last entry of Raft's log.
     pub last_index: Option<u64>,
@@ -35,7 +34,8 @@ pub struct RaftHealth {
     pub lag: u64,
     /// The members of the cluster.
     pub members: Vec<RaftMember>,
-    /// Why Raft failed on this peer, or which peer runs twice or belongs to another cluster. Empty if nothing is wrong.
+    /// Describes a Raft failure on this peer, a peer ID used by two processes, or a peer from another cluster. Empty if
+    /// healthy.
     pub error: String,
 }
 
@@ -47,9 +47,9 @@ pub struct RaftMember {
     pub peer: PeerText,
     /// `voter` or `learner`.
     pub role: String,
-    /// How many entries it still lacks; `null` unless the answering peer is the leader.
+    /// How many log entries the member is behind; `null` unless reported by the leader.
     pub lag: Option<u64>,
-    /// Milliseconds since its last answer; `null` unless the answering peer is the leader.
+    /// Milliseconds since the leader last heard from the member; `null` unless reported by the leader.
     pub heard_ms_ago: Option<u64>,
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub struct IpfsRepoGc {
     /// The removed block; `null` if there is an error.
     pub key: CidText,
-    /// Why a block could not be removed; left out when empty.
+    /// Why a block could not be removed; omitted when empty.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
 }
@@ -25,7 +25,7 @@ pub struct RepoGc {
     pub peername: String,
     /// The removed blocks, and the errors.
     pub keys: Option<Vec<IpfsRepoGc>>,
-    /// Why garbage collection failed on this peer; left out when it did not.
+    /// Why garbage collection failed on this peer; omitted when it did not.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
 }

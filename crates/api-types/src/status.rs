@@ -11,16 +11,16 @@ pub struct PinInfoShort {
     /// Display name of the cluster peer.
     #[serde(default)]
     pub peername: String,
-    /// Peer ID of its IPFS daemon; left out when unknown.
+    /// Peer ID of its IPFS daemon; omitted when unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ipfs_peer_id: Option<PeerText>,
-    /// Addresses of that daemon; left out when there are none.
+    /// Addresses of that daemon; omitted when there are none.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub ipfs_peer_addresses: Option<Vec<AddrText>>,
     /// The status of the pin on this peer.
     #[serde(with = "crate::names::tracker_status", default = "crate::names::tracker_status::undefined")]
     pub status: TrackerStatus,
-    /// Since when the pin has had this status.
+    /// When the pin entered this status.
     #[serde(default)]
     pub timestamp: Timestamp,
     /// The last error; empty when there is none.
@@ -29,7 +29,7 @@ pub struct PinInfoShort {
     /// How many attempts were made so far.
     #[serde(default)]
     pub attempt_count: u32,
-    /// Whether the pin goes before others that wait in the queue.
+    /// Whether the pin has priority in the pinning queue.
     #[serde(default)]
     pub priority_pin: bool,
 }
@@ -42,13 +42,13 @@ pub struct GlobalPinInfo {
     pub cid: CidText,
     /// Display name of the pin.
     pub name: String,
-    /// Peers that are to hold it.
+    /// The peers allocated to the pin.
     pub allocations: Option<Vec<PeerText>>,
     /// Addresses of IPFS nodes that have the content.
     pub origins: Option<Vec<AddrText>>,
     /// When the pin was created.
     pub created: Timestamp,
-    /// Free key-value pairs.
+    /// Arbitrary key-value pairs.
     pub metadata: Option<BTreeMap<String, String>>,
     /// The status on each cluster peer.
     pub peer_map: Option<BTreeMap<PeerText, PinInfoShort>>,

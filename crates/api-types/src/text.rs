@@ -18,7 +18,7 @@ macro_rules! text {
                 &self.0
             }
 
-            /// Parses the text. `field` is the JSON key that an error mentions.
+            /// Parses the string. `field` is the JSON key to name in the error.
             ///
             /// # Errors
             /// When the text is not valid.
@@ -80,20 +80,20 @@ macro_rules! text {
 }
 
 text!(
-    /// Text of a CID. Empty if there is none; JSON then has `null`.
+    /// A CID as a string. An undefined CID is empty and serializes as `null`.
     CidText, Cid, NotACid, parse_cid
 );
 text!(
-    /// Text of a libp2p peer ID.
+    /// A libp2p peer ID as a string.
     PeerText, PeerId, NotAPeerId, str::parse::<PeerId>
 );
 text!(
-    /// Text of a multiaddress.
+    /// A multiaddress as a string.
     AddrText, Multiaddr, NotAnAddress, str::parse::<Multiaddr>
 );
 
 impl CidText {
-    /// Says whether there is a CID at all.
+    /// Returns whether there is a CID at all.
     pub fn is_defined(&self) -> bool {
         !self.0.is_empty()
     }

@@ -1,4 +1,4 @@
-//! Caches texts of peer IDs and addresses.
+//! Caches the string forms of peer IDs and addresses.
 
 use crate::text::{AddrText, PeerText};
 use cluster_core::{Multiaddr, PeerId};
@@ -7,8 +7,8 @@ use std::collections::HashMap;
 /// How many peers, and how many addresses, are cached. Most clusters have far fewer of both. A full cache is cleared.
 const CAPACITY: usize = 4096;
 
-/// Caches the texts of peer IDs and addresses, because the lines of a list repeat the same few. Formatting such a text
-/// takes about as long as writing the rest of a line. Use one cache for each list.
+/// Caches the string forms of peer IDs and addresses, which recur throughout a listing. Formatting one takes about as
+/// long as serializing the rest of an entry. Use one cache per listing.
 #[derive(Debug, Default)]
 pub struct TextCache {
     peers: HashMap<PeerId, PeerText>,

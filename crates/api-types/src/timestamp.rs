@@ -9,8 +9,8 @@ use std::{fmt, str::FromStr};
 /// Go's zero time, the start of year 1, in seconds since the Unix epoch.
 const ZERO_SECONDS: i64 = -62_135_596_800;
 
-/// A point in time, with the time zone of its sender. The default is Go's zero time, `0001-01-01T00:00:00Z`, which
-/// means "none".
+/// A timestamp that preserves the UTC offset it was parsed with. The default is Go's zero time, `0001-01-01T00:00:00Z`,
+/// which means "unset".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Timestamp {
     seconds: i64,
@@ -27,12 +27,12 @@ impl Timestamp {
     /// Go's zero time.
     pub const ZERO: Self = Self { seconds: ZERO_SECONDS, nanos: 0, offset_minutes: 0 };
 
-    /// Makes a UTC time from seconds since the Unix epoch and nanoseconds below 1,000,000,000.
+    /// Creates a UTC time from seconds since the Unix epoch and nanoseconds below 1,000,000,000.
     pub fn from_unix(seconds: i64, nanos: u32) -> Self {
         Self { seconds, nanos: nanos.min(999_999_999), offset_minutes: 0 }
     }
 
-    /// Says whether it is the zero time.
+    /// Returns whether it is the zero time.
     pub fn is_zero(self) -> bool {
         self.seconds == ZERO_SECONDS && self.nanos == 0
     }

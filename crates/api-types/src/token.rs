@@ -3,7 +3,7 @@
 use crate::{AddrText, PeerText};
 use serde::{Deserialize, Serialize};
 
-/// Answer of `POST /token`.
+/// Response of `POST /token`.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Token {
@@ -23,7 +23,7 @@ impl std::fmt::Debug for Token {
 pub struct PeerAddBody {
     /// The peer to add.
     pub peer_id: PeerText,
-    /// Its addresses; left out when there are none, as in Go IPFS Cluster.
+    /// Its addresses; omitted when there are none, as in Go IPFS Cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub addresses: Option<Vec<AddrText>>,
 }

@@ -1,10 +1,10 @@
-//! The answer of `GET /totals`, which Go IPFS Cluster does not have.
+//! The response of `GET /totals`, which Go IPFS Cluster does not have.
 
 use cluster_core::ports::browse_api::Totals as CoreTotals;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// How many pins there are, in total and by type, status and peer. The maps have no keys for numbers that are zero.
+/// Pin counts, in total and by type, status and peer. Zero counts are omitted from the maps.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Totals {

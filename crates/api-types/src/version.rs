@@ -1,4 +1,4 @@
-//! The answer of `GET /version`.
+//! The response of `GET /version`.
 
 use serde::{Deserialize, Serialize};
 

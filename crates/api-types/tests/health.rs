@@ -1,4 +1,4 @@
-//! The JSON of graphs, metrics, alerts, garbage collection and peers to add is that of Go IPFS Cluster.
+//! Checks that graphs, metrics, alerts, GC results and `POST /peers` bodies serialize as in Go IPFS Cluster.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{

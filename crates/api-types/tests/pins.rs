@@ -1,4 +1,4 @@
-//! Pins that Go peers stored convert to the JSON that those peers returned. Imports follow the rules of Go peers.
+//! Checks that pins stored by Go peers convert to the same JSON as in Go, and that imports follow Go's rules.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{Pin, core, json};
@@ -22,8 +22,8 @@ fn line(pin: &Pin) -> Vec<u8> {
     out
 }
 
-/// Returns the vectors whose JSON is not that of their stored pin. A CID that was pinned twice has two vectors, and
-/// both have the JSON of the newer pin.
+/// Returns the names of test vectors whose pin was later overwritten. A CID that was pinned twice has two vectors, but
+/// `rest_json` describes the newer pin in both.
 fn older_values(vectors: &[Value]) -> BTreeSet<String> {
     let newest = |key: &Value| {
         vectors.iter().filter(|v| v["key"] == *key).map(|v| v["decoded"]["timestamp"].as_u64()).max().unwrap()
@@ -56,7 +56,8 @@ fn stored_pins_convert_to_the_recorded_json() {
 #[test]
 fn the_json_is_byte_equal_to_the_recording() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors/pins-protobuf.json");
-    // The file is indented. Removing all whitespace is safe: the pins compared here have none in their texts.
+    // Compact the pretty-printed file. Stripping all whitespace is safe, as no string in the compared pins contains
+    // any.
     let compact: String = std::fs::read_to_string(path).unwrap().split_whitespace().collect();
     let vectors = vectors();
     let older = older_values(&vectors);

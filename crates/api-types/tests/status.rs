@@ -1,4 +1,4 @@
-//! The JSON of statuses and peers is that of Go IPFS Cluster.
+//! Checks that statuses and peers serialize as in Go IPFS Cluster.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{GlobalPinInfo, Id, json};

@@ -1,5 +1,4 @@
-//! Measures the cost of the HTTP server alone: a fake peer behind it answers at once, and simple clients keep their
-//! connections open.
+//! Benchmarks the HTTP server in isolation, using a fake peer that responds immediately and minimal keep-alive clients.
 //!
 //! `handler_bench [seconds] [connections]` prints requests per second, the server's CPU time per request, the cost of
 //! routing, and the speed of a stream of a million pins. The clients run in another process, so that their CPU time
@@ -208,7 +207,7 @@ async fn client(address: SocketAddr, seconds: u64, connections: usize) {
             let (request, mut buffer, mut count) = (request(), vec![0; 8192], 0u64);
             while Instant::now() < until {
                 stream.write_all(&request).await.unwrap();
-                // One read is enough: answers are small and written in one piece.
+                // One read is enough: responses are small and written in one piece.
                 let got = stream.read(&mut buffer).await.unwrap();
                 assert!(buffer[..got].starts_with(b"HTTP/1.1 200") && buffer[..got].ends_with(b"}\n"));
                 count += 1;
@@ -277,7 +276,7 @@ fn stream_pins(address: SocketAddr) {
     );
 }
 
-/// Compares the cost of the framework's routing with that of matching the segments by hand.
+/// Benchmarks axum's router against matching path segments by hand.
 async fn routing() {
     use axum::{Router, body::Body, routing::get};
     use tower::Service;

@@ -10,10 +10,10 @@ use prometheus::{Encoder, Registry, TextEncoder};
 use std::{convert::Infallible, sync::Arc, time::Duration};
 use tokio::sync::Semaphore;
 
-/// How many connections are served at once; more of them wait in the system's queue. Prometheus needs one.
+/// Maximum number of concurrent connections; the rest wait in the listen backlog. Prometheus only needs one.
 const MAX_CONNECTIONS: usize = 16;
 
-/// How long the head of a request may take, and how long a connection may be idle.
+/// Timeout for reading request headers, which also serves as the idle timeout.
 const HEAD_LIMIT: Duration = Duration::from_secs(10);
 
 /// A server that is bound to its port.
@@ -33,7 +33,7 @@ impl MetricsServer {
         Ok(Self { listener, registry })
     }
 
-    /// Serves until `stop` is ready.
+    /// Serves until `stop` completes.
     pub async fn serve(self, stop: impl Future<Output = ()>) {
         let places = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         let serving = async {

@@ -47,7 +47,7 @@ pub struct PinningApi {
 }
 
 impl HttpServer<PinningApi> {
-    /// Binds all ports and sockets. Connections wait until [`HttpServer::serve`] runs.
+    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.

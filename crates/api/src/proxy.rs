@@ -1,7 +1,7 @@
-//! The IPFS proxy (reference/ipfs-proxy.md): Kubo's RPC, but pins are those of the cluster.
+//! The IPFS proxy (reference/ipfs-proxy.md): serves Kubo's RPC API, but applies pin operations to the cluster.
 //!
-//! `call` decides which requests the cluster answers, through the trait [`ClusterApi`]. `ipfs_daemon` forwards all
-//! other requests unchanged to the IPFS daemon, and returns its answers unchanged.
+//! `call` decides which requests are intercepted and handled through [`ClusterApi`]. `ipfs_daemon` proxies all other
+//! requests to the IPFS daemon unchanged.
 
 mod add;
 mod answer;
@@ -53,7 +53,7 @@ use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
 use std::{sync::Arc, time::Duration};
 
-/// Value of the header `Server` in answers of the cluster. Scripts recognize them by `ipfs-cluster/ipfsproxy`.
+/// The `Server` header for intercepted calls. Scripts detect the proxy by matching `ipfs-cluster/ipfsproxy`.
 const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", env!("CARGO_PKG_VERSION"));
 
 /// The server of the IPFS proxy.
@@ -62,29 +62,29 @@ pub type ProxyServer = HttpServer<ProxyApi>;
 /// Settings of the proxy (reference/configuration.md#apiipfsproxy).
 #[derive(Debug, Clone)]
 pub struct ProxyConfig {
-    /// Settings of the HTTP server. Its headers and CORS rules are not used: those of the daemon apply.
+    /// HTTP server settings. `headers` and `cors` are ignored in favour of the IPFS daemon's own settings.
     pub server: ServerConfig,
     /// The address of the IPFS daemon's RPC.
     pub node: Multiaddr,
     /// Whether the daemon speaks HTTPS.
     pub node_https: bool,
-    /// The header `Authorization` for the daemon. Used if the proxy has its own users, whose passwords must not reach
-    /// the daemon.
+    /// The `Authorization` header to send to the daemon. If the proxy requires authentication, this replaces the
+    /// client's header, so that proxy passwords never reach the daemon.
     pub node_authorization: Option<HeaderValue>,
-    /// Names of headers to copy from the daemon into answers of the cluster (`extract_headers_extra`).
+    /// Names of the daemon's response headers to copy into responses to intercepted calls (`extract_headers_extra`).
     pub copied_headers: Vec<String>,
-    /// The path of the call whose answer has these headers.
+    /// The daemon's RPC path to request in order to get the values of `copied_headers`.
     pub copied_headers_path: String,
-    /// How long these headers are cached; zero means for ever.
+    /// How long the values of `copied_headers` are cached; zero means forever.
     pub copied_headers_ttl: Duration,
-    /// The cluster peer beside the daemon.
+    /// The ID of the local cluster peer.
     pub peer: PeerId,
 }
 
 /// Why the proxy cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartProxyError {
-    /// It cannot listen.
+    /// The server could not bind its listeners.
     #[error(transparent)]
     Bind(#[from] BindError),
     /// The address of the daemon cannot be used.
@@ -100,7 +100,7 @@ pub struct ProxyApi {
 }
 
 impl HttpServer<ProxyApi> {
-    /// Binds all ports and sockets. Connections wait until [`HttpServer::serve`] runs.
+    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
@@ -128,7 +128,7 @@ impl ProxyApi {
         Ok(())
     }
 
-    /// Makes the cluster answer a call, unless the daemon would refuse the client.
+    /// Handles an intercepted call, unless it comes from a web page that the IPFS daemon would reject.
     async fn answer_call(&self, call: Call, head: Parts, body: Body) -> Reply {
         let from_daemon = match browser_check::check(&self.service.daemon, &head.headers).await {
             Ok(headers) => headers,
@@ -137,7 +137,7 @@ impl ProxyApi {
         let copied = self.copied.read(&self.service.daemon, &head.headers).await;
         let answered = Box::pin(self.service.clone().answer(call, head, body)).await;
         let mut reply = answered.unwrap_or_else(|error| error.reply());
-        // The headers that the configuration names (`copied`) come last, so that they replace others of the same name.
+        // Apply `copied` (the `extract_headers_extra` headers) last, so that it overrides `from_daemon`.
         for headers in [from_daemon, copied] {
             reply.headers_mut().extend(headers);
         }
@@ -183,7 +183,7 @@ impl HttpApi for ProxyApi {
                 return self.answer_call(call, head, body).await;
             }
             let request = Request::from_parts(head, body);
-            // `/token` is an addition of the cluster; the daemon has no such path.
+            // The proxy serves `/token` itself; Kubo has no such endpoint.
             if self.credentials.is_some()
                 && request.method() == Method::POST
                 && request.uri().path() == "/token"
@@ -200,7 +200,7 @@ impl HttpApi for ProxyApi {
     }
 }
 
-/// Adds the headers that all answers of the cluster have.
+/// Adds the headers common to all responses that the proxy generates itself.
 fn with_own_headers(mut reply: Reply) -> Reply {
     let headers = reply.headers_mut();
     headers.insert(header::SERVER, HeaderValue::from_static(SERVER));

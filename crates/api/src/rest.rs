@@ -1,7 +1,7 @@
 //! The REST API (reference/rest-api.md). The trait [`ClusterApi`] connects it to the peer.
 //!
 //! `routes` lists all endpoints and their handlers. Handlers only translate: a request into a call of `ClusterApi`, and
-//! the result into an answer.
+//! the result into a response.
 
 pub(crate) mod add;
 mod bulk;
@@ -47,7 +47,7 @@ pub struct RestApi {
 }
 
 impl HttpServer<RestApi> {
-    /// Binds all ports and sockets. Connections wait until [`HttpServer::serve`] runs.
+    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.

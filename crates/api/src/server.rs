@@ -61,7 +61,7 @@ impl<A> HttpServer<A> {
         Self { limits, ..self }
     }
 
-    /// Also serves connections that another component accepts, without TLS.
+    /// Also serves externally accepted connections, such as libp2p streams. These do not use TLS.
     #[must_use]
     pub fn with_streams(mut self, streams: HttpStreams) -> Self {
         self.listeners.push(Listener::Streams(streams));
@@ -74,12 +74,12 @@ impl<A> HttpServer<A> {
         Self { metrics: Some(metrics), ..self }
     }
 
-    /// Says whether its TCP ports speak HTTPS.
+    /// Returns whether the TCP listeners use HTTPS.
     pub fn is_secure(&self) -> bool {
         self.tls.is_some()
     }
 
-    /// Returns where it listens, for the log: ports as `host:port`, sockets as paths.
+    /// Returns the listen addresses for logging: `host:port` for TCP, the path for Unix sockets.
     pub fn listening(&self) -> impl Iterator<Item = String> {
         self.listeners.iter().map(Listener::to_string)
     }
@@ -91,7 +91,7 @@ impl<A> HttpServer<A> {
 }
 
 impl<A: HttpApi> HttpServer<A> {
-    /// Binds all ports and sockets of an API. Connections wait until [`HttpServer::serve`] runs.
+    /// Binds all ports and sockets of an API. Connections are not accepted until [`HttpServer::serve`] runs.
     pub(crate) async fn bind_for(api: A, config: ServerConfig) -> Result<Self, BindError> {
         let name = api.name();
         let tls = config.tls.map(|files| Tls::load(name, files)).transpose();
@@ -118,7 +118,7 @@ impl<A: HttpApi> HttpServer<A> {
         })
     }
 
-    /// Serves until `stop` is ready. Then accepts no more connections, and gives running requests a few seconds to
+    /// Serves until `stop` completes. Then accepts no more connections, and gives running requests a few seconds to
     /// finish.
     ///
     /// # Cancel safety

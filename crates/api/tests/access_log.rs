@@ -1,6 +1,6 @@
-//! The access log. It needs its own process because `tracing` caches per process which lines are enabled.
+//! Access log tests. They need their own test binary, because `tracing` caches per process which callsites are enabled.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-// The modules belong to the suite `rest`, which uses more of their items.
+// These modules are shared with the `rest` test suite and only partly used here.
 #![allow(dead_code)]
 
 #[path = "rest/fake_api.rs"]
@@ -37,7 +37,7 @@ impl Write for Written {
 fn each_request_is_one_line_in_the_common_format() {
     let written = Written::default();
     let writer = written.clone();
-    // A single thread, so that the subscriber of this thread sees the tasks of the server.
+    // Use a single-threaded runtime, so that the thread-local subscriber captures the server's logs.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let subscriber = tracing_subscriber::fmt()
         .with_env_filter("restapilog=info")

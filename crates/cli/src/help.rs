@@ -43,8 +43,7 @@ fn indented(text: &str) -> String {
     text.replace('\n', "\n   ").replace("\n   \n", "\n\n")
 }
 
-/// Renders the help of the command at `path`. If the path contains an unknown name, renders the help of the group
-/// before that name.
+/// Renders the help for the subcommand at `path`. If a name in `path` is unknown, renders the help for its parent.
 pub(crate) fn render(mut root: Command, path: &[String]) -> String {
     let mut at = &mut root;
     for name in path {

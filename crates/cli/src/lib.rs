@@ -1,5 +1,5 @@
-//! Reads command lines as scripts write them for Go IPFS Cluster's programs, and prints help in the same sections as
-//! those programs (reference/cluster-ctl.md#command-lines).
+//! Command-line parsing and help output that are compatible with Go IPFS Cluster's binaries
+//! (reference/cluster-ctl.md#command-lines).
 //!
 //! A program declares its commands with `clap`. [`Program`] parses the arguments in all forms that Go's programs
 //! accept, and [`Stop`] says what to print if there is no command to run.

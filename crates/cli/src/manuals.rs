@@ -40,7 +40,7 @@ pub struct ManArgs {
 }
 
 impl Manuals {
-    /// Makes the completions or the manual pages of a program, and returns what to print.
+    /// Generates shell completions or man pages, and returns the text to print.
     pub(crate) fn make(&self, command: &Command) -> io::Result<String> {
         match self {
             Self::Completions(CompletionsArgs { shell }) => {

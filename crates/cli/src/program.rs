@@ -16,10 +16,9 @@ pub struct Program {
 }
 
 impl Program {
-    /// Makes a program from its commands. `names` are its own name, and the name of the Go IPFS Cluster program that it
-    /// can replace. `called_as` is the path under which it was started. If the file name in this path begins with the
-    /// second name, the program uses that name, otherwise its own. Only the help of the program itself shows
-    /// `description`.
+    /// Wraps a clap command. `names` holds the binary's own name, then the name of the Go binary it replaces. The Go
+    /// name is used if the file name in `called_as` (`argv[0]`) starts with it. `description` appears only in the
+    /// top-level help.
     pub fn new(command: Command, called_as: &str, names: [&'static str; 2], description: &str) -> Self {
         let name = Self::name_of(called_as, names);
         let mut command = help::set_template(command.name(name).bin_name(name), name, description);
@@ -27,8 +26,7 @@ impl Program {
         Self { name, command }
     }
 
-    /// Returns the name that [`Program::new`] would choose. Use this if texts in the commands need the name before that
-    /// call.
+    /// Returns the name that [`Program::new`] would choose, for help strings that are built before the `Program`.
     pub fn name_of(called_as: &str, names: [&'static str; 2]) -> &'static str {
         let file = called_as.rsplit('/').next().unwrap_or_default();
         let [own, other] = names;
@@ -43,7 +41,7 @@ impl Program {
     /// Parses the words that follow the program's name on the command line.
     ///
     /// # Errors
-    /// There is no command to run: help was requested, or the words have a mistake.
+    /// When there is no command to run, because help was requested or the arguments are invalid.
     pub fn parse(&self, words: impl Iterator<Item = OsString>) -> Result<ArgMatches, Stop> {
         let Rewritten { words, path, unknown } = rewrite(&self.command, words.collect());
         if let Some(name) = unknown {

@@ -1,4 +1,4 @@
-//! Rewrites the command line into the form that the parser reads.
+//! Normalizes Go-style command lines for clap.
 //!
 //! Scripts for Go IPFS Cluster use other forms: long flags with one dash, values that begin with a dash, switches as
 //! `--flag=false`, flags after arguments, and `help` before or after a command.
@@ -11,11 +11,11 @@ use std::{
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Rewritten {
-    /// Words for the parser: global flags, the command, its flags and arguments.
+    /// The normalized arguments for clap: global flags, then the subcommand with its flags and arguments.
     pub(super) words: Vec<OsString>,
-    /// The names that lead to the command, such as `pin` and `add`.
+    /// The subcommand path, such as `["pin", "add"]`.
     pub(super) path: Vec<String>,
-    /// The word in the place of a command, if no command has that name.
+    /// The unrecognized subcommand name, if any.
     pub(super) unknown: Option<String>,
 }
 
@@ -27,7 +27,7 @@ pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
     let mut level = root;
     let mut help = false;
     while let Some(given) = rest.pop_front() {
-        // A word that is not Unicode can only be an argument, such as a path.
+        // Anything that is not valid UTF-8 must be a positional argument, such as a path.
         let Some(word) = given.to_str() else {
             words.push(given);
             continue;
@@ -39,8 +39,7 @@ pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
             if let Some(arg) = find(level, name) {
                 push_flag(arg, value, &mut rest, &mut words);
             } else if let Some(arg) = find(root, name) {
-                // The command has no flag of this name, but the program has. The parser wants such global flags before
-                // the command.
+                // This is a global flag. Move it before the subcommand, where clap expects it.
                 push_flag(arg, value, &mut rest, &mut globals);
             } else {
                 words.push(given);
@@ -66,7 +65,7 @@ pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
     done
 }
 
-/// Splits a flag into its name and the value after `=`. A lone dash and a negative number are arguments.
+/// Splits `--name=value` into name and value. Returns `None` for non-flags, including `-` and negative numbers.
 fn flag(word: &str) -> Option<(&str, Option<&str>)> {
     let name = word.strip_prefix("--").or_else(|| word.strip_prefix('-'))?;
     if name.is_empty() || name.starts_with(|c: char| c.is_ascii_digit()) {

@@ -11,17 +11,17 @@ const UNKNOWN_COMMAND: u8 = 3;
 /// Why no command runs, with the text to print instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stop {
-    /// The version, requested help, or the help of a group of commands when the command line names only the group.
+    /// Version or help output. Also used when a command group such as `pin` is given without a subcommand.
     Show(String),
     /// The command line has no command. The text is the help of the program.
     NoCommand(String),
-    /// The command line has a mistake. The text describes it, followed by the help of the command.
+    /// A usage error. Holds the error message followed by the command's help.
     Usage(String),
     /// The command does not exist.
     UnknownCommand {
-        /// The unknown word.
+        /// The unrecognized command name.
         name: String,
-        /// The path of the group that has no such command; empty for the program itself.
+        /// The path of the parent command; empty at the top level.
         group: Vec<String>,
         /// The text to print.
         text: String,
@@ -29,8 +29,8 @@ pub enum Stop {
 }
 
 impl Stop {
-    /// Prints the text, and returns the exit code: 0 for a requested text and for no command at all, 1 for a mistake, 3
-    /// for a command that does not exist (reference/cluster-ctl.md#exit-codes-and-errors).
+    /// Prints the text and returns the exit code: 0 for `Show` and `NoCommand`, 1 for `Usage`, 3 for `UnknownCommand`
+    /// (reference/cluster-ctl.md#exit-codes-and-errors).
     pub fn report(&self) -> ExitCode {
         match self {
             Self::Show(text) | Self::NoCommand(text) => print(io::stdout().lock(), text, ExitCode::SUCCESS),

@@ -22,7 +22,7 @@ pub(crate) struct AddForm<S> {
 
 impl<S> AddForm<S> {
     pub(crate) fn new(pieces: S) -> Self {
-        // 192 random bits: no content contains the boundary by chance.
+        // With 192 random bits, the boundary will not occur in the content by accident.
         let random = || RandomState::new().build_hasher().finish();
         let boundary = format!("{:016x}{:016x}{:016x}", random(), random(), random());
         Self { pieces: Some(Box::pin(pieces)), boundary, is_begun: false }
@@ -67,8 +67,7 @@ impl<S> AddForm<S> {
     }
 }
 
-/// Writes permissions and modification time. Servers read them from a query after the field's name, such as
-/// `file?mode=0755`.
+/// Encodes mode and mtime as a query string to append to the form field name, as in `file?mode=0755`.
 fn query(EntryAttributes { mode, mtime }: EntryAttributes) -> String {
     let mut pairs = Vec::new();
     pairs.extend(mode.map(|mode| format!("mode=0{mode:o}")));

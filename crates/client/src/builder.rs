@@ -48,24 +48,24 @@ impl ClientBuilder {
         self
     }
 
-    /// Limits the time of every request, from connecting to the end of the answer. By default only connecting has a
-    /// time limit, because some answers take longer the larger the pinset is.
+    /// Sets a timeout for each request, from connecting to the end of the response. By default there is only a connect
+    /// timeout, because some responses grow with the pinset.
     #[must_use]
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = Some(timeout);
         self
     }
 
-    /// Uses HTTPS for every host except Unix sockets. [`ClientBuilder::build`] then does not replace the names of hosts
-    /// by their addresses, because certificates are checked against names.
+    /// Uses HTTPS for every host except Unix sockets. [`ClientBuilder::build`] then leaves host names unresolved,
+    /// because certificate verification needs them.
     #[must_use]
     pub fn https(mut self, check: CertificateCheck) -> Self {
         self.https = Some(check);
         self
     }
 
-    /// Makes every read see all changes that were acknowledged before it. This needs Raft: peers with another consensus
-    /// refuse such reads, and Go peers answer them like any other read.
+    /// Makes each read reflect all changes that the cluster acknowledged before the read began. Requires Raft: CRDT
+    /// peers reject such reads, and Go peers ignore the option.
     #[must_use]
     pub fn strong_consistency(mut self) -> Self {
         self.is_strong = true;

@@ -1,4 +1,4 @@
-//! The client: each request is tried host by host.
+//! The client, and its failover between hosts.
 
 mod add;
 mod browse;
@@ -26,7 +26,7 @@ const NEXT_CURSOR: &str = "x-next-cursor";
 /// A typed client of the REST API.
 ///
 /// Hosts are tried in their order. The client moves on to the next one only when a host cannot be reached or its
-/// connection fails before an answer. The failed host may have carried out the request already; sending it again is
+/// connection fails before a response. The failed host may have carried out the request already; sending it again is
 /// harmless, because pinning, unpinning, adding or removing twice has the same effect as once.
 #[derive(Clone)]
 pub struct Client {
@@ -62,7 +62,7 @@ impl Call {
 
     fn json<T: Serialize>(mut self, value: &T) -> Self {
         let mut body = Vec::new();
-        // Writing these structs as JSON cannot fail. If it did, the server would refuse the empty body.
+        // Serializing these structs cannot fail. If it did, the server would refuse the empty body.
         if json::to_line(value, &mut body).is_ok() {
             self.body = body.into();
         }
@@ -70,7 +70,7 @@ impl Call {
     }
 }
 
-/// An answer whose headers have arrived. Errors name its `host` and `request`.
+/// A response whose body has not been read yet. `host` and `request` are kept for error messages.
 struct Answer {
     host: Host,
     request: String,
@@ -81,13 +81,13 @@ struct Answer {
 
 impl Client {
     /// Returns a client that uses only `host`. Needed for [`Client::events`]: a cursor is valid only at the peer that
-    /// gave it.
+    /// issued it.
     #[must_use]
     pub fn only(&self, host: Host) -> Self {
         Self { hosts: vec![host], ..self.clone() }
     }
 
-    /// Sends a request and reads the answer as one JSON object.
+    /// Sends a request and reads the response as one JSON object.
     async fn object<T: DeserializeOwned>(&self, call: Call) -> Result<T, ClientError> {
         let answer = self.send(call).await?;
         if answer.status != StatusCode::OK {
@@ -102,12 +102,12 @@ impl Client {
         })
     }
 
-    /// Sends a request whose successful answer has no body.
+    /// Sends a request whose successful response has no body.
     async fn nothing(&self, call: Call) -> Result<(), ClientError> {
         self.send(call).await.map(drop)
     }
 
-    /// Sends a request and reads the answer as a stream of JSON objects, one per line.
+    /// Sends a request and reads the response as a stream of JSON objects, one per line.
     async fn stream<T: DeserializeOwned>(&self, call: Call) -> Result<Lines<T>, ClientError> {
         let answer = self.send(call).await?;
         match answer.status {
@@ -118,7 +118,7 @@ impl Client {
         }
     }
 
-    /// Tries the hosts in turn until one answers. Returns an error if the answer has an error status.
+    /// Tries the hosts in turn until one answers. Returns an error if the response has an error status.
     async fn send(&self, call: Call) -> Result<Answer, ClientError> {
         let mut failure = None;
         for host in &self.hosts {
@@ -127,7 +127,7 @@ impl Client {
                 Err(source) => failure = Some(ClientError::Transport { host: host.clone(), source }),
             }
         }
-        // There is always a failure here, because the builder makes no client without hosts.
+        // `failure` is always `Some` here, because the builder requires at least one host.
         Err(failure.unwrap_or_else(|| Error { code: 0, message: "no host to connect to".into() }.into()))
     }
 
@@ -152,7 +152,7 @@ impl Client {
 }
 
 impl Answer {
-    /// Reads status and headers of a response. From status 400 on, returns the server's error.
+    /// Reads a response's status and headers. A status of 400 or above is returned as an error.
     async fn read(
         host: &Host,
         call: &Call,

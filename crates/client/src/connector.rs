@@ -9,13 +9,13 @@ use std::{error::Error, future::Future, io, pin::Pin};
 /// A boxed future that may move between threads.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// The frames of an answer's body: data, then trailers if there are any.
+/// The frames of a response's body: data, then trailers if there are any.
 pub type BodyFrames = Pin<Box<dyn Stream<Item = Result<Frame<Bytes>, TransportError>> + Send>>;
 
 /// A body that is produced while it is sent; an error aborts the request.
 pub type UploadBody = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
-/// The host could not be reached, or the connection failed before the answer was complete.
+/// The host could not be reached, or the connection failed before the response was complete.
 #[derive(Debug, thiserror::Error)]
 #[error("{}", text(&**.0))]
 pub struct TransportError(#[source] Box<dyn Error + Send + Sync>);
@@ -26,7 +26,7 @@ impl TransportError {
         Self(cause.into())
     }
 
-    /// Returns what is wrong with TLS; `None` if something else failed.
+    /// Returns the cause of a TLS failure, or `None` for other errors.
     pub fn tls_problem(&self) -> Option<TlsProblem> {
         TlsProblem::find(&*self.0)
     }
@@ -37,7 +37,7 @@ impl TransportError {
     }
 }
 
-/// Describes an error. A known TLS problem replaces the chain of causes, because its text says what to do.
+/// Formats an error. For a known TLS problem, uses its actionable message instead of the source chain.
 fn text(error: &(dyn Error + 'static)) -> String {
     match TlsProblem::find(error) {
         Some(TlsProblem::Other) => format!("{}: {}", TlsProblem::Other, chain(error)),
@@ -46,8 +46,8 @@ fn text(error: &(dyn Error + 'static)) -> String {
     }
 }
 
-/// Joins the texts of all causes, because the outermost one ("error sending request") says the least. Skips texts that
-/// are already included.
+/// Joins the messages in an error's source chain, skipping duplicates. The outermost message alone ("error sending
+/// request") is too vague.
 fn chain(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
@@ -65,12 +65,13 @@ fn chain(error: &(dyn Error + 'static)) -> String {
 /// Sends one request to one host.
 ///
 /// # Contract
-/// The request's URI has only a path and a query; the connector adds scheme and host. The answer's body is streamed and
-/// ends with the trailers if there are any. An error means that there was no answer: the client then tries the next
-/// host. Connecting must have a time limit. Otherwise the client would wait for a dead host, and never try the next.
+/// The request's URI has only a path and a query; the connector adds scheme and host. The response's body is streamed
+/// and ends with the trailers if there are any. An error means that there was no response: the client then tries the
+/// next host. Connecting must have a time limit. Otherwise the client would wait for a dead host, and never try the
+/// next.
 ///
 /// # Cancel safety
-/// Dropping the future or the body abandons the answer. The server may still carry out the request.
+/// Dropping the future or the body abandons the response. The server may still carry out the request.
 pub trait Connector: Send + Sync + 'static {
     /// Sends `request` to `host`.
     fn send<'a>(
@@ -79,7 +80,7 @@ pub trait Connector: Send + Sync + 'static {
         request: http::Request<Bytes>,
     ) -> BoxFuture<'a, Result<http::Response<BodyFrames>, TransportError>>;
 
-    /// Like [`Connector::send`], with a streamed body of any length. The answer may begin before the body has ended.
+    /// Like [`Connector::send`], with a streamed body of any length. The response may begin before the body has ended.
     /// The default implementation returns an error.
     fn upload<'a>(
         &'a self,

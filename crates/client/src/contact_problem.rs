@@ -7,9 +7,9 @@ use std::{error::Error, io};
 pub enum ContactProblem {
     /// Nothing listens at the address or socket.
     Refused,
-    /// The name has no address.
+    /// The host name does not resolve.
     UnknownName,
-    /// There was no answer in time.
+    /// There was no response in time.
     TimedOut,
     /// This system has no route to the address.
     Unreachable,
@@ -23,7 +23,7 @@ impl ContactProblem {
             if error.downcast_ref::<reqwest::Error>().is_some_and(reqwest::Error::is_timeout) {
                 return Some(Self::TimedOut);
             }
-            // The libraries have no public error types for an unknown name and for an invalid one, so the text decides.
+            // Match on the message, because the error types for unresolvable and invalid names are private.
             if matches!(error.to_string().as_str(), "dns error" | "invalid dns name") {
                 return Some(Self::UnknownName);
             }

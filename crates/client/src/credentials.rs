@@ -8,7 +8,7 @@ use http::HeaderValue;
 pub struct Credentials(HeaderValue);
 
 impl Credentials {
-    /// Makes credentials from user and password.
+    /// Creates credentials from user and password.
     pub fn basic(user: &str, password: &str) -> Self {
         let text = format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}")));
         // Base64 text is always a valid header value. If it were not, the server would refuse the empty header.

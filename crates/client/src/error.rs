@@ -9,7 +9,7 @@ pub enum ClientError {
     /// The server answered with an error, or reported one at the end of a stream.
     #[error(transparent)]
     Server(#[from] Error),
-    /// No host answered. This is the failure of the last one.
+    /// No host responded. Holds the error from the last host tried.
     #[error("{host}: {source}")]
     Transport {
         /// The host that was tried last.
@@ -17,14 +17,14 @@ pub enum ClientError {
         /// Why it did not answer.
         source: TransportError,
     },
-    /// The answer is not what the API promises.
+    /// The response is malformed or unexpected.
     #[error("unexpected answer from {host} to {request}: {problem}")]
     Answer {
         /// The host that answered.
         host: Host,
         /// Method and path of the request.
         request: String,
-        /// What is wrong with the answer.
+        /// What is wrong with the response.
         problem: AnswerProblem,
     },
     /// The request cannot be written as HTTP.
@@ -32,7 +32,7 @@ pub enum ClientError {
     Request(#[from] http::Error),
 }
 
-/// What is wrong with an answer.
+/// What is wrong with a response.
 #[derive(Debug, thiserror::Error)]
 pub enum AnswerProblem {
     /// The status is neither the expected success nor an error.
@@ -50,7 +50,7 @@ pub enum AnswerProblem {
 }
 
 impl ClientError {
-    /// Returns the HTTP status of the server's error, and 0 for every other failure.
+    /// Returns the HTTP status of the server's error, and 0 forevery other failure.
     pub fn code(&self) -> i32 {
         match self {
             Self::Server(error) => error.code,
@@ -58,7 +58,7 @@ impl ClientError {
         }
     }
 
-    /// Returns what is wrong with TLS; `None` if something else failed.
+    /// Returns the cause of a TLS failure, or `None` for other errors.
     pub fn tls_problem(&self) -> Option<TlsProblem> {
         match self {
             Self::Transport { source, .. } => source.tls_problem(),

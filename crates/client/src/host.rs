@@ -74,7 +74,7 @@ pub enum HostError {
         /// The text as the caller gave it.
         text: String,
     },
-    /// The name has no address.
+    /// The host name does not resolve.
     #[error("cannot resolve {host}: {source}")]
     Resolve {
         /// The host that cannot be resolved.
@@ -123,7 +123,7 @@ impl Host {
         }
     }
 
-    /// Says whether requests to this host are known to stay on this machine.
+    /// Returns whether requests to this host are known to stay on this machine.
     pub fn is_local(&self) -> bool {
         match self {
             Self::Tcp(address) => address.ip().is_loopback(),
@@ -132,7 +132,7 @@ impl Host {
         }
     }
 
-    /// Says whether requests to this host ignore the proxy variables of the environment.
+    /// Returns whether requests to this host bypass any HTTP proxy set in the environment.
     pub(crate) fn is_reached_directly(&self) -> bool {
         match self {
             Self::Tcp(address) => is_reached_directly(&address.ip().to_string()),

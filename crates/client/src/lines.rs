@@ -12,8 +12,8 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-/// Longest line of a stream, and longest body of any other answer; more is an error. A status that lists thousands of
-/// peers fits.
+/// Maximum size in bytes of a streamed line or a non-streaming response body. Enough for a status that lists thousands
+/// of peers.
 const MAX_PIECE: usize = 16 << 20;
 
 /// The trailer in which a stream reports that it ended early (reference/rest-api.md#answers-and-errors).
@@ -24,7 +24,7 @@ const STREAM_ERROR: &str = "x-stream-error";
 pub struct Lines<T> {
     body: Option<BodyFrames>,
     buffer: BytesMut,
-    /// How many bytes at the start of the buffer were already searched for a line end.
+    /// How many bytes at the start of the buffer were already searched for a line ending.
     searched: usize,
     host: Host,
     request: String,
@@ -124,8 +124,8 @@ impl<T: DeserializeOwned> Stream for Lines<T> {
     }
 }
 
-/// Reads the error from the trailers. A server may send several values, an empty one among them
-/// (reference/rest-api.md#answers-and-errors); those that are not empty are joined.
+/// Extracts the stream error from the trailers by joining the non-empty values. A server may send several values,
+/// including an empty one (reference/rest-api.md#answers-and-errors).
 fn stream_error(trailers: &HeaderMap) -> Option<Error> {
     let texts: Vec<String> = trailers
         .get_all(STREAM_ERROR)

@@ -26,8 +26,8 @@ pub struct ReqwestConnector {
 }
 
 impl ReqwestConnector {
-    /// Makes a connector for `hosts`. `timeout` limits each request, its body included; `None` means no limit.
-    /// With `https` it uses HTTPS for every host except Unix sockets.
+    /// Creates a connector for `hosts`. `timeout` limits each request, its body included; `None` means no limit. With
+    /// `https` it uses HTTPS forevery host except Unix sockets.
     ///
     /// # Errors
     /// When the HTTP client cannot be made.
@@ -36,13 +36,13 @@ impl ReqwestConnector {
         timeout: Option<Duration>,
         https: Option<CertificateCheck>,
     ) -> Result<Self, TransportError> {
-        // This chooses the library that does the cryptography of TLS. An error means that the program has already
-        // chosen one.
+        // Install `ring` as the rustls crypto provider. This only fails if the application has already installed a
+        // provider.
         _ = rustls::crypto::ring::default_provider().install_default();
         let builder = || {
             let builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT);
-            // Loading the system's CA certificates takes longer than a whole short command. `tls_certs_only([])` skips
-            // that where no server's certificate is checked.
+            // Loading the system's CA certificates can dominate a short command's run time, so skip it with
+            // `tls_certs_only([])` unless certificates are verified.
             let builder = match https {
                 Some(CertificateCheck::Full) => builder,
                 Some(CertificateCheck::Off) => {
@@ -136,8 +136,8 @@ impl Connector for ReqwestConnector {
 const NO_CA_CERTIFICATES: &str = "this system has no CA certificates: install the package ca-certificates, or set \
     SSL_CERT_FILE to a file with CA certificates";
 
-/// Says whether the library found no CA certificates on this system. It has no error type for that, so the text
-/// decides.
+/// Returns whether reqwest failed because the system has no CA certificates. Matches on the message, as there is no
+/// error type for this.
 fn has_no_ca_certificates(error: &reqwest::Error) -> bool {
     let mut cause: Option<&dyn std::error::Error> = Some(error);
     while let Some(error) = cause {

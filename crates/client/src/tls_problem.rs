@@ -57,7 +57,7 @@ impl TlsProblem {
                 return Some(Self::of(tls));
             }
             next = match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
-                // The `source` of an `io::Error` is not the error that it wraps, but the cause of that error.
+                // Descend into the wrapped error explicitly, because `io::Error::source` skips over it.
                 Some(inner) => Some(inner),
                 None => error.source(),
             };
@@ -71,9 +71,9 @@ impl TlsProblem {
             Tls::InvalidCertificate(C::Expired | C::ExpiredContext { .. }) => Self::Expired,
             Tls::InvalidCertificate(C::NotValidYet | C::NotValidYetContext { .. }) => Self::NotYetValid,
             Tls::InvalidCertificate(C::NotValidForName | C::NotValidForNameContext { .. }) => Self::OtherName,
-            // `BadSignature`: a trusted issuer has the name of this certificate's issuer, but another key.
+            // `BadSignature` means that a trusted CA has the same name as the issuer, but a different key.
             Tls::InvalidCertificate(C::UnknownIssuer | C::BadSignature) => Self::Untrusted,
-            // The library has no variant for a CA certificate in the place of a server's, so the text decides.
+            // rustls has no variant for a CA certificate used as a server certificate, so match on the `Debug` output.
             Tls::InvalidCertificate(C::Other(other))
                 if format!("{other:?}").contains("CaUsedAsEndEntity") =>
             {
@@ -84,7 +84,7 @@ impl TlsProblem {
         }
     }
 
-    /// Says whether the connection would succeed with [`CertificateCheck::Off`].
+    /// Returns whether the connection would succeed with [`CertificateCheck::Off`].
     pub fn is_about_the_certificate(self) -> bool {
         matches!(self, Self::Expired | Self::NotYetValid | Self::OtherName | Self::Untrusted | Self::Issuer)
     }

@@ -5,12 +5,12 @@ use cluster_api_types::{GlobalPinInfo, PeerText};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
-/// Pauses before the first polls, in milliseconds. They are short because most pins are done at once. Other pins take
-/// minutes, so later polls come only every [`POLL_EVERY`].
+/// Delays before the first few polls, in milliseconds. They are short because most pins complete almost immediately.
+/// Later polls use [`POLL_EVERY`].
 const PAUSES_MS: [u64; 4] = [100, 200, 300, 400];
 const POLL_EVERY: Duration = Duration::from_secs(1);
 
-/// What to wait for.
+/// The condition that [`Client::wait`] waits for.
 ///
 /// # When an error ends the wait
 /// The wait fails when a peer stays in an error status for `patience`. Error statuses are `undefined`, `cluster_error`,
@@ -29,7 +29,7 @@ pub struct WaitFor {
     pub scope: Scope,
     /// The wanted status.
     pub target: TrackerStatus,
-    /// How many peers must have the status. 0 means all that can reach it, and so does a number that is too large.
+    /// How many peers must reach `target`. If 0 or too large, waits for all peers that can reach it.
     pub limit: usize,
     /// How long a peer may stay in an error status before the wait fails.
     pub patience: Duration,
@@ -71,7 +71,7 @@ fn colon(error: &str) -> String {
 }
 
 impl WaitFor {
-    /// Waits for `target` on every peer, with a patience of ten seconds.
+    /// Creates a condition that waits for `target` on every peer, tolerating error statuses for up to ten seconds.
     pub fn new(cid: Cid, target: TrackerStatus) -> Self {
         Self { cid, scope: Scope::Cluster, target, limit: 0, patience: Duration::from_secs(10) }
     }
@@ -109,13 +109,13 @@ impl Look<'_> {
     }
 }
 
-/// Since when each peer has been in an error status.
+/// The time at which each failing peer was first seen in an error status.
 #[derive(Default)]
 struct Errors(BTreeMap<PeerText, Instant>);
 
 impl Errors {
-    /// Takes the result of one poll. Gives up on a peer that has been in an error status for `patience`. Returns a
-    /// failure when the other peers are too few to reach the target.
+    /// Processes one poll result, giving up on peers that have been failing for `wait.patience`. Returns an error if
+    /// too few peers remain to satisfy `wait`.
     fn on_poll(&mut self, wait: &WaitFor, info: &GlobalPinInfo, now: Instant) -> Option<WaitError> {
         let mut still = BTreeMap::new();
         let mut failure = None;
@@ -137,7 +137,7 @@ impl Errors {
             failure = None;
         }
         if info.peers().next().is_none() {
-            // No peer reports on the CID: count that like one peer in an error status.
+            // If no peer reports a status, track a placeholder peer as failing, so that `patience` still applies.
             let nobody = PeerText::default();
             let since = self.0.get(&nobody).copied().unwrap_or(now);
             if now.duration_since(since) >= wait.patience {

@@ -1,4 +1,4 @@
-//! The client against plain sockets with canned answers: failover, errors, streams and their trailers.
+//! The client against plain sockets with canned responses: failover, errors, streams and their trailers.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_client::{AnswerProblem, Client, ClientError, Credentials, Host, PeerId, Scope};

@@ -8,8 +8,8 @@ use cluster_core::{
 };
 
 impl Pin {
-    /// Converts a pin to the form of `GET /allocations`. Use the same `cache` for all pins of a list, because they
-    /// mention the same peers.
+    /// Converts a pin to its `GET /allocations` representation. Reuse `cache` across a list, to format each peer ID
+    /// only once.
     pub fn from_core(pin: &CorePin, cache: &mut TextCache) -> Self {
         Self {
             options: PinOptions::from_core(&pin.options, pin.depth.mode(), cache),
@@ -48,8 +48,8 @@ impl From<&CorePin> for Pin {
     }
 }
 
-/// Reads a pin of an export (reference/state.md#exports). Ignores the mode, which follows from `max_depth`, and the
-/// user allocations, which are never stored.
+/// Converts an exported pin (reference/state.md#exports). Ignores `mode`, which is derived from `max_depth`, and
+/// `user_allocations`, which are never stored.
 impl TryFrom<Pin> for CorePin {
     type Error = ConvertError;
 

@@ -4,8 +4,8 @@ use crate::{CidText, GlobalPinInfo, PinInfoShort, TextCache, Timestamp};
 use cluster_core::ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer};
 
 impl GlobalPinInfo {
-    /// Converts a status to the form of `GET /pins`. Use the same `cache` for all statuses of a list, because they
-    /// mention the same peers.
+    /// Converts a status to its `GET /pins` representation. Reuse `cache` across a list, to format each peer ID only
+    /// once.
     pub fn from_core(status: &GlobalPinStatus, cache: &mut TextCache) -> Self {
         let pin = &status.pin;
         Self {

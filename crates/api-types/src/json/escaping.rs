@@ -9,8 +9,7 @@ pub(super) struct GoFormatter<F>(pub(super) F);
 impl<F: Formatter> Formatter for GoFormatter<F> {
     fn write_string_fragment<W: ?Sized + io::Write>(&mut self, out: &mut W, text: &str) -> io::Result<()> {
         let bytes = text.as_bytes();
-        // Nearly all texts have nothing to escape. Looking at every byte, without an early end, lets the compiler compare
-        // many bytes at once.
+        // Fast path: most strings need no escaping. `fold` does not short-circuit, so the compiler can vectorize it.
         let is_plain =
             bytes.iter().fold(true, |plain, byte| plain & !matches!(byte, b'<' | b'>' | b'&' | 0xe2));
         if is_plain {

@@ -164,7 +164,7 @@ pub(super) fn parse(text: &[u8]) -> Option<Parsed> {
         _ => return None,
     };
     let seconds = civil.seconds();
-    // Refuse days that the month does not have. April 31, for example, is converted back to May 1.
+    // Reject nonexistent dates by round-tripping: April 31, for example, comes back as May 1.
     if Civil::from_seconds(seconds).day != civil.day {
         return None;
     }

@@ -1,12 +1,12 @@
-//! Times of creation in the Pinning Service API.
+//! Creation times in the Pinning Service API.
 
 use cluster_api_types::Timestamp;
 use cluster_core::{Pin, PinKey, UnixMillis, UnixSeconds};
 use ring::digest::{SHA256, digest};
 
-/// The time of creation that clients see. Clients page through lists by this time, so every pin needs its own. But a
-/// pin is stored with a whole second, which many pins may share. So a hash of the CID adds a fraction of a second,
-/// which is the same on every peer.
+/// A pin's `created` timestamp. Clients paginate by this value, so it must be unique, but pins are stored with only
+/// one-second precision. The fractional part is therefore derived from a hash of the CID, which gives the same result
+/// on every peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Created {
     seconds: i64,
@@ -22,7 +22,8 @@ impl Created {
         let digest = digest(&SHA256, key.as_bytes());
         let number =
             digest.as_ref().iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
-        // The fraction is never 0. So `after` with a whole second, as users write it, includes all pins of that second.
+        // Keep `nanos` nonzero, so that the exclusive filter `after=<whole second>` matches all pins created in that
+        // second.
         let nanos = u32::try_from(number % 999_999_999).unwrap_or_default() + 1;
         Self { seconds: signed(second), nanos }
     }
@@ -31,7 +32,7 @@ impl Created {
         self.seconds
     }
 
-    /// Says whether both times are equal for a client that cuts them to milliseconds.
+    /// Returns whether the two timestamps are equal when truncated to milliseconds.
     pub(super) fn is_same_millisecond(self, other: Self) -> bool {
         (self.seconds, self.nanos / 1_000_000) == (other.seconds, other.nanos / 1_000_000)
     }
@@ -46,7 +47,7 @@ impl Created {
     }
 }
 
-/// Returns the stored second of a pin. Pins without one count as the oldest.
+/// Returns a pin's creation time in Unix seconds, or 0 if it has none, so that it sorts as oldest.
 pub(super) fn whole_seconds(pin: &Pin) -> i64 {
     signed(pin.timestamp.unwrap_or_default())
 }

@@ -26,8 +26,8 @@ impl Delegates {
         Self(pings.into_iter().map(|ping| (ping.peer, addresses(&ping.value))).collect())
     }
 
-    /// Returns addresses of the daemons that are to hold a pin: first one address of each daemon, then a second of
-    /// each, and so on, so that the limit leaves out no daemon if possible.
+    /// Returns addresses of the IPFS daemons allocated to `pin`. They are picked round-robin, so that as many daemons
+    /// as possible fit within `MAX_DELEGATES`.
     pub(super) fn of(&self, pin: &Pin) -> Vec<AddrText> {
         let holds = |peer: &PeerId| pin.allocations.is_empty() || pin.allocations.contains(peer);
         let daemons: Vec<&Vec<AddrText>> =

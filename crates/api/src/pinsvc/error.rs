@@ -34,7 +34,7 @@ impl IntoResponse for PinningError {
     }
 }
 
-/// Answers with an error object. Its reason is the name of the status, such as `NOT_FOUND`.
+/// Responds with an error object. Its reason is the name of the status, such as `NOT_FOUND`.
 pub(super) fn answer(status: StatusCode, message: &str) -> Reply {
     let reason = status.canonical_reason().unwrap_or("ERROR").to_ascii_uppercase().replace(' ', "_");
     object(status, &Failure { error: FailureCause { reason, details: message.to_owned() } })

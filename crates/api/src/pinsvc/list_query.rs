@@ -9,14 +9,14 @@ const LIMIT: usize = 10;
 
 const MAX_LIMIT: usize = 1000;
 
-/// Why the parameters are not valid. The text is the message of a 400.
+/// An invalid query parameter. The error message is returned in a 400 response.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ListQueryError {
     #[error("error decoding cid: {0}")]
     Cid(#[from] NotACid),
     #[error("name is longer than {MAX_NAME} characters")]
     Name,
-    /// All entries of `status` are unknown.
+    /// The `status` parameter contains no known status.
     #[error("unknown status: use one or more of queued, pinning, pinned and failed")]
     Status,
     #[error("limit must be a number, at least 1")]
@@ -27,7 +27,7 @@ pub(super) enum ListQueryError {
     Metadata { cause: String },
 }
 
-/// The conditions of a list, and the size of its page.
+/// The filters and page size of a `GET /pins` request.
 #[derive(Debug)]
 pub(super) struct ListQuery {
     /// Only these pins; all if empty.
@@ -62,7 +62,7 @@ impl NameFilter {
             Some("iexact") => Compare::ExactInAnyCase,
             Some("partial") => Compare::Part,
             Some("ipartial") => Compare::PartInAnyCase,
-            // This includes unknown values, as in Go IPFS Cluster.
+            // Unknown `match` values also fall back to an exact match, as in Go IPFS Cluster.
             _ => Compare::Exact,
         };
         let text = match compare {
@@ -126,19 +126,19 @@ impl ListQuery {
         })
     }
 
-    /// Says whether pins with this status are listed.
+    /// Returns whether pins with this status are listed.
     pub(super) fn wants(&self, status: Status) -> bool {
         self.statuses.is_empty() || self.statuses.contains(&status)
     }
 
-    /// Says whether the query leaves out pins because of their status.
+    /// Returns whether the query filters out at least one status.
     pub(super) fn is_about_status(&self) -> bool {
         ![Status::Queued, Status::Pinning, Status::Pinned, Status::Failed]
             .into_iter()
             .all(|status| self.wants(status))
     }
 
-    /// Says whether a pin meets all conditions except that on its status.
+    /// Returns whether `pin` passes all filters other than `status`.
     pub(super) fn matches(&self, pin: &Pin) -> bool {
         let options = &pin.options;
         let is_in_time = || {
@@ -153,8 +153,8 @@ impl ListQuery {
             && ((self.before.is_none() && self.after.is_none()) || is_in_time())
     }
 
-    /// Returns a search that finds all matching pins, by an index if possible. `None` if the query has no conditions on
-    /// name, metadata or `after`: then it is better to read from the newest pin back until the page is full.
+    /// Converts the query to a pinset search, which uses an index if possible. Returns `None` if there is no name,
+    /// metadata or `after` filter, since reading newest-first until the page is full is then cheaper.
     pub(super) fn search(&self) -> Option<PinSearch> {
         let is_by_time = self.name.is_none() && self.metadata.is_empty() && self.after.is_none();
         (!is_by_time).then(|| PinSearch {
@@ -164,7 +164,8 @@ impl ListQuery {
                 .filter(|name| name.compare == Compare::Exact)
                 .map(|name| name.text.clone()),
             metadata: self.metadata.clone().into_iter().collect(),
-            // Ignore an `after` up to 1970. It excludes no pin, but a search by time misses pins that have no time.
+            // Ignore an `after` at or before the Unix epoch. It should match every pin, but searching by time would
+            // skip pins without a timestamp.
             created_from: self.after.filter(|after| after.seconds() > 0).map(Created::second),
             ..all_data()
         })

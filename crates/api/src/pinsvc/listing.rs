@@ -45,8 +45,8 @@ pub(super) async fn list(service: &Service, query: &ListQuery) -> Result<PinResu
 
 /// Shortens a page so that it does not end between two pins of the same millisecond.
 ///
-/// A client gets the next page by asking for pins before the last time that it saw. If it cuts that time to
-/// milliseconds, it would miss the other pins of that millisecond. So they all go to the next page.
+/// Clients request the next page by passing the last timestamp they saw as `before`. A client that truncates it to
+/// milliseconds would skip the remaining pins in that millisecond, so the whole group moves to the next page.
 fn end_between_times(page: &mut Vec<(Created, PinStatus)>, next: Created) {
     let is_other = |(created, _): &(Created, PinStatus)| !created.is_same_millisecond(next);
     if let Some(last) = page.iter().rposition(is_other) {

@@ -1,8 +1,8 @@
 //! Counts the pins that were created at or after a time.
 //!
-//! Each page of a list comes with the number of pins older than the query's `before`: all pins less this count. From
-//! page to page, `before` gets earlier. So counts are cached, and only the pins between the cached and the requested
-//! time are read.
+//! Each page of a listing reports how many pins are older than `before`, computed as the total minus the newer pins. A
+//! paginating client moves `before` back step by step, so counts are cached, and only the pins between a cached
+//! timestamp and the requested one have to be read.
 
 use super::{created::Created, list_query::all_data};
 use cluster_core::{
@@ -14,8 +14,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// How many counts of newer pins are cached. Each client that pages through a list needs one. If there are more, the
-/// oldest count is dropped.
+/// Maximum number of cached counts; each paginating client needs one. The oldest is evicted first.
 const CAPACITY: usize = 64;
 
 /// How many pins are read at once.
@@ -31,8 +30,8 @@ struct Count {
     pins: u64,
 }
 
-/// Identifies a version of the pinset, so that counts of an older version are not used. A new pin changes `newest`. A
-/// removed pin changes `pins`.
+/// A fingerprint of the pinset, used to invalidate cached counts. Adding a pin changes `newest`, and removing one
+/// changes `pins`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Pinset {
     pins: u64,
@@ -65,7 +64,7 @@ impl NewerPins {
         Ok(pins)
     }
 
-    /// Returns the cached count that is nearest to the requested time.
+    /// Returns the cached count whose timestamp is closest to `from`.
     fn nearest(&self, pinset: Pinset, from: Created) -> Option<Count> {
         let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let usable = counts.iter().filter(|count| count.pinset == pinset && count.from >= from);

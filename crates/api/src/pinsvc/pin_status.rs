@@ -5,7 +5,7 @@ use cluster_api_types::pinsvc::{self, PinStatus, Status};
 use cluster_core::{Pin, TrackerStatus, ports::cluster_api::PinStatusOnPeer};
 use std::collections::BTreeMap;
 
-/// Makes the object for a pin. `peers` has the pin's status on each peer.
+/// Builds a pin's `PinStatus` from its per-peer statuses in `peers`.
 pub(super) fn describe(
     pin: &Pin,
     status: Status,

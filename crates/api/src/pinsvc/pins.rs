@@ -77,7 +77,7 @@ fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
     Ok(PinKey::from_cid(&parse_cid(text).map_err(PinningError::RequestId)?))
 }
 
-/// Returns a pin. Pins that belong to sharded content count as missing: no client of this API can have made them.
+/// Looks up a pin. Pins of sharded content are reported as not found, since this API cannot create them.
 async fn find(api: &dyn ClusterApi, key: PinKey) -> Result<Pin, ApiError> {
     let (pin, _) = api.allocation(key).await?;
     if pin.kind == PinKind::Data { Ok(pin) } else { Err(ApiError::NotPinned) }

@@ -20,7 +20,7 @@ pub(super) enum RequestedError {
     Origin { text: String, source: multiaddr::Error },
 }
 
-/// The pin that a client requests. Keys that it left out are `None`.
+/// A parsed pin request. Omitted fields are `None`.
 #[derive(Debug)]
 pub(super) struct Requested {
     pub(super) cid: Cid,
@@ -55,7 +55,7 @@ impl Requested {
         pin
     }
 
-    /// Makes a pin that replaces `old`. It keeps from `old` whatever the client left out.
+    /// Builds the replacement for `old`. Fields omitted from the request are inherited from `old`.
     pub(super) fn in_place_of(self, old: &Pin) -> Pin {
         let options = &old.options;
         let has_changes = self.origins.as_ref().is_some_and(|origins| *origins != options.origins)

@@ -35,18 +35,18 @@ const PAGE: usize = 1000;
 /// How many single pins are looked up concurrently.
 pub(super) const LOOKUPS: usize = 32;
 
-/// How many pins to find beyond the size of the page if the query filters by status. The status of each pin is checked
-/// again for the answer, and pins whose status has changed drop out.
+/// Number of extra pins to fetch beyond the page size when filtering by status. They replace pins whose status no
+/// longer matches by the time the response is built.
 const SPARE: usize = 64;
 
-/// How long a new pin may take to reach the peers that are to hold it. Until then no peer reports it as queued, so
-/// such new pins are looked up one by one.
+/// Time allowed for a new pin to reach its allocated peers. Pins younger than this may be missing from the peers'
+/// status listings, so they are looked up individually.
 const PROPAGATION_TIME: Duration = Duration::from_secs(30);
 
 pub(super) struct Selection<'a> {
     service: &'a Service,
     query: &'a ListQuery,
-    /// Unfinished pins that the query excludes by their status.
+    /// Queued, pinning or failed pins that the query's status filter excludes.
     hidden: KeySet,
     /// How many pins in `hidden` are older than the query's `before`.
     hidden_in_time: u64,
@@ -65,8 +65,7 @@ impl<'a> Selection<'a> {
         service: &'a Service,
         query: &'a ListQuery,
     ) -> Result<(Vec<(Created, Pin)>, u64), ApiError> {
-        // Find at least one pin more than fits on the page: it shows whether the page ends between two pins of the same
-        // time.
+        // Fetch at least one extra pin, to detect a page boundary between two pins created in the same millisecond.
         let spare = if query.is_about_status() { SPARE.max(query.cids.len()) } else { 1 };
         let keep = query.limit + spare;
         let mut selection = Self {
@@ -109,7 +108,7 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Says whether `newest` is full and all its pins are newer than this one.
+    /// Returns whether `self.newest` is already full of pins newer than `pin`.
     fn is_too_old(&self, pin: &Pin) -> bool {
         let oldest = self.newest.first_key_value().map(|((created, _), _)| created.seconds());
         self.newest.len() == self.keep && oldest.is_some_and(|oldest| whole_seconds(pin) < oldest)
@@ -129,8 +128,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Adds pins from the newest back, until the page is full. The number of all matching pins follows from the
-    /// counters of the pinset, so that the rest need not be read.
+    /// Collects pins newest-first until the page is full. The total number of matches is computed from the pinset's
+    /// counters, to avoid reading the older pins.
     async fn walk_back(&mut self) -> Result<(), ApiError> {
         let kinds = self.service.cluster.totals().await?.kinds;
         let all: u64 = kinds.iter().filter(|(kind, _)| *kind == PinKind::Data).map(|(_, total)| total).sum();
@@ -162,7 +161,8 @@ impl<'a> Selection<'a> {
             after = found.next;
         }
         if self.count < left {
-            // Some pins have no time of creation, so the index by time lacks them. Read the whole pinset instead.
+            // Fewer pins were found than expected, because the time index omits pins without a timestamp. Fall back to
+            // a full scan.
             self.count = 0;
             self.newest.clear();
             self.scan(all_data()).await?;
@@ -170,7 +170,7 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// Collects in `hidden` the unfinished pins whose status is not wanted.
+    /// Fills `self.hidden` with the queued, pinning or failed pins that the status filter excludes.
     async fn hide(&mut self) -> Result<(), ApiError> {
         let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
@@ -187,7 +187,7 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// Adds the unfinished pins with a wanted status.
+    /// Collects the queued, pinning or failed pins that match the status filter.
     async fn find_unfinished(&mut self) -> Result<(), ApiError> {
         let mut seen = KeySet::default();
         let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
@@ -208,7 +208,7 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// Adds new pins that no peer reports on yet. They count as queued.
+    /// Collects pins too new to appear in any peer's status listing, treating them as queued.
     async fn find_unreported(&mut self, seen: &KeySet) -> Result<(), ApiError> {
         let created_from = Some(UnixMillis(now().0.saturating_sub(PROPAGATION_TIME.as_millis() as u64)));
         let search = PinSearch { created_from, order: SearchOrder::Newest, ..all_data() };

@@ -4,7 +4,7 @@ use super::newer::NewerPins;
 use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
-/// The state of all handlers: `cluster` carries out what clients request, `newer` counts the pins newer than a page.
+/// State shared by all handlers. `cluster` executes the requests, and `newer` caches pin counts for pagination.
 pub(super) struct Service {
     pub(super) cluster: Arc<dyn ClusterApi>,
     pub(super) newer: NewerPins,

@@ -4,8 +4,8 @@
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{StatusFilter, TrackerStatus, ports::cluster_api::PinStatusOnPeer};
 
-/// Returns the worst status that any peer reports. Peers that need not hold the pin do not count. Peers that do not
-/// answer count only if no other peer has a status to report.
+/// Returns the worst status among the peers allocated to the pin. Unreachable peers are ignored unless no other peer
+/// reports a status.
 pub(super) fn of(peers: &[PinStatusOnPeer]) -> Status {
     let any = |wanted: &[TrackerStatus]| peers.iter().any(|peer| wanted.contains(&peer.status));
     if any(&[TrackerStatus::PinError]) {
@@ -19,7 +19,7 @@ pub(super) fn of(peers: &[PinStatusOnPeer]) -> Status {
     } else if any(&[TrackerStatus::ClusterError]) {
         Status::Failed
     } else {
-        // The peers that are to hold the pin do not know it yet.
+        // The allocated peers have not received the pin yet.
         Status::Queued
     }
 }

@@ -1,4 +1,4 @@
-//! `add`: sends the content to the peers that are to hold it, and pins it in the cluster.
+//! `add`: sends the content to the allocated peers and pins it in the cluster.
 
 use super::{
     answer::{line, streamed},
@@ -65,7 +65,7 @@ fn lines(
     })
 }
 
-/// Answers with one array when everything is added, as Go IPFS Cluster does for clients that cannot read streams.
+/// Responds with one array when everything is added, as Go IPFS Cluster does for clients that cannot read streams.
 async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -> Result<Reply, ProxyError> {
     let mut array = b"[".to_vec();
     while let Some(report) = reports.next().await {

@@ -1,5 +1,4 @@
-//! Streamed answers. If an error comes before the first piece, the answer has status 500. A later error goes into the
-//! trailer.
+//! Streaming responses. An error before the first chunk results in status 500; a later error is sent in the trailer.
 
 use super::error;
 use crate::{
@@ -17,7 +16,7 @@ use http_body::Frame;
 use http_body_util::StreamBody;
 use std::convert::Infallible;
 
-/// Answers with a stream of pieces. It ends with the first error.
+/// Streams `pieces` as the response body, stopping at the first error.
 pub(super) async fn streamed<S>(mut pieces: S) -> Reply
 where
     S: Stream<Item = Result<Bytes, String>> + Unpin + Send + 'static,

@@ -4,14 +4,15 @@ use http::Uri;
 use percent_encoding::percent_decode_str;
 
 pub(super) struct Arguments {
-    /// Arguments after the command in the path. They come before those in the query.
+    /// Positional arguments given as path segments after the command. They precede the query's `arg` parameters.
     in_path: Vec<String>,
     in_query: Vec<(String, String)>,
 }
 
 impl Arguments {
     pub(super) fn of(uri: &Uri) -> Self {
-        // Skip the empty text before the first slash, and four names such as `api`, `v0`, `pin` and `add`.
+        // Skip the command prefix, such as `/api/v0/pin/add`: five segments, counting the empty one before the first
+        // slash.
         let after = uri.path().split('/').skip(5).filter(|text| !text.is_empty());
         let in_path = after.map(|text| percent_decode_str(text).decode_utf8_lossy().into_owned()).collect();
         Self {
@@ -22,13 +23,13 @@ impl Arguments {
         }
     }
 
-    /// Returns the arguments without the options.
+    /// Returns the positional arguments.
     pub(super) fn plain(&self) -> Vec<String> {
         let in_query = self.in_query.iter().filter(|(name, _)| name == "arg").map(|(_, value)| value);
         self.in_path.iter().chain(in_query).cloned().collect()
     }
 
-    /// Says whether an option is present, even if it is empty.
+    /// Returns whether an option is present, even if it is empty.
     pub(super) fn has(&self, name: &str) -> bool {
         self.find(&[name]).is_some()
     }

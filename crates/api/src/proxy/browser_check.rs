@@ -1,8 +1,8 @@
 //! Refuses a call from a web page if the IPFS daemon would refuse it.
 //!
-//! A web page can send requests to ports of its visitor's machine. The daemon refuses such requests unless its
-//! configuration allows the page (`API.HTTPHeaders`). So before the cluster answers a browser, a harmless call with the
-//! browser's headers finds out whether the daemon would answer it.
+//! Any web page can send requests to localhost. The daemon rejects them unless `API.HTTPHeaders` allows the page's
+//! origin. To apply the same policy to intercepted calls, the proxy first probes the daemon with a harmless request
+//! that carries the browser's headers.
 
 use super::{error::ProxyError, ipfs_daemon::IpfsDaemon};
 use crate::server::reply::Reply;
@@ -16,13 +16,14 @@ use http::{
 };
 use std::time::Duration;
 
-/// The call that tests whether the daemon answers a web page. It changes nothing, and is answered at once.
+/// A cheap, read-only endpoint used to probe whether the daemon accepts a browser's headers.
 const TEST_CALL: &str = "/api/v0/version";
 
-/// How long the daemon may take to answer the test call. After that the client's request is refused.
+/// Timeout for the probe request to the daemon. If it expires, the client's request is rejected.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// Returns the daemon's CORS headers for a web page, or its refusal. Programs other than browsers always pass.
+/// Checks whether the daemon accepts a browser's request headers. Returns the daemon's CORS headers if so, and an error
+/// response otherwise. Non-browser clients always pass.
 pub(super) async fn check(daemon: &IpfsDaemon, client: &HeaderMap) -> Result<HeaderMap, Box<Reply>> {
     if !is_browser(client) {
         return Ok(HeaderMap::new());
@@ -48,7 +49,7 @@ pub(super) async fn check(daemon: &IpfsDaemon, client: &HeaderMap) -> Result<Hea
         .collect())
 }
 
-/// Says whether a request may come from a web page, by the same headers that the daemon checks.
+/// Returns whether a request may come from a web page, by the same headers that the daemon checks.
 fn is_browser(client: &HeaderMap) -> bool {
     let agent = client.get(USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
     client.contains_key(ORIGIN) || client.contains_key(REFERER) || agent.starts_with(b"Mozilla")

@@ -1,9 +1,9 @@
-//! Decides which calls of Kubo's RPC the cluster answers (reference/ipfs-proxy.md#calls-that-the-cluster-answers).
+//! Decides which Kubo RPC calls the proxy intercepts (reference/ipfs-proxy.md#calls-that-the-cluster-answers).
 
 use super::arguments::Arguments;
 use http::{Method, request::Parts};
 
-/// A call that the cluster answers.
+/// A Kubo RPC call that the proxy intercepts instead of simply forwarding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Call {
     PinAdd,
@@ -29,12 +29,11 @@ pub(super) enum Put {
     Files,
 }
 
-/// Parameters of `add` that only an IPFS daemon can carry out: they concern its own file system (MFS), permissions and
-/// times, or files on its disk.
+/// `add` parameters that only the IPFS daemon implements: MFS destination, explicit mode and mtime, and the filestore.
 const FOR_THE_DAEMON: [&str; 5] = ["to-files", "mode", "mtime", "mtime-nsecs", "nocopy"];
 
 impl Call {
-    /// Returns the call if the cluster answers it; `None` if the request goes to the daemon.
+    /// Identifies an intercepted call. Returns `None` if the request should be forwarded to the daemon.
     pub(super) fn of(head: &Parts) -> Option<Self> {
         // Accept the same methods as Go IPFS Cluster, although the daemon itself accepts only POST.
         if ![Method::POST, Method::GET, Method::PUT].contains(&head.method) {

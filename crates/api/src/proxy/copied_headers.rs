@@ -1,4 +1,4 @@
-//! Headers that are copied from the IPFS daemon into answers of the cluster (`extract_headers_extra`).
+//! Headers copied from the IPFS daemon into responses to intercepted calls (`extract_headers_extra`).
 
 use super::ipfs_daemon::IpfsDaemon;
 use http::{HeaderMap, HeaderName, header::AUTHORIZATION, uri::PathAndQuery};
@@ -7,13 +7,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long to wait for new headers from the daemon. After that the previous ones are used.
+/// Timeout for refreshing the headers from the daemon. If it expires, the stale headers are used.
 const LIMIT: Duration = Duration::from_secs(2);
 
 /// How long to wait after a failure before asking the daemon again.
 const PAUSE: Duration = Duration::from_secs(10);
 
-/// The headers to copy, cached from the daemon's last answer.
+/// The headers to copy, cached from the daemon's last response.
 pub(super) struct CopiedHeaders {
     path: PathAndQuery,
     names: Vec<HeaderName>,
@@ -24,13 +24,13 @@ pub(super) struct CopiedHeaders {
 
 struct Known {
     headers: HeaderMap,
-    /// When they expire; `None` means never.
+    /// When the cached headers expire; `None` means never.
     until: Option<Instant>,
 }
 
 impl CopiedHeaders {
-    /// Takes the path of a call to the daemon, the names of the headers to copy from its answer, and how long to cache
-    /// them. Zero means for ever.
+    /// Creates a cache of the headers `names`, fetched by requesting `path` from the daemon. A zero `ttl` never
+    /// expires.
     pub(super) fn new(path: String, names: &[String], ttl: Duration) -> Self {
         let names = names.iter().filter_map(|name| {
             let parsed = name.parse();
@@ -80,8 +80,8 @@ impl CopiedHeaders {
         known.insert(Known { headers: headers.or(before).unwrap_or_default(), until }).headers.clone()
     }
 
-    /// Returns the cached headers; `None` if the caller should ask the daemon. If they have expired, only the first
-    /// caller gets `None`, and the others use the old headers for the time being.
+    /// Returns the cached headers, or `None` if the caller should refresh them. After expiry, only the first caller
+    /// gets `None`; the others get the stale headers during the refresh.
     fn current(&self) -> Option<HeaderMap> {
         let (mut known, now) = (self.lock(), Instant::now());
         let known = known.as_mut()?;

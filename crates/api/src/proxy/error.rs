@@ -26,7 +26,7 @@ pub(super) enum ProxyError {
     Path(#[from] PathError),
     #[error("path '{path}' is not pinned")]
     NotListed { path: String },
-    /// Kubo's text, which clients search for, followed by that of Go IPFS Cluster.
+    /// The message combines Kubo's wording, which clients match on, with Go IPFS Cluster's.
     #[error("not pinned or pinned indirectly: pin is not part of the pinset")]
     NotPinned,
     #[error("invalid type '{0}', must be one of {{direct, indirect, recursive, all}}")]

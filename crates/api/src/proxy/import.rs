@@ -18,8 +18,8 @@ use std::sync::Arc;
 
 /// Forwards the import to the daemon and pins the roots that it lists.
 ///
-/// The daemon also pins the roots itself. Otherwise it would not list them in its answer, and it could delete the
-/// blocks as garbage before the cluster's pin reaches it. Pinning twice does no harm.
+/// The daemon is left to pin the roots too, which is harmless. Otherwise it would omit them from its response, and
+/// could garbage-collect the blocks before the cluster pins them.
 pub(super) async fn import(service: Arc<Service>, head: Parts, body: Body) -> Result<Reply, ProxyError> {
     let wish = service.wish_to_keep(&head)?;
     let reply = service.daemon.forward(Request::from_parts(head, body)).await?;
@@ -39,7 +39,8 @@ pub(super) async fn import(service: Arc<Service>, head: Parts, body: Body) -> Re
     Ok(streamed(lines.boxed()).await)
 }
 
-/// Pins the root that a line of the daemon's answer lists. Returns the line, with the error if pinning failed.
+/// If a line of the daemon's response names a root, pins that root in the cluster. Returns the line, with any pinning
+/// error filled in.
 async fn pinned(service: &Service, wish: &PinWish, answered: Bytes) -> Bytes {
     let Ok(mut imported) = json::from_slice::<Imported>(&answered) else { return answered };
     if !imported.root.pin_error_msg.is_empty() {

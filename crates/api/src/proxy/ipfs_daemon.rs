@@ -1,4 +1,4 @@
-//! Forwards requests of any length to the IPFS daemon, and returns its answers.
+//! Forwards requests of any length to the IPFS daemon, and returns its responses.
 
 use super::{hop_headers, socket_connector::SocketConnector};
 use crate::server::reply::Reply;
@@ -53,7 +53,7 @@ pub(super) struct IpfsDaemon {
     scheme: Scheme,
     authority: Authority,
     node: Multiaddr,
-    /// What replaces the client's own `Authorization` header. `None` forwards the client's; `Some(None)` removes it.
+    /// Overrides the client's `Authorization` header. `None` forwards it unchanged; `Some(None)` removes it.
     authorization: Option<Option<HeaderValue>>,
 }
 
@@ -82,7 +82,7 @@ impl IpfsDaemon {
         cluster_runtime::choose_tls_cryptography();
         let tls = match https {
             true => ClientConfig::with_platform_verifier()?,
-            // Do not load the system's certificates without need: that takes time, and fails on systems without any.
+            // Plain HTTP needs no CA certificates. Loading them is slow, and fails on systems that have none.
             false => {
                 ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
             }
@@ -106,8 +106,8 @@ impl IpfsDaemon {
         Self { authorization: Some(authorization), ..self }
     }
 
-    /// Forwards a request, and returns the answer when its head has arrived. There is no time limit: some calls wait
-    /// for an event, and only the client knows how long to wait. When the client disconnects, the call ends.
+    /// Forwards a request and returns once the response headers arrive. There is no timeout, because some RPC calls
+    /// block indefinitely. The call is cancelled when the client disconnects.
     pub(super) async fn forward(&self, request: Request<Body>) -> Result<Reply, ForwardError> {
         let (mut head, body) = request.into_parts();
         // An HTTP/2 request has its host in the URI instead of the header `Host`.
@@ -115,7 +115,7 @@ impl IpfsDaemon {
             head.headers.entry(HOST).or_insert(host);
         }
         hop_headers::remove(&mut head.headers);
-        // The client no longer waits for `100 Continue`: this server has already sent it.
+        // Do not forward `Expect`: the proxy sends `100 Continue` to the client itself.
         head.headers.remove(EXPECT);
         let uri = head.uri.into_parts().path_and_query.unwrap_or(PathAndQuery::from_static("/"));
         let mut request = Request::new(body);
@@ -124,7 +124,7 @@ impl IpfsDaemon {
         self.send(uri, request).await
     }
 
-    /// Sends a call that no client requested, but that the proxy needs itself.
+    /// Sends a request to the daemon on the proxy's own behalf.
     pub(super) async fn call(&self, path: PathAndQuery, headers: HeaderMap) -> Result<Reply, ForwardError> {
         let mut request = Request::new(Body::empty());
         *request.method_mut() = Method::POST;

@@ -1,4 +1,4 @@
-//! Reads an answer of the IPFS daemon line by line. Each line is an object, and the trailer may report an error.
+//! Reads a response of the IPFS daemon line by line. Each line is an object, and the trailer may report an error.
 
 use crate::server::reply::stream_error::STREAM_ERROR;
 use axum::body::Body;
@@ -19,7 +19,7 @@ impl Lines {
         Self { body, buffer: BytesMut::new() }
     }
 
-    /// Waits for the next line and returns it with its line end; `None` after the last one.
+    /// Waits for the next line and returns it with its line ending; `None` after the last one.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, String> {
         loop {
             if let Some(end) = memchr::memchr(b'\n', &self.buffer) {

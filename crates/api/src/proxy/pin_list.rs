@@ -15,7 +15,7 @@ use cluster_core::{
 use futures_util::{StreamExt, stream};
 use http::{Response, request::Parts};
 
-/// Which pins a client wants to see, and in which form.
+/// The filters and output options of a `pin/ls` call.
 pub(super) struct Selection {
     /// Only pins of this mode; `None` means all.
     mode: Option<PinMode>,
@@ -23,7 +23,7 @@ pub(super) struct Selection {
     name: Option<String>,
     has_names: bool,
     is_streamed: bool,
-    /// Whether the list is empty, because only indirect pins are requested: the cluster has none.
+    /// Set if only indirect pins were requested. The cluster has none, so the result is empty.
     is_empty: bool,
 }
 
@@ -34,7 +34,7 @@ pub(super) async fn list(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, Pr
     if !paths.is_empty() {
         return listed(api, paths, &selection).await;
     }
-    // Leave out the pins of shards: users did not make them.
+    // Omit the internal pins that sharding creates.
     let (filter, _) = PinKindFilter::parse("pin,meta-pin");
     let pages = api.allocations(filter);
     if selection.is_streamed {
@@ -42,7 +42,7 @@ pub(super) async fn list(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, Pr
             streamed(pages.map(move |page| written(page, |pin, out| selection.push_line(pin, out)))).await
         );
     }
-    // One JSON object, streamed. After an error it is not closed, so that no client takes it for complete.
+    // Stream a single JSON object. On error the closing brace is omitted, so that clients notice the truncation.
     let mut is_first = true;
     let entries =
         pages.map(move |page| written(page, |pin, out| selection.push_entry(pin, &mut is_first, out)));
@@ -66,7 +66,7 @@ async fn listed(
             Ok(_) | Err(ApiError::NotPinned) => return Err(ProxyError::NotListed { path }),
             Err(error) => return Err(error.into()),
         };
-        // Show the requested CID, because the stored pin may have another one for the same content.
+        // Echo the CID as the client gave it: the stored pin may use a different CID for the same content.
         let pin = Pin { cid, ..pin };
         selection.push_line(&pin, &mut lines);
         selection.push_entry(&pin, &mut is_first, &mut entries);
@@ -122,7 +122,7 @@ impl Selection {
         let value = KeyedPin { r#type: pin.depth.mode().name(), name: self.name_of(pin) };
         out.extend_from_slice(format!("\"{}\":", pin.cid).as_bytes());
         push_line(&value, out);
-        // Remove the line end.
+        // Remove the line ending.
         out.pop();
     }
 }

@@ -19,7 +19,7 @@ use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Response, request::Parts};
 
-/// How many changes of one call run concurrently. Concurrent changes share batches of the store.
+/// Maximum number of concurrent pins or unpins per call. Running them concurrently lets the store batch the writes.
 const MAX_CONCURRENT: usize = 64;
 
 pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
@@ -57,7 +57,7 @@ pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, 
     let from = resolve(api, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
     let to = resolve(api, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
     if PinKey::from_cid(&from) == PinKey::from_cid(&to) {
-        // Both are the same pin. Only check that it exists: unpinning the old one would remove the new one too.
+        // `from` and `to` are the same pin, so only check that it exists. Unpinning `from` would also remove `to`.
         api.allocation(PinKey::from_cid(&from)).await?;
         return Ok(pins(&[from, to]));
     }
@@ -70,7 +70,8 @@ pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, 
     Ok(pins(&[from, to]))
 }
 
-/// Parses the pin options of the cluster. The name may also be in `pin-name`, as in Kubo's calls other than `pin/add`.
+/// Parses the cluster's pin options from the query. Also accepts `pin-name`, which Kubo uses for the name in calls
+/// other than `pin/add`.
 pub(super) fn wish(head: &Parts) -> Result<PinWish, ProxyError> {
     let (mut pin, expires_in) = pin_options::pin(Cid::default(), &Query::parse(head.uri.query()), now())?;
     if let Some(name) = Arguments::of(&head.uri).text(&["pin-name"]) {
@@ -83,7 +84,7 @@ pub(super) fn of(wish: &PinWish, cid: Cid) -> PinWish {
     PinWish { pin: Pin { cid, ..wish.pin.clone() }, ..wish.clone() }
 }
 
-/// Returns the CID to which an argument leads, such as `<cid>`, `<cid>/a` or `/ipns/<name>/a`.
+/// Resolves an argument such as `<cid>`, `<cid>/a` or `/ipns/<name>/a` to a CID.
 pub(super) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, ProxyError> {
     let path = path(text)?;
     match path.as_cid() {
@@ -92,7 +93,7 @@ pub(super) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, Pro
     }
 }
 
-/// Parses an argument. Without a slash at the start, it is a path below `/ipfs`.
+/// Parses an IPFS path, prepending `/ipfs/` if there is no leading slash.
 pub(super) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
     Ok(if text.starts_with('/') {
         IpfsPath::parse(text)?
@@ -101,14 +102,14 @@ pub(super) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
     })
 }
 
-/// Returns the paths to pin or unpin, from the arguments and the standard input of the command.
+/// Returns the paths to pin or unpin, from the URL and from the body, in which the `ipfs` CLI sends its stdin.
 async fn paths(head: &Parts, body: Body) -> Result<Vec<String>, ProxyError> {
     let mut paths = Arguments::of(&head.uri).plain();
     paths.extend(piped_arguments::read(head, body).await?);
     if paths.is_empty() { Err(ProxyError::Missing { name: "ipfs-path" }) } else { Ok(paths) }
 }
 
-/// Makes all changes of a call. If one fails, the changes before it and some after it are still made.
+/// Runs `changes` concurrently. Not atomic: if one fails, the earlier changes and some later ones still take effect.
 async fn all(
     changes: impl Iterator<Item: Future<Output = Result<Cid, ProxyError>>>,
 ) -> Result<Reply, ProxyError> {

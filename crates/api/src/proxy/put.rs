@@ -31,8 +31,8 @@ pub(super) async fn put(
     body: Body,
 ) -> Result<Reply, ProxyError> {
     let wish = service.wish_to_keep(&head)?;
-    // If the daemon is to hold the content, let it pin the content at once. Otherwise it could delete the content as
-    // garbage before the cluster's pin reaches it.
+    // Let the local daemon pin the content only if this peer is a preferred allocation. That pin prevents garbage
+    // collection until the cluster's pin takes effect.
     if !wish.pin.options.user_allocations.contains(&service.peer) {
         head.uri = without_pin(&head.uri);
     }
@@ -53,9 +53,8 @@ pub(super) async fn put(
 }
 
 impl Service {
-    /// Parses the options for pins of content that only this peer's daemon has. Unless the client chooses peers itself,
-    /// this peer is preferred for the allocation. Otherwise its daemon could delete the content before another daemon
-    /// has fetched it.
+    /// Parses the pin options for content stored only on the local daemon. `user_allocations` defaults to this peer, so
+    /// that the content is not garbage-collected before another daemon fetches it.
     pub(super) fn wish_to_keep(&self, head: &Parts) -> Result<PinWish, ProxyError> {
         let mut wish = pins::wish(head)?;
         if wish.pin.options.user_allocations.is_empty() {
@@ -65,14 +64,14 @@ impl Service {
     }
 }
 
-/// A running call: it passes the lines of the daemon's answer on, and pins what they list.
+/// An in-progress put: relays the daemon's response line by line, and pins the root CIDs it reports.
 struct RunningPut {
     service: Arc<Service>,
     put: Put,
     wish: PinWish,
     lines: Lines,
-    /// The last line is held back until everything is pinned. So if the answer has only one line and pinning fails, the
-    /// client gets an error status, and need not read the trailer.
+    /// The latest response line, held back until pinning succeeds. For a single-line response, this allows a pinning
+    /// failure to be reported in the HTTP status rather than the trailer.
     last: Option<Bytes>,
     roots: Vec<String>,
 }
@@ -96,13 +95,14 @@ impl RunningPut {
         Ok(last)
     }
 
-    /// Collects what has to be pinned from a line of the daemon's answer.
+    /// Records the root CID, if any, in a line of the daemon's response, for pinning later.
     fn note(&mut self, line: &[u8]) -> Result<(), String> {
         let root = match self.put {
             Put::Block => json::from_slice(line).map(|PutBlock { key }| Some(key.to_string())),
             Put::Object => json::from_slice(line).map(|PutObject { cid }| Some(cid.cid.to_string())),
             Put::Files => json::from_slice(line).map(|AddEvent { name, hash, .. }| {
-                // The entry without a name is the folder that contains all others, so only this folder is pinned.
+                // The unnamed entry is the wrapping folder. It contains all other entries, so it is the only root to
+                // pin.
                 if name.is_empty() {
                     self.roots.clear();
                 }

@@ -20,13 +20,13 @@ use futures_util::{FutureExt, StreamExt, stream};
 use http::{HeaderMap, Response, header::AUTHORIZATION, request::Parts, uri::PathAndQuery};
 use std::{sync::Arc, time::Duration};
 
-/// How long the daemon may take to count its blocks. After that the answer has only the sizes, which most users want.
+/// Timeout for the local daemon's `repo/stat`, which counts all blocks. On timeout, only the sizes are returned.
 const COUNT_LIMIT: Duration = Duration::from_secs(60);
 
-/// Longest answer to `repo/stat` that is accepted from the daemon, in bytes.
+/// Longest response to `repo/stat` that is accepted from the daemon, in bytes.
 const STAT_LIMIT: usize = 64 << 10;
 
-/// Answers with the total sizes of the repositories of all members. The other fields are those of this peer's daemon.
+/// Responds with the repo sizes summed over all members. The other fields come from the local daemon.
 pub(super) async fn stat(service: &Service, head: &Parts) -> Reply {
     let wants_sizes = Arguments::of(&head.uri).switch(&["size-only", "s"]) == Some(true);
     let own = async {

@@ -5,8 +5,8 @@ use crate::rest::add::Uploads;
 use cluster_core::{PeerId, ports::ClusterApi};
 use std::sync::Arc;
 
-/// The state of all handlers. `cluster` carries out what clients request, `daemon` is the IPFS daemon behind the proxy,
-/// `peer` is the cluster peer beside it, and `uploads` limits how many uploads run at once.
+/// State shared by all handlers. `cluster` executes intercepted calls, `daemon` is the proxied IPFS daemon, `peer` is
+/// the local peer's ID, and `uploads` limits concurrent uploads.
 pub(super) struct Service {
     pub(super) cluster: Arc<dyn ClusterApi>,
     pub(super) daemon: IpfsDaemon,

@@ -33,7 +33,7 @@ impl Service<Uri> for SocketConnector {
 
     fn call(&mut self, _: Uri) -> Self::Future {
         let path = self.0.clone();
-        // This needs no timeout: the system knows at once whether anybody listens.
+        // No timeout is needed: connecting to a Unix socket fails immediately if nothing is listening.
         Box::pin(async move { UnixStream::connect(path).await.map(TokioIo::new) })
     }
 }

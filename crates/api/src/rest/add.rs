@@ -29,8 +29,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// How many uploads may run at once. Each needs a few hundred kilobytes of memory. Further ones are answered with 429.
 const MAX_UPLOADS: usize = 1024;
 
-/// How long a client may pause in an upload, unless the configuration allows more. It is long because a slow program
-/// may be producing the content.
+/// Minimum idle timeout for uploads; the configuration can raise it. It is generous because the content may be piped
+/// from a slow program.
 pub(crate) const SILENCE_LIMIT: Duration = Duration::from_secs(300);
 
 /// Limits the number of running uploads of a server.

@@ -1,5 +1,5 @@
-//! `POST /pins`: many changes in one request. Each line of the body is a change, and the answer has one line for each,
-//! in the same order (reference/rest-api.md#many-changes-at-once).
+//! `POST /pins`: many changes in one request. Each line of the body is a change, and the response has one line for
+//! each, in the same order (reference/rest-api.md#many-changes-at-once).
 
 mod lines;
 
@@ -36,7 +36,7 @@ use http::StatusCode;
 use lines::{Line, Lines, Unread};
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
-/// How long to delay the head of the answer for a client that waits for `100 Continue`.
+/// Maximum time to wait for the first body bytes of an `Expect: 100-continue` request before responding.
 const CONTINUE_LIMIT: Duration = Duration::from_secs(1);
 
 pub(crate) async fn post_changes(
@@ -48,8 +48,8 @@ pub(crate) async fn post_changes(
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, timeout, stopping);
     if expects_continue(&head) {
-        // Read from the body before answering: this makes the HTTP layer send `100 Continue`, which it cannot do after
-        // the head of the answer. But do not wait for long: some clients send nothing before they get that head.
+        // Poll the body first so that hyper sends `100 Continue`, which must precede the response headers. Use a short
+        // timeout, because some clients send nothing until they get the response headers.
         let _ = tokio::time::timeout(CONTINUE_LIMIT, lines.fill()).await;
     }
     let outcomes = stream::unfold(lines, move |mut lines| {
@@ -62,8 +62,7 @@ pub(crate) async fn post_changes(
     ndjson::follow(outcomes.boxed(), push_line)
 }
 
-/// Makes the changes of a group of lines. They run concurrently, except that changes of the same CID run one after
-/// another.
+/// Applies a group of changes concurrently. Changes to the same CID are applied in order.
 async fn make(api: &Arc<dyn ClusterApi>, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
@@ -119,7 +118,7 @@ impl From<Unread> for LineError {
 struct Change {
     cid: CidText,
     key: PinKey,
-    /// The pin to make; `None` for a removal.
+    /// The pin to add; `None` for an unpin.
     pin: Option<Pin>,
     expires_in: Option<Duration>,
     precondition: Precondition,
@@ -187,7 +186,7 @@ impl Change {
         Ok(Self { cid: wire.cid, key: PinKey::from_cid(&cid), pin, expires_in, precondition, request_id })
     }
 
-    /// Makes the change. Returns the ETag of the new pin; `None` for a removal.
+    /// Applies the change. Returns the new pin's ETag, or `None` for an unpin.
     async fn make(self, api: &dyn ClusterApi) -> Result<Option<String>, ApiError> {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
         match pin {

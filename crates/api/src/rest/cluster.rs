@@ -4,5 +4,5 @@ use axum::extract::State;
 use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
-/// The parameter through which a handler reaches the peer, which carries out what clients request.
+/// The axum extractor that gives handlers access to the peer's `ClusterApi`.
 pub(crate) type Cluster = State<Arc<dyn ClusterApi>>;

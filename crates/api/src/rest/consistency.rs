@@ -8,8 +8,8 @@ use crate::server::reply::Reply;
 use cluster_core::ports::{ClusterApi, cluster_api::ApiError};
 use http::Uri;
 
-/// Waits until this peer's pinset is recent enough for a request. With `consistency=local`, the default, it always is.
-/// With `consistency=strong`, it must include every change that any peer acknowledged before the request.
+/// Waits until the local pinset meets the requested consistency. `local`, the default, never waits. `strong` waits for
+/// every change that any peer acknowledged to a client before this request.
 pub(crate) async fn prepare(api: &dyn ClusterApi, uri: &Uri) -> Result<(), Box<Reply>> {
     let refused = |error: &ApiError| Box::new(of_api(error));
     let ready = || if api.is_readable() { Ok(()) } else { Err(refused(&ApiError::NotReady)) };
@@ -19,7 +19,8 @@ pub(crate) async fn prepare(api: &dyn ClusterApi, uri: &Uri) -> Result<(), Box<R
         None | Some("" | "local") => Ok(()),
         Some("strong") => {
             api.read_barrier().await.map_err(|error| refused(&error))?;
-            // Check again: the pinset cannot be read if the peer has begun to install a snapshot in the meantime.
+            // Recheck readiness: the peer may have started installing a Raft snapshot meanwhile, which makes the pinset
+            // unreadable.
             ready()
         }
         Some(other) => {

@@ -9,12 +9,12 @@ use cluster_api_types::Error;
 use cluster_core::ports::cluster_api::ApiError;
 use http::StatusCode;
 
-/// Answers with an error object.
+/// Responds with an error object.
 pub(crate) fn answer(status: StatusCode, message: &str) -> Reply {
     object(status, &Error { code: i32::from(status.as_u16()), message: message.to_owned() })
 }
 
-/// Answers with an error that the peer reports.
+/// Responds with an error that the peer reports.
 pub(crate) fn of_api(error: &ApiError) -> Reply {
     error_status::answer(error, ApiName::Rest, answer)
 }

@@ -16,7 +16,7 @@ use cluster_core::ports::browse_api::{EventPage, EventStart};
 use futures_util::StreamExt;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 
-/// The header in which a client of Server-Sent Events sends the last cursor that it saw before its connection ended.
+/// The header in which a reconnecting Server-Sent Events client sends its last cursor.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
 const SERVER_SENT_EVENTS: &str = "text/event-stream";
@@ -45,8 +45,8 @@ pub(crate) async fn list_events(
         Ok(pages) => pages.map(|page| page.map(events_of)),
         Err(error) => return of_api(&error),
     };
-    // When the server stops, end only streams with `follow`: their clients reconnect with the last cursor. A client
-    // without `follow` would take the early end for the end of the changes.
+    // On shutdown, cut off only `follow` streams, whose clients reconnect and resume. Other clients would mistake a
+    // truncated list of events for a complete one.
     let pages = pages.take_until(Box::pin(async move {
         match follow {
             true => stopping.begun().await,

@@ -54,7 +54,7 @@ pub(crate) fn changes(bytes: &[u8]) {
     bytes.split(|byte| *byte == b'\n').for_each(bulk::read_line);
 }
 
-/// Reads the body of an upload whose boundary is `b`. The result must not depend on the size of the pieces that arrive.
+/// Parses a multipart body with the boundary `b`, and checks that the result does not depend on the chunk size.
 pub(crate) fn form(bytes: &[u8]) {
     let whole = read_form(bytes, bytes.len());
     for size in [1, 7] {

@@ -79,8 +79,7 @@ pub(crate) async fn collect_garbage(State(api): Cluster, request: Request) -> Re
         Ok(outcomes) => outcomes,
         Err(error) => return of_api(&error),
     };
-    // If several peers were asked, each has an entry for its failure. If only this peer was asked, its failure is the
-    // answer.
+    // A local GC failure becomes an HTTP error. A cluster-wide GC reports failures per peer in a 200 response.
     match outcomes.iter().find(|gc| scope == Scope::Local && !gc.error.is_empty()) {
         Some(failed) => answer(StatusCode::INTERNAL_SERVER_ERROR, &failed.error),
         None => object(StatusCode::OK, &GlobalRepoGc::from(&outcomes[..])),

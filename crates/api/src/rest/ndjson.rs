@@ -1,4 +1,4 @@
-//! Streamed answers: one JSON object per line, in constant memory (reference/rest-api.md#answers-and-errors).
+//! Streamed responses: one JSON object per line, in constant memory (reference/rest-api.md#answers-and-errors).
 
 use super::errors::of_api;
 use crate::server::reply::{
@@ -21,11 +21,11 @@ use std::{
 /// How many bytes to collect before they are sent as one frame. One frame per line would cost three times as much.
 const FRAME: usize = 48 * 1024;
 
-/// How many errors an answer reports. After that many, the stream ends.
+/// Maximum number of errors reported per response. The stream ends when the limit is reached.
 const MAX_ERRORS: usize = 16;
 
-/// Waits for the first item, then answers with a stream of all pages. If no item comes, the answer is the first error,
-/// or 204. If one comes, all errors go into the trailer, and items after an error are still sent.
+/// Streams `pages`, delaying the response until the first item arrives. If there are no items, responds with the first
+/// error, or with 204 if there was none. Otherwise errors go into the trailer and do not interrupt the stream.
 pub(crate) async fn answer<T, S, W>(mut pages: S, write: W) -> Reply
 where
     S: Stream<Item = Result<Vec<T>, ApiError>> + Unpin + Send + 'static,
@@ -50,7 +50,7 @@ where
     lines(pages, first, write, errors)
 }
 
-/// Answers with a stream of pages at once, because the first page may take long. All errors go into the trailer.
+/// Streams `pages` without waiting for the first page, which may take a long time. All errors go into the trailer.
 pub(crate) fn follow<T, S, W>(pages: S, write: W) -> Reply
 where
     T: Send + Unpin + 'static,
@@ -79,13 +79,13 @@ fn trailer_value(error: &ApiError) -> HeaderValue {
 pub(crate) fn push_line<T: serde::Serialize>(value: &T, lines: &mut Vec<u8>) {
     let start = lines.len();
     if json::to_line(value, lines).is_err() {
-        // This cannot happen with the structs of the APIs. If it did, an incomplete line must not be sent.
+        // Serializing the API types cannot fail, but discard the partial line just in case.
         lines.truncate(start);
     }
 }
 
-/// The body of a streamed answer. It produces a frame only when the connection asks for one, and holds at most one page
-/// and one frame.
+/// The body of a streamed response. It produces a frame only when the connection asks for one, and holds at most one
+/// page and one frame.
 struct Lines<T, S, W> {
     pages: S,
     page: std::vec::IntoIter<T>,
@@ -169,7 +169,7 @@ where
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         if self.state == State::Pages {
-            // If the next page is not ready, send what there is: lines must not wait until a frame is full.
+            // If the next page is not ready, flush the buffered lines rather than wait for a full frame.
             let filled = self.fill(cx);
             if filled.is_pending() && self.buffer.is_empty() {
                 return Poll::Pending;

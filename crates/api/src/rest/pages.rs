@@ -1,4 +1,4 @@
-//! Answers to searches: one page of the results, or all of them (reference/rest-api.md#pages-and-searches).
+//! Responses to searches: one page of the results, or all of them (reference/rest-api.md#pages-and-searches).
 
 use super::{
     errors::{bad_request, of_api},
@@ -19,11 +19,11 @@ const NEXT_CURSOR: HeaderName = HeaderName::from_static("x-next-cursor");
 /// How many entries to read at once when all results are streamed.
 const PAGE: usize = 1000;
 
-/// Found entries, and the position after which there may be more.
+/// A page of results, and the position to resume from if there may be more.
 pub(crate) type Found<T> = (Vec<T>, Option<Vec<u8>>);
 
-/// Answers with the page that a query requests, or with all pages. `digest` identifies the search, so that a cursor
-/// cannot be used with another search. `read` returns at most the given number of entries after a position.
+/// Responds with the requested page, or with all results if the query is not paginated. `digest` ties cursors to this
+/// search. `read(position, limit)` fetches up to `limit` entries after `position`.
 pub(crate) async fn answer<T, R, F, W>(query: &Query<'_>, digest: [u8; 8], read: R, write: W) -> Reply
 where
     T: Send + Unpin + 'static,

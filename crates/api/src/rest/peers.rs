@@ -54,7 +54,7 @@ pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Reply 
         Ok(peer) => peer,
         Err(reply) => return *reply,
     };
-    // Accept only the exact text `true`: a mistyped value must not make this peer stop trusting the removed one.
+    // Require exactly `forget=true`, so that a typo cannot revoke trust in the removed peer.
     let forget = Query::parse(request.uri().query()).get("forget") == Some("true");
     match api.remove_peer(peer, forget).await {
         Ok(()) => empty(StatusCode::NO_CONTENT),

@@ -107,7 +107,7 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Reply {
     match api.pin(PinWish { pin, expires_in, precondition, request_id }).await {
         Ok((pin, etag)) => {
             let mut wire = Pin::from(&pin);
-            // If a pin has no metadata, the answer to adding it has an empty map, while all other answers have `null`
+            // Empty metadata is `{}` in this response, but `null` in all others
             // (reference/rest-api.md#pin-options-in-the-query).
             wire.options.metadata.get_or_insert_default();
             tagged(&wire, &etag)
@@ -127,10 +127,10 @@ async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Reply {
     }
 }
 
-/// Returns the CID of the content at the path of a request.
+/// Resolves the IPFS path in the request URL to a CID.
 async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, Box<Reply>> {
     let text = path::below_first(&head.uri)?;
-    // A shortcut for nearly all requests. The code below gives the same result, but allocates memory.
+    // Allocation-free fast path for the common case, a plain `/ipfs/<cid>`.
     if let Some(cid) = text.strip_prefix("/ipfs/").and_then(|root| parse_cid(root).ok()) {
         return Ok(cid);
     }
@@ -142,7 +142,7 @@ async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, Box<Reply>>
     }
 }
 
-/// Answers with a pin, and its tag in `ETag`.
+/// Responds with a pin and its `ETag` header.
 fn tagged(pin: &Pin, etag: &Etag) -> Reply {
     let mut reply = object(StatusCode::OK, pin);
     if let Some(tag) = etag_header(etag) {

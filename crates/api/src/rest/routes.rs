@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 /// Returns the table of endpoints.
 ///
-/// Two paths of the table may match a request. Go IPFS Cluster then uses the path that comes first in its list, but our
-/// router uses the more specific one. So some specific paths repeat handlers of the general path, to give the answers
-/// of Go IPFS Cluster. These handlers are marked as undocumented.
+/// When two routes match a request, Go IPFS Cluster picks the first, whereas axum picks the more specific one. To match
+/// Go's behaviour, some specific routes repeat the handlers of a more general route. These duplicates are marked
+/// `undocumented`.
 pub(crate) fn table() -> Vec<Route<Arc<dyn ClusterApi>>> {
     let uploads = add::Uploads::default();
     vec![
@@ -88,7 +88,7 @@ mod tests {
 
     const PAGE: &str = include_str!("../../../../docs/reference/rest-api.md");
 
-    /// Removes the names in braces, because those of the page and of the router differ.
+    /// Replaces each `{name}` with `{}`, since the docs and the router name path parameters differently.
     fn nameless(method: &str, path: &str) -> String {
         let parts = path.split('/').map(|part| if part.starts_with('{') { "{}" } else { part });
         format!("{method} {}", parts.collect::<Vec<_>>().join("/"))
@@ -100,7 +100,7 @@ mod tests {
         let mut listed = BTreeSet::new();
         for row in tables.lines().filter_map(|line| line.strip_prefix("| `")) {
             let mut method = "";
-            // A row may have several paths with the same method, which stands only before the first one.
+            // A table row may list several paths, giving the HTTP method only for the first.
             for request in row.split(" |").next().unwrap().split('`').step_by(2) {
                 let (first, path) = request.split_once(' ').unwrap_or((method, request));
                 method = first;

@@ -85,7 +85,7 @@ pub(crate) async fn recover_all(State(api): Cluster, request: Request) -> Reply 
     ndjson::answer(api.recover_all(scope), writer()).await
 }
 
-/// Answers with the status of one CID.
+/// Responds with the status of one CID.
 fn one(status: Result<GlobalPinStatus, ApiError>) -> Reply {
     match status {
         Ok(status) => object(StatusCode::OK, &GlobalPinInfo::from(&status)),
@@ -93,7 +93,7 @@ fn one(status: Result<GlobalPinStatus, ApiError>) -> Reply {
     }
 }
 
-/// Returns a function that appends statuses as lines.
+/// Returns a closure that appends a status to a buffer as one line of JSON.
 fn writer() -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
     let mut cache = TextCache::default();
     move |status, lines| push_line(&GlobalPinInfo::from_core(status, &mut cache), lines)

@@ -30,8 +30,8 @@ pub(crate) struct AccessLog {
 }
 
 impl AccessLog {
-    /// Starts a line. It goes to the file of the access log if there is one, else to the peer's log. Returns `None` if
-    /// there is no file and the peer's log leaves out such lines: then no data is collected.
+    /// Starts an entry for the access log file or, if none is configured, for the peer's log. Returns `None` if there
+    /// is no file and the log level would filter the entry out.
     pub(crate) fn start(
         name: ApiName,
         file: Option<&Arc<AccessLogFile>>,
@@ -63,12 +63,12 @@ impl AccessLog {
             Some(path) if *version == Version::HTTP_2 => path.as_str(),
             _ => &uri.to_string(),
         };
-        // The user is left out, as in Go IPFS Cluster.
+        // The user is omitted, as in Go IPFS Cluster.
         format!("{remote} - - [{}] \"{method} {target} {version:?}\" {status} {bytes}", time(self.began))
     }
 }
 
-/// Returns status 499, which logs and metrics show when the client disconnected before it got an answer.
+/// Returns status 499, which logs and metrics show when the client disconnected before it got a response.
 pub(crate) fn client_closed_request() -> StatusCode {
     const GONE: u16 = 499;
     StatusCode::from_u16(GONE).unwrap_or(StatusCode::REQUEST_TIMEOUT)

@@ -13,27 +13,26 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The state of one connection. A few counters replace timers for each request, because setting a timer costs as much
-/// as routing the request.
+/// Tracks one connection's activity for enforcing timeouts. It uses atomics instead of per-request timers, because
+/// setting a timer costs as much as routing the request.
 #[derive(Debug)]
 pub(crate) struct Activity {
     /// When the connection was opened. The times below are in milliseconds since then.
     opened: Instant,
     /// Number of running requests.
     busy: AtomicU32,
-    /// Only for HTTP/2: the number of running requests for which the HTTP layer has a part of the answer that it may
-    /// not have sent yet, for example because the client does not read.
+    /// HTTP/2 only: the number of requests with a response frame that hyper has taken but may not have sent, for
+    /// example because the client is not reading.
     stalled: AtomicU32,
-    /// Only for HTTP/2: when a part of an answer last became ready to be sent.
+    /// HTTP/2 only: when a response frame was last handed to hyper.
     offered: AtomicU64,
-    /// Whether the head of a request has begun to arrive.
+    /// Whether a request's headers have started to arrive.
     in_head: AtomicBool,
-    /// Whether the connection uses HTTP/2. Bytes between requests are then not always the start of a head.
+    /// Whether the connection uses HTTP/2, where incoming bytes do not necessarily start a new request.
     multiplexed: AtomicBool,
-    /// Since when the connection has been waiting: for the end of a head, or for the next request.
+    /// When the current wait began, either for the rest of the request headers or for the next request.
     since: AtomicU64,
-    /// The time at which writes became blocked because the client does not read, plus 1 ms, so that 0 can mean "not
-    /// blocked".
+    /// When writes started blocking on a client that is not reading. Offset by 1 ms, so that 0 means "not blocked".
     blocked: AtomicU64,
     trailers: ForcedTrailers,
 }
@@ -41,16 +40,16 @@ pub(crate) struct Activity {
 /// Which time limit a connection exceeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Overdue {
-    /// The head of a request took too long.
+    /// The request headers did not arrive in time.
     Head,
     /// No request came for too long.
     Idle,
-    /// The client did not read any part of an answer for too long.
+    /// The client did not read any part of a response for too long.
     Write,
 }
 
 impl Activity {
-    /// Starts in the state of waiting for the head of the first request.
+    /// Creates the state of a new connection, which is waiting for its first request's headers.
     pub(crate) fn new(opened: Instant) -> Self {
         Self {
             opened,
@@ -65,14 +64,14 @@ impl Activity {
         }
     }
 
-    /// Returns the trailers that this server inserts itself, because the HTTP layer would drop them.
+    /// Returns the trailers that this server inserts itself, because hyper would drop them.
     pub(crate) fn trailers(&self) -> &ForcedTrailers {
         &self.trailers
     }
 
-    /// Notes that bytes arrived.
+    /// Records that bytes arrived.
     pub(crate) fn received(&self) {
-        // Over HTTP/2 the bytes may be something else than a head, such as a ping.
+        // On HTTP/2, incoming bytes may be a control frame such as PING rather than a new request.
         if self.busy.load(Relaxed) != 0 || self.multiplexed.load(Relaxed) {
             return;
         }
@@ -82,20 +81,20 @@ impl Activity {
         }
     }
 
-    /// Notes the result of a write: whether it is blocked because the client does not read.
+    /// Records the result of a write: whether it is blocked because the client does not read.
     pub(crate) fn wrote(&self, blocked: bool) {
         let was = self.blocked.load(Relaxed) != 0;
         if blocked == was {
             return;
         }
         self.blocked.store(if blocked { self.now() + 1 } else { 0 }, Relaxed);
-        // If this write was the end of an answer, the connection becomes idle only now.
+        // Restart the idle timer, since this write may have completed a response.
         if !blocked && !self.in_head.load(Relaxed) && !self.multiplexed.load(Relaxed) {
             self.since.store(self.now(), Relaxed);
         }
     }
 
-    /// Says whether the connection does nothing but wait for the end of a request's head.
+    /// Returns whether the connection is only waiting for the rest of a request's headers.
     pub(crate) fn is_in_head(&self) -> bool {
         self.in_head.load(Relaxed) && self.busy.load(Relaxed) == 0 && self.blocked.load(Relaxed) == 0
     }
@@ -111,14 +110,14 @@ impl Activity {
         if in_head && passed(since, head) {
             return Some(Overdue::Head);
         }
-        // Check this before `busy`: the end of an answer may still be in the HTTP layer's buffer when its request no
-        // longer counts as running.
+        // Check `blocked` before `busy`: hyper may still be writing a buffered response after `busy` has dropped to 0.
         let blocked = self.blocked.load(Relaxed);
         if blocked != 0 {
             return passed(blocked - 1, limits.write_timeout).then_some(Overdue::Write);
         }
         if busy != 0 {
-            // The client is to blame only if all requests are stalled. Otherwise the server still works on one.
+            // Apply the write timeout only if every request is stalled on the client. Otherwise a handler is still
+            // working.
             let is_stalled = self.stalled.load(Relaxed) >= busy;
             let overdue = is_stalled && passed(self.offered.load(Relaxed), limits.write_timeout);
             return overdue.then_some(Overdue::Write);
@@ -131,17 +130,17 @@ impl Activity {
     }
 }
 
-/// Marks a connection as busy with a request, until this mark is dropped.
+/// A guard that marks a connection as busy with a request until dropped.
 #[derive(Debug)]
 pub(crate) struct Busy {
     activity: Arc<Activity>,
     multiplexed: bool,
-    /// Whether the HTTP layer has a part of the answer that it may not have sent yet.
+    /// Whether hyper holds a response frame that it may not have sent yet.
     offered: bool,
 }
 
 impl Busy {
-    /// Notes that a request began.
+    /// Records that a request began.
     pub(crate) fn begin(activity: Arc<Activity>, multiplexed: bool) -> Self {
         activity.busy.fetch_add(1, Relaxed);
         activity.in_head.store(false, Relaxed);
@@ -155,8 +154,8 @@ impl Busy {
         &self.activity
     }
 
-    /// Notes that the HTTP layer took a part of the answer. This matters only for HTTP/2: its flow control lets a
-    /// client stall single requests while the connection itself is not blocked.
+    /// Records that a response frame was handed to hyper. Only needed for HTTP/2, where flow control lets a client
+    /// stall one stream without blocking the socket.
     pub(crate) fn offer(&mut self) {
         if self.multiplexed && !self.offered {
             self.offered = true;
@@ -165,7 +164,7 @@ impl Busy {
         }
     }
 
-    /// Notes that the HTTP layer asks for the next part, which means that it has sent the previous one.
+    /// Records that hyper polled for the next frame, which implies that it has sent the previous one.
     pub(crate) fn on_poll(&mut self) {
         if self.offered {
             self.offered = false;
@@ -188,7 +187,7 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// Makes the state of a connection that was opened `age` ago.
+    /// Creates the state of a connection that was opened `age` ago.
     fn aged(age: Duration) -> Arc<Activity> {
         Arc::new(Activity::new(Instant::now().checked_sub(age).unwrap()))
     }

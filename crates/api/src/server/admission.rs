@@ -1,4 +1,4 @@
-//! Checks that come before the endpoints of an API (users, CORS, redirects), and the headers that all answers get.
+//! Middleware for all endpoints: authentication, CORS, redirects and common response headers.
 
 pub(crate) mod auth;
 mod cors;
@@ -17,7 +17,7 @@ use cors::Cors;
 use http::{HeaderName, HeaderValue, Method, Request, StatusCode, header, request::Parts};
 use token::Authenticated;
 
-/// Checks requests before the endpoints of an API see them, and adds headers to the answers.
+/// Checks requests before the endpoints of an API see them, and adds headers to the responses.
 pub(crate) struct Admission {
     credentials: Option<Credentials>,
     cors: Cors,
@@ -25,7 +25,7 @@ pub(crate) struct Admission {
     error: ErrorForm,
 }
 
-/// The parts of a request that the headers of its answer depend on.
+/// The request data needed later to set the response headers.
 struct Admitted {
     method: Method,
     origin: Option<HeaderValue>,
@@ -51,7 +51,7 @@ impl Admission {
         Self { credentials: config.credentials.clone(), cors: Cors::new(config.cors.clone()), headers, error }
     }
 
-    /// Lets the endpoint answer a request, unless a check refuses it.
+    /// Runs the authentication, CORS and redirect checks, then calls the endpoint if they pass.
     pub(crate) async fn answer(
         &self,
         needs: Needs,
@@ -65,7 +65,7 @@ impl Admission {
         }
     }
 
-    /// Admits a request to its endpoint, or returns the complete answer instead.
+    /// Checks whether a request may reach its endpoint. If not, returns the response to send instead.
     fn admit(&self, head: &mut Parts, needs: Needs) -> Result<Admitted, Box<Reply>> {
         if let Some(credentials) = &self.credentials
             && needs.access != Access::Everybody
@@ -94,7 +94,7 @@ impl Admission {
         if reply.status() == StatusCode::METHOD_NOT_ALLOWED { reply } else { self.with_headers(reply) }
     }
 
-    /// Answers a request that failed before it could be admitted.
+    /// Builds the error response for a request that failed before reaching `admit`.
     pub(crate) fn refuse(&self, status: StatusCode, message: &str) -> Reply {
         self.with_headers((self.error)(status, message))
     }
@@ -111,7 +111,7 @@ impl Admission {
         for (name, value) in &self.headers {
             headers.append(name.clone(), value.clone());
         }
-        // Append it even if the configured headers include a `Content-Type`, as Go IPFS Cluster does.
+        // Like Go IPFS Cluster, append the JSON `Content-Type` even if the configured headers already include one.
         if !reply_has_type {
             headers.append(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
         }

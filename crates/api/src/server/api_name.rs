@@ -21,7 +21,7 @@ impl ApiName {
         }
     }
 
-    /// Returns its section in the configuration.
+    /// Returns the name of this API's configuration section.
     pub(crate) fn section(self) -> &'static str {
         match self {
             Self::Rest => "api.restapi",
@@ -48,7 +48,7 @@ impl ApiName {
         }
     }
 
-    /// Says whether the log level lets requests to this API appear in the peer's log.
+    /// Returns whether the log level lets requests to this API appear in the peer's log.
     pub(crate) fn logs_requests(self) -> bool {
         match self {
             Self::Rest => tracing::enabled!(target: "restapilog", tracing::Level::INFO),
@@ -67,8 +67,8 @@ impl ApiName {
     }
 }
 
-/// Writes a line to the log under the name of an API: `log!(name, warn, %error, "text")`. `tracing` needs a literal as
-/// `target`, so each API has its own arm.
+/// Logs with the API's name as the `tracing` target: `log!(name, warn, %error, "text")`. The target must be a literal,
+/// hence one match arm per API.
 macro_rules! log {
     ($name:expr, $level:ident, $($event:tt)+) => {
         match $name {

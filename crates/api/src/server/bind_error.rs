@@ -15,7 +15,7 @@ pub enum BindError {
         /// The configuration key that contains the address.
         setting: &'static str,
     },
-    /// Another address of the same setting includes this one, as 0.0.0.0 includes 127.0.0.1.
+    /// The address overlaps with another listen address of the same API, as 127.0.0.1 does with 0.0.0.0.
     #[error(
         "{address} overlaps with another listen address of this API (0.0.0.0 includes 127.0.0.1): remove one of the two"
     )]
@@ -84,8 +84,7 @@ pub enum BindError {
 impl BindError {
     pub(super) fn io(address: &Multiaddr, source: io::Error) -> Self {
         let source = match source.kind() {
-            // For a TCP port in use, `source` also contains the system's text. Drop that text, so that the message is
-            // the same as for a Unix socket in use.
+            // Drop the OS error message, so that "address in use" reads the same for TCP ports and Unix sockets.
             io::ErrorKind::AddrInUse => io::ErrorKind::AddrInUse.into(),
             _ => source,
         };

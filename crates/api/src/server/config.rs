@@ -4,7 +4,7 @@ use super::{credentials::Credentials, tls::certificate::TlsFiles};
 use cluster_core::Multiaddr;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-/// CORS: what web pages of other origins may do (reference/rest-api.md#cors).
+/// The CORS policy (reference/rest-api.md#cors).
 #[derive(Debug, Clone)]
 pub struct CorsRules {
     /// Allowed origins. `*` means all; one `*` inside an origin stands for any text (`https://*.example.org`).
@@ -18,7 +18,7 @@ pub struct CorsRules {
     pub exposed_headers: Vec<String>,
     /// Whether pages may send cookies and passwords.
     pub allow_credentials: bool,
-    /// How long a browser may cache the answer to a preflight. Zero leaves that to the browser.
+    /// How long a browser may cache the response to a preflight. Zero leaves that to the browser.
     pub max_age: Duration,
 }
 
@@ -43,31 +43,31 @@ pub struct ServerConfig {
     pub listen: Vec<Multiaddr>,
     /// Certificate and key; `None` means plain HTTP.
     pub tls: Option<TlsFiles>,
-    /// How long the head of a request may take, counted from its first byte. For the first request of a connection, the
-    /// time counts from the opening of the connection.
+    /// Timeout for reading a request's headers. It starts at the request's first byte or, for the first request, when
+    /// the connection opens.
     pub read_header_timeout: Option<Duration>,
-    /// How many bytes the head of a request may have. Like Go IPFS Cluster, the server adds 4,096 to this limit.
+    /// Maximum size of the request headers in bytes. Like Go IPFS Cluster, the server allows 4,096 bytes on top.
     pub max_header_bytes: usize,
-    /// The users of the API; `None` lets everybody use it.
+    /// The accepted users and passwords; `None` disables authentication.
     pub credentials: Option<Credentials>,
     /// File of the access log. Without one, its lines go to the peer's log.
     pub log_file: Option<PathBuf>,
-    /// Headers added to every answer.
+    /// Headers added to every response.
     pub headers: BTreeMap<String, Vec<String>>,
-    /// What web pages of other origins may do.
+    /// The CORS policy.
     pub cors: CorsRules,
 }
 
 /// Limits of connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// How long the body of a request may take; `None` means 30 seconds.
+    /// Timeout for reading a request body; `None` means 30 seconds.
     pub read_timeout: Option<Duration>,
-    /// How long a client may stop reading an answer; `None` means no limit.
+    /// How long a client may stop reading a response; `None` means no limit.
     pub write_timeout: Option<Duration>,
     /// How long a connection may wait for its next request; `None` means no limit.
     pub idle_timeout: Option<Duration>,
-    /// How many connections each listener serves at once. Further ones wait in the system's queue.
+    /// How many connections each listener serves at once. Further ones wait in the listen backlog.
     pub max_connections: usize,
 }
 

@@ -37,26 +37,26 @@ use watched_stream::WatchedStream;
 /// many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// How long running requests may take when the server stops.
+/// Grace period for in-flight requests during shutdown.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long clients may take to complete the head of a request when the server stops.
+/// Grace period during shutdown for clients that are still sending request headers.
 const HEAD_DRAIN_LIMIT: Duration = Duration::from_millis(500);
 
 /// How many requests of one HTTP/2 connection may run at once.
 const MAX_STREAMS: u32 = 32;
 
-/// How many bytes of an HTTP/2 answer may wait until the client reads them. Lists are sent in pieces of 48 KiB. This
-/// has room for one piece and the rest of the previous one.
+/// Send buffer size per HTTP/2 stream, in bytes. Listings are sent in 48 KiB chunks, so this fits one chunk plus the
+/// tail of the previous one.
 const STREAM_BUFFER: usize = 64 << 10;
 
-/// The head of a request may have this many bytes more than configured, as in Go IPFS Cluster.
+/// Extra bytes allowed on top of `max_header_bytes`, as in Go IPFS Cluster.
 const HEADER_SLACK: usize = 4096;
 
-/// Smallest buffer that the HTTP library accepts.
+/// Smallest buffer that hyper accepts.
 const MIN_BUFFER: usize = 8192;
 
-/// What all connections of a server share.
+/// State shared by all connections of a server.
 pub(crate) struct Connections {
     responder: Arc<Responder>,
     http: Builder<TokioExecutor>,
@@ -73,9 +73,9 @@ impl Connections {
     ) -> Self {
         let buffer = max_header_bytes.saturating_add(HEADER_SLACK).max(MIN_BUFFER);
         let mut http = Builder::new(TokioExecutor::new());
-        // The HTTP library's own time limit for heads is off, because it would also close idle connections. The reaper
-        // enforces all time limits instead. `writev` is off because answers are small: copying head and body into one
-        // buffer is cheaper.
+        // Disable hyper's header timeout, which would also close idle connections; `Reaper` enforces all timeouts
+        // instead. Disable `writev` because responses are small, so copying headers and body into one buffer is
+        // cheaper.
         http.http1().header_read_timeout(None).half_close(true).writev(false).max_buf_size(buffer);
         // Write header names like Go IPFS Cluster (`Content-Type`), because scripts search for that spelling.
         http.http1().title_case_headers(true);
@@ -89,7 +89,7 @@ impl Connections {
         }
     }
 
-    /// Serves the listeners until `stop` is ready. Then tells all connections to stop, through `stop_all`, and gives
+    /// Serves the listeners until `stop` completes. Then tells all connections to stop, through `stop_all`, and gives
     /// running requests [`DRAIN_LIMIT`] to finish.
     ///
     /// # Cancel safety
@@ -120,7 +120,7 @@ impl Connections {
         if tokio::time::timeout(HEAD_DRAIN_LIMIT, all_closed.recv()).await.is_ok() {
             return;
         }
-        // A request whose head is not complete has not started yet: give it up.
+        // Close connections that are still sending request headers; no handler has started for them.
         self.reaper.close(Activity::is_in_head);
         if tokio::time::timeout(DRAIN_LIMIT - HEAD_DRAIN_LIMIT, all_closed.recv()).await.is_err() {
             api_name::log!(
@@ -143,7 +143,7 @@ impl Connections {
         let permits = Arc::new(Semaphore::new(self.max_connections));
         loop {
             let next = async {
-                // While all permits are in use, new connections wait in the system's queue.
+                // While all permits are in use, new connections wait in the listen backlog.
                 let permit = permits.clone().acquire_owned().await;
                 (permit, listener.accept().await)
             };
@@ -178,7 +178,7 @@ impl Connections {
         let watched = activity.clone();
         let task = tokio::spawn(async move {
             match (stream, tls) {
-                // The TLS handshake needs no time limit here: the reaper's limit for the first head includes it.
+                // The TLS handshake needs no timeout of its own: it counts towards the first request's header timeout.
                 (Stream::Tcp(stream), Some(tls)) => {
                     let secured = tokio::select! {
                         () = stopping.begun() => Ok(None),
@@ -192,8 +192,7 @@ impl Connections {
                         }
                     }
                 }
-                // Unix sockets, and streams of other components such as libp2p, need no TLS: nobody can listen in on
-                // them.
+                // Unix sockets and libp2p streams are already safe from eavesdropping, so they never use TLS.
                 (stream, _) => shared.connection(stream, remote, watched, stopping).await,
             }
             drop((permit, alive));

@@ -9,14 +9,14 @@ use zeroize::Zeroizing;
 pub struct Credentials(Arc<BTreeMap<String, Zeroizing<String>>>);
 
 impl Credentials {
-    /// Makes credentials from pairs of user and password.
+    /// Creates credentials from pairs of user and password.
     pub fn new(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
         let users = pairs.into_iter().map(|(user, password)| (user, Zeroizing::new(password)));
         Self(Arc::new(users.collect()))
     }
 
-    /// Checks a user and a password. The time that this takes depends only on lengths, so it reveals neither which
-    /// users exist nor where a password differs. An empty user or password is never accepted.
+    /// Checks a user name and password. Timing depends only on their lengths, so it reveals neither which users exist
+    /// nor where a password differs. An empty name or password is always rejected.
     pub(crate) fn accept(&self, user: &[u8], password: &[u8]) -> bool {
         let mut found = Choice::from(0);
         for (known, expected) in &*self.0 {
@@ -25,8 +25,7 @@ impl Credentials {
         !user.is_empty() && !password.is_empty() && bool::from(found)
     }
 
-    /// Returns the password of a user who can log in, to sign and check tokens. The time that this takes does not
-    /// reveal which users exist.
+    /// Returns a user's password, which is the signing key for their tokens. Timing does not reveal which users exist.
     pub(crate) fn password_of(&self, user: &str) -> Option<&[u8]> {
         let mut found = None;
         for (known, password) in &*self.0 {

@@ -1,5 +1,5 @@
-//! The HTTP status of each error of a peer, for all APIs. Requests that the server refuses without asking the peer, for
-//! example because of too many uploads, get their status from the code that refuses them.
+//! Maps `ApiError` to HTTP status codes for all APIs. Errors raised by the HTTP server itself, such as too many
+//! uploads, are mapped where they occur.
 
 use super::{
     api_name::{self, ApiName},
@@ -34,7 +34,7 @@ pub(crate) fn status(error: &ApiError) -> StatusCode {
     }
 }
 
-/// Makes the answer for an error, in the format of the API. Logs the error if something is wrong with this peer.
+/// Builds the response for an error, in the format of the API. Logs the error if something is wrong with this peer.
 pub(crate) fn answer(error: &ApiError, name: ApiName, form: ErrorForm) -> Reply {
     let status = status(error);
     let text = ErrorChain(error).to_string();
@@ -48,7 +48,8 @@ pub(crate) fn answer(error: &ApiError, name: ApiName, form: ErrorForm) -> Reply 
     response
 }
 
-/// Says whether a rule or the configuration refused the request. Then nothing is wrong with this peer.
+/// Returns whether the error is a deliberate rejection, by a rule or the configuration, rather than a fault in this
+/// peer.
 fn is_refusal(error: &ApiError) -> bool {
     matches!(
         error,

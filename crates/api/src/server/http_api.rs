@@ -7,53 +7,53 @@ use http::{Request, StatusCode, request::Parts};
 
 /// An API that a server can serve.
 pub trait HttpApi: Send + Sync + 'static {
-    /// Returns its name.
+    /// Identifies the API in logs and configuration.
     fn name(&self) -> ApiName;
 
-    /// Returns what the endpoint of a request needs.
+    /// Returns the requirements (body handling, authentication and so on) of the endpoint that matches a request.
     fn needs(&self, head: &Parts) -> Needs;
 
-    /// Answers a request. The server has provided what [`HttpApi::needs`] asked for.
+    /// Handles a request, which the server has prepared according to [`HttpApi::needs`].
     fn answer(&self, needs: Needs, request: Request<Body>) -> BoxFuture<'_, Reply>;
 
     /// Answers a request whose body could not be read.
     fn refuse(&self, status: StatusCode, message: &str) -> Reply;
 }
 
-/// What an endpoint needs from the server.
+/// An endpoint's requirements, which determine how a request is checked and prepared before its handler runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Needs {
-    /// How it reads the body.
+    /// How the endpoint consumes the request body.
     pub body: BodyUse,
-    /// Who may use it.
+    /// Who may call the endpoint.
     pub access: Access,
-    /// Whether it must know when the server stops, because its answer has no end. If so, it finds a
-    /// [`Stopping`](super::stopping::Stopping) among the request's extensions.
+    /// Whether the endpoint streams indefinitely and so needs a shutdown signal. If set, the server adds a
+    /// [`Stopping`](super::stopping::Stopping) to the request's extensions.
     pub stop: bool,
-    /// Whether the API refuses its requests while the peer's pinset is not ready to be read.
+    /// Whether the endpoint reads the pinset, so that requests must be rejected until the pinset is ready.
     pub pinset: bool,
 }
 
 /// How an endpoint reads the body of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum BodyUse {
-    /// Not at all. The server reads and discards it, so that the connection can be used again.
+    /// The body is unused. The server drains it so that the connection can be reused.
     #[default]
     Ignored,
-    /// As a whole. The server first reads it into memory.
+    /// The server buffers the whole body before calling the handler.
     Whole,
-    /// As a stream of any length.
+    /// The handler receives the body as a stream, with no size limit.
     Streamed,
 }
 
-/// Who may use an endpoint, on a server that has users.
+/// Who may call an endpoint when authentication is enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Access {
-    /// Every user.
+    /// Any authenticated user.
     #[default]
     Users,
-    /// Every user. The endpoint also gets the user's name: it finds an
-    /// [`Authenticated`](super::admission::token::Authenticated) among the request's extensions.
+    /// Like `Users`, but also passes the user's name to the handler, as an
+    /// [`Authenticated`](super::admission::token::Authenticated) request extension.
     KnownUsers,
     /// Everybody, without authentication.
     Everybody,

@@ -27,7 +27,7 @@ pub(crate) enum Listener {
 
 /// Connections that another component accepts, such as streams of libp2p.
 pub struct HttpStreams {
-    /// Where they come from, for the log.
+    /// The name of the connection source, for logging.
     pub name: String,
     /// The accepted streams. Each carries one HTTP/1.1 connection.
     pub incoming: Mutex<mpsc::Receiver<Box<dyn ByteStream>>>,
@@ -44,7 +44,7 @@ impl Listener {
         Self::bind_beside(address, &[]).await
     }
 
-    /// Listens on all addresses of a setting.
+    /// Binds all of an API's listen addresses.
     pub(crate) async fn bind_all(
         addresses: &[Multiaddr],
         setting: &'static str,
@@ -66,8 +66,8 @@ impl Listener {
         Ok(listeners)
     }
 
-    /// Listens on `address`. `all` are the addresses of the same setting: if one of them is an IPv4 address with the
-    /// same port, the address `::` does not include IPv4.
+    /// Binds `address`, one of the API's listen addresses in `all`. An IPv6 socket is made IPv6-only if `all` contains
+    /// an IPv4 address with the same port.
     #[expect(clippy::unused_async, reason = "listening needs a runtime, which only a task is sure to have")]
     async fn bind_beside(address: &Multiaddr, all: &[Multiaddr]) -> Result<Self, BindError> {
         if let Some(path) = socket_path(address) {
@@ -78,7 +78,7 @@ impl Listener {
         tcp_port::listen(port, ports_of(all)).map(Self::Tcp).map_err(|source| BindError::io(address, source))
     }
 
-    /// Returns its address if it is a TCP port.
+    /// Returns the local address of a TCP listener.
     pub(crate) fn local_addr(&self) -> Option<SocketAddr> {
         match self {
             Self::Tcp(listener) => listener.local_addr().ok(),
@@ -95,7 +95,7 @@ impl Listener {
         match self {
             Self::Tcp(listener) => {
                 let (stream, remote) = listener.accept().await?;
-                // Answers are small, and clients wait for them: send them without delay.
+                // Responses are small, and clients wait for them: send them without delay.
                 let _ = stream.set_nodelay(true);
                 Ok((Stream::Tcp(stream), remote.ip().to_canonical()))
             }
@@ -141,7 +141,7 @@ mod tests {
     async fn a_stale_socket_is_replaced_and_a_live_one_is_not() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("socket");
-        // A crash leaves the file of a closed socket.
+        // Simulate a crash by leaving a stale socket file behind.
         drop(std::os::unix::net::UnixListener::bind(&path).unwrap());
         assert!(path.exists());
         let listener = Listener::bind(&address(&path)).await.unwrap();
@@ -153,7 +153,7 @@ mod tests {
         assert!(!path.exists(), "the file stayed");
     }
 
-    /// Says which loopback addresses answer on a port.
+    /// Returns, for each loopback address, whether it accepts connections on `port`.
     async fn answers(port: u16) -> [bool; 2] {
         [
             TcpStream::connect(("127.0.0.1", port)).await.is_ok(),
@@ -193,7 +193,7 @@ mod tests {
         let anywhere = "/ip4/127.0.0.1/tcp/0".parse().unwrap();
         let listener = Listener::bind(&anywhere).await.unwrap();
         let address = listener.local_addr().unwrap();
-        // Nothing accepts them. A connection that does not fit into the queue is never established.
+        // The test never calls `accept`, so connecting only succeeds while the listen backlog has room.
         let opening = async {
             let mut open = Vec::new();
             for _ in 0..600 {

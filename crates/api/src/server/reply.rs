@@ -1,4 +1,4 @@
-//! The type of answers, and answers that are the same in every API.
+//! The response type and response helpers shared by all APIs.
 
 pub(crate) mod stream_error;
 
@@ -11,15 +11,15 @@ const OBJECT_CAPACITY: usize = 768;
 
 pub(crate) type Reply = Response<Body>;
 
-/// Makes the answer for an error from status and message. Each API has its own format for errors.
+/// Builds an error response from a status and a message, in an API's own error format.
 pub(crate) type ErrorForm = fn(StatusCode, &str) -> Reply;
 
-/// Makes an answer with one JSON object and a line end.
+/// Builds a response with one JSON object and a line ending.
 pub(crate) fn object<T: serde::Serialize>(status: StatusCode, value: &T) -> Reply {
     let mut line = Vec::with_capacity(OBJECT_CAPACITY);
     let status = match json::to_line(value, &mut line) {
         Ok(()) => status,
-        // This cannot happen with the structs of the APIs.
+        // Serializing the API types cannot fail.
         Err(_) => StatusCode::INTERNAL_SERVER_ERROR,
     };
     let mut response = Response::new(Body::from(line));

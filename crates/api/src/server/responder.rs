@@ -1,4 +1,4 @@
-//! Handles what all requests have in common: bodies, access log, metrics and traces.
+//! Request handling common to all APIs: body reading, access log, metrics and traces.
 
 pub(crate) mod http_metrics;
 mod reply_body;
@@ -87,7 +87,7 @@ impl Responder {
     }
 }
 
-/// Says whether the client's header `TE` lists `trailers`. For other clients the HTTP layer drops all trailers.
+/// Returns whether the client's header `TE` lists `trailers`. For other clients hyper drops all trailers.
 fn accepts_trailers(headers: &HeaderMap) -> bool {
     let lists = headers.get_all(header::TE).iter().filter_map(|value| value.to_str().ok());
     lists.flat_map(|list| list.split(',')).any(|token| token.trim().eq_ignore_ascii_case("trailers"))

@@ -13,14 +13,15 @@ use tower_service::Service as _;
 
 pub(crate) struct Routes {
     router: Router,
-    /// The endpoints whose needs are not the default.
+    /// Method, path and requirements of each endpoint with non-default `Needs`.
     needs: Vec<(Method, &'static str, Needs)>,
-    /// Prefixes of the paths whose answers come from the pinset.
+    /// Path prefixes of the endpoints that read the pinset.
     pinset: Vec<&'static str>,
 }
 
 impl Routes {
-    /// Makes routes from a table. Its handlers share the state `shared`; `error` makes the answer for unknown paths.
+    /// Creates routes from a table. Its handlers share the state `shared`; `error` makes the response for unknown
+    /// paths.
     pub(crate) fn new<S: Shared>(table: Vec<Route<S>>, shared: S, error: ErrorForm) -> Self {
         let (mut router, mut needs, mut pinset) = (Router::new(), Vec::new(), Vec::new());
         for Route { path, endpoints, shows_pinset } in table {
@@ -39,12 +40,12 @@ impl Routes {
         Self { router, needs, pinset }
     }
 
-    /// Returns what the endpoint of a request needs.
+    /// Looks up the `Needs` of the endpoint that matches a request.
     pub(crate) fn needs(&self, head: &Parts) -> Needs {
         let path = head.uri.path();
         let is_endpoint = |(method, route, needs): &&(Method, &str, Needs)| {
-            // `curl -T` uploads with PUT, which must get a 405. Treat its body like that of an upload by POST.
-            // Otherwise the server would read and discard the body, and answer 413 if it is large.
+            // `curl -T` uploads with PUT, which should get a 405. Treat the body as streamed, as for POST; otherwise
+            // the server would try to drain it and respond with 413 if it is large.
             let is_put = head.method == Method::PUT && needs.body == BodyUse::Streamed;
             (*method == head.method || is_put) && fits(route, path)
         };
@@ -54,8 +55,8 @@ impl Routes {
     }
 
     pub(crate) async fn answer(&self, mut request: Request<Body>) -> Reply {
-        // The framework answers HEAD with the GET handlers, but Go IPFS Cluster answers 405. So turn HEAD into TRACE,
-        // which no route has: the answer is then 405.
+        // axum routes HEAD to the GET handler, but Go IPFS Cluster responds with 405. Force a 405 by rewriting the
+        // method to TRACE, which no route supports.
         if request.method() == Method::HEAD {
             *request.method_mut() = Method::TRACE;
         }
@@ -67,7 +68,7 @@ impl Routes {
     }
 }
 
-/// Says whether a path matches the pattern of a route, by the rules of the router.
+/// Returns whether a path matches the pattern of a route, by the rules of the router.
 fn fits(route: &str, path: &str) -> bool {
     let mut segments = path.split('/');
     for part in route.split('/') {
@@ -82,7 +83,7 @@ fn fits(route: &str, path: &str) -> bool {
     segments.next().is_none()
 }
 
-/// Removes HEAD from the header `Allow`, to which the framework adds it.
+/// Removes the HEAD method that axum adds to the `Allow` header.
 fn without_head(mut reply: Reply) -> Reply {
     let allowed = reply.headers().get(header::ALLOW).and_then(|list| list.to_str().ok()).unwrap_or_default();
     let rest: Vec<&str> = allowed.split(',').filter(|method| !matches!(*method, "" | "HEAD")).collect();

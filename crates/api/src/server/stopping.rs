@@ -1,13 +1,12 @@
-//! Tells connections and endpoints that the server stops.
+//! The shutdown signal for connections and endpoints.
 
 use tokio::sync::watch;
 
-/// Tells its holder when the server stops. Endpoints whose answers have no end find one among the extensions of a
-/// request.
+/// The receiving half of the shutdown signal. Endpoints that stream indefinitely get it as a request extension.
 #[derive(Debug, Clone)]
 pub(crate) struct Stopping(watch::Receiver<bool>);
 
-/// Tells every [`Stopping`] that the server stops, at the latest when this `Stop` is dropped.
+/// The sending half of the shutdown signal. Dropping it also notifies every [`Stopping`].
 #[derive(Debug)]
 pub(crate) struct Stop(watch::Sender<bool>);
 
@@ -18,7 +17,7 @@ impl Stop {
 }
 
 impl Stopping {
-    /// Makes a `Stop`, and a `Stopping` that it notifies.
+    /// Creates a `Stop`, and a `Stopping` that it notifies.
     pub(crate) fn new() -> (Stop, Self) {
         let (stop, stopping) = watch::channel(false);
         (Stop(stop), Self(stopping))

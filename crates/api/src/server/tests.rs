@@ -1,4 +1,4 @@
-//! A minimal API, to show that a server needs nothing else from one.
+//! Tests the server with a minimal `HttpApi`, to show that it does not depend on any particular API.
 
 use super::*;
 use admission::Admission;
@@ -24,7 +24,7 @@ struct Echo {
     routes: Routes,
 }
 
-/// Makes errors in another form than the REST API.
+/// Builds an error response in a format that differs from the REST API's.
 fn error(status: StatusCode, message: &str) -> Reply {
     reply::object(status, &[message])
 }

@@ -30,7 +30,7 @@ const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 pub(crate) struct Tls {
     name: ApiName,
     files: TlsFiles,
-    /// State of the files when they were loaded.
+    /// Metadata of the certificate and key files at load time, used to detect changes.
     read: FileStates,
     served: Arc<Served>,
     acceptor: TlsAcceptor,
@@ -42,7 +42,7 @@ impl Tls {
     /// # Errors
     /// When a file cannot be read, or certificate and key do not match.
     pub(crate) fn load(name: ApiName, files: TlsFiles) -> Result<Self, TlsError> {
-        // Get the state before the content. Otherwise a change in between would never be noticed.
+        // Stat the files before reading them. In the opposite order, a change between the two steps would go unnoticed.
         let read = files.states();
         let served = Arc::new(Served(ArcSwap::from_pointee(files.load(name)?)));
         let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -81,7 +81,7 @@ impl Tls {
                     api_name::log!(self.name, info, file = %self.files.cert.display(), "now using the new certificate");
                 }
                 Ok(Err(error)) => {
-                    // Try to read the files again even if they do not change: the reason for the failure may go away.
+                    // Read errors may be transient, so retry even if the files do not change.
                     if matches!(error, TlsError::Read { .. }) {
                         settled = before;
                     }

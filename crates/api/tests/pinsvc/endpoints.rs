@@ -20,11 +20,11 @@ async fn a_pin_is_requested_found_and_removed() {
     assert_eq!((made.status, made.header("content-type")), (202, Some("application/json")));
     let made = made.json();
     assert_eq!((&made["requestid"], &made["status"], &made["pin"]), (&json!(id), &json!("queued"), &body));
-    // Only the daemon of the peer that is to hold the pin: that of the other peer would not fetch the content.
+    // `delegates` lists only the allocated peer's IPFS daemon, since no other daemon will fetch the content.
     assert_eq!(made["delegates"], json!(["/dns4/1.example/tcp/4001"]));
     assert!(made["created"].as_str().unwrap().starts_with("2026-01-31T10:20:30."), "{made}");
 
-    // The pin is found although no peer reports on it yet.
+    // The pin can be looked up before any peer reports a status for it.
     let found = server.send(&format!("GET /pins/{id}"), &[]).await;
     assert_eq!((found.status, found.json()), (200, made.clone()));
     for (status, word) in [(TrackerStatus::Pinning, "pinning"), (TrackerStatus::Pinned, "pinned")] {

@@ -29,7 +29,7 @@ async fn page(server: &TestServer, query: &str) -> Page {
     Page { count: body["count"].as_u64().unwrap(), ids: texts("requestid"), created: texts("created") }
 }
 
-/// Reads all pages as a client does. `cut` shortens times to the precision of the client's clock.
+/// Paginates through all results. `cut` truncates each `before` timestamp, to simulate a client with lower precision.
 async fn all_pages(server: &TestServer, query: &str, cut: fn(&str) -> String) -> Vec<String> {
     let (mut all, mut before) = (Vec::new(), String::new());
     loop {
@@ -58,7 +58,7 @@ async fn pages_have_every_pin_once_although_many_are_made_in_a_second() {
     const PINS: usize = 120;
     let server = TestServer::start().await;
     for number in 0..PINS {
-        // Some pins have no time of creation.
+        // Some pins have no creation time.
         let seconds = (number % 10 != 0).then_some(NOW + number as u64 / 40);
         server.pinset.add(cid(number), &format!("pin {number}"), seconds, Pinned);
     }
@@ -74,7 +74,7 @@ async fn pages_have_every_pin_once_although_many_are_made_in_a_second() {
             assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), PINS, "{query}");
         }
     }
-    // Newer pins do not change the pages that follow.
+    // Adding a newer pin during pagination does not affect the later pages.
     let second = page(&server, &format!("before={}", first.created[9])).await;
     server.pinset.add(cid(PINS), "", Some(NOW + 100), Pinned);
     let again = page(&server, &format!("before={}", first.created[9])).await;
@@ -95,7 +95,7 @@ async fn the_cost_of_the_first_page_does_not_depend_on_the_number_of_pins() {
 async fn lists_can_be_restricted_to_statuses() {
     let server = TestServer::start().await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    // All pins are new, and no peer reports on the last one yet.
+    // All pins were just created. `Unpinned` simulates a pin that has not reached its allocated peer yet.
     let statuses: [(TrackerStatus, usize); 5] =
         [(Pinned, 40), (PinQueued, 30), (Pinning, 20), (PinError, 15), (Unpinned, 1)];
     let mut number = 0;

@@ -27,7 +27,7 @@ use std::{
     },
 };
 
-/// The time of creation of new pins.
+/// The creation time of new pins.
 pub(crate) const NOW: u64 = 1_769_854_830;
 
 /// The cluster. It has two peers, and the first one holds every pin.
@@ -36,17 +36,17 @@ pub(crate) struct Pinset {
     pins: Mutex<BTreeMap<PinKey, (Pin, TrackerStatus)>>,
     /// Whether the peer reports that its pinset is not ready to be read.
     pub(crate) is_unready: AtomicBool,
-    /// How many pins searches have read.
+    /// Total number of pins returned by `search_pins`.
     pub(crate) read: AtomicUsize,
 }
 
-/// Makes a CID from a number. The CID includes its content (identity hash).
+/// Creates a CID from a number. The CID includes its content (identity hash).
 pub(crate) fn cid(number: usize) -> Cid {
     let text = format!("{number:08}");
     Cid::new_v1(0x55, multihash::Multihash::wrap(0, text.as_bytes()).unwrap())
 }
 
-/// Makes a peer ID from one byte.
+/// Creates a peer ID from one byte.
 fn peer(seed: u8) -> PeerId {
     PeerId::from_multihash(multihash::Multihash::wrap(0, &[8, 1, 18, 4, seed, seed, seed, seed]).unwrap())
         .unwrap()
@@ -106,7 +106,7 @@ impl ClusterApi for Pinset {
         }
         pin.allocations = vec![peer(1)];
         pin.timestamp = Some(UnixSeconds(NOW));
-        // The peer that is to hold the pin does not know it yet.
+        // Start as `Unpinned`, as if the allocated peer had not received the pin yet.
         self.put(pin.clone(), TrackerStatus::Unpinned);
         Box::pin(async { Ok((pin, Etag::of(b""))) })
     }
@@ -168,7 +168,7 @@ impl ClusterApi for Pinset {
 }
 
 impl BrowseApi for Pinset {
-    /// A position is the number of results before it.
+    /// In this fake, the pagination position is an offset into the results.
     fn search_pins(
         &self,
         search: PinSearch,
@@ -183,7 +183,7 @@ impl BrowseApi for Pinset {
             found.sort_by_key(|pin| std::cmp::Reverse((pin.timestamp, pin.key())));
         }
         let start = after.map_or(0, |after| usize::from_be_bytes(after.try_into().unwrap()));
-        // Return shorter pages than requested, which `search_pins` may do.
+        // Return short pages on purpose: the contract of `search_pins` allows it, so callers must cope.
         let end = found.len().min(start + limit.min(7));
         self.read.fetch_add(end - start, Relaxed);
         let next = (end < found.len()).then(|| end.to_be_bytes().to_vec());

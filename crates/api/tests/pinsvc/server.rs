@@ -48,7 +48,7 @@ impl TestServer {
     }
 }
 
-/// Asserts an error object whose details begin with `details`.
+/// Asserts that `answer` is an error with the given status and reason, and that its details start with `details`.
 #[track_caller]
 pub(crate) fn is_error(answer: &Answer, status: u16, reason: &str, details: &str) {
     assert_eq!(answer.status, status, "{answer:?}");

@@ -1,4 +1,4 @@
-//! A fake IPFS daemon. It gives the answer that the test sets, and records the requests.
+//! A fake IPFS daemon that returns a canned response and records the requests.
 
 use std::{
     net::SocketAddr,
@@ -37,7 +37,7 @@ impl Daemon {
         Self { address, requests }
     }
 
-    /// Returns the requests since the last call.
+    /// Returns and clears the recorded requests.
     pub(crate) fn requests(&self) -> Vec<String> {
         std::mem::take(&mut self.requests.lock().unwrap())
     }

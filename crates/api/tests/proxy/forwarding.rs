@@ -44,7 +44,7 @@ async fn if_the_daemon_is_down_only_forwarded_calls_fail() {
     })
     .await;
     is_error(&proxy.post("version").await, 502, "cannot reach the IPFS daemon at /ip4/127.0.0.1/tcp/1: ");
-    // Calls that the cluster answers still work.
+    // Intercepted calls still work while the daemon is down.
     assert_eq!(proxy.post("pin/ls").await.body, "{\"Keys\":{}}\n");
 }
 

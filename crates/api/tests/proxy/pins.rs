@@ -1,4 +1,4 @@
-//! Calls that the cluster answers.
+//! Tests of the RPC calls that the proxy intercepts.
 
 use crate::{
     fake_api::{CID, FAILING, RESOLVED, peer},

@@ -18,7 +18,7 @@ pub(crate) struct TestProxy {
 }
 
 impl TestProxy {
-    /// Starts a proxy for a daemon that gives every request the same answer.
+    /// Starts a proxy for a daemon that gives every request the same response.
     pub(crate) async fn before(answer: &'static str) -> Self {
         Self::with(answer, |_| ()).await
     }
@@ -66,7 +66,7 @@ pub(crate) fn ann() -> Option<Credentials> {
     Some(Credentials::new([("ann".to_owned(), "secret".to_owned())]))
 }
 
-/// Asserts an error object in Kubo's form whose message begins with `message`.
+/// Asserts that `answer` is a Kubo-style error with the given status, whose text starts with `message`.
 #[track_caller]
 pub(crate) fn is_error(answer: &Answer, status: u16, message: &str) {
     assert_eq!(answer.status, status, "{answer:?}");

@@ -15,7 +15,7 @@ use cluster_core::ports::{
 use std::net::SocketAddr;
 use tokio::io::AsyncWriteExt;
 
-/// Makes the head of an upload. The boundary is taken from the first line of the form.
+/// Builds the request line and headers for uploading `form`, taking the boundary from its first line.
 fn head(query: &str, form: &str, version: &str, length: usize) -> String {
     let first = form.lines().next().unwrap();
     let boundary = first.strip_prefix("--").unwrap().trim_end_matches("--");
@@ -143,7 +143,7 @@ async fn failed_uploads_have_their_status() {
     let truncated = "the upload ends before the last boundary";
     upload(server.address, "", half).await.is_error(400, truncated);
     upload(server.address, "?stream-channels=false", half).await.is_error(400, truncated);
-    // After the first line the error is in the trailer.
+    // Once the first response line has been sent, errors are reported in the trailer.
     let late = upload(server.address, "", &form[..form.len() - 10]).await;
     assert_eq!((late.status, late.body.lines().count()), (200, 2));
     assert_eq!(late.trailer("x-stream-error"), [truncated]);
@@ -171,7 +171,7 @@ async fn http_1_0_and_expect_100_continue_work() {
     assert_eq!((answer.status, answer.body.lines().count()), (200, 2));
 }
 
-/// Many clients read nothing until they have sent everything.
+/// Many clients do not read the response until they have sent the whole request.
 #[tokio::test]
 async fn an_upload_continues_while_the_client_does_not_read() {
     const ENTRIES: usize = 60_000;

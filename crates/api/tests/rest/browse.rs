@@ -33,7 +33,7 @@ async fn a_cursor_leads_to_the_next_page() {
         let other = server.send(&format!("GET {path}{with}name=x&cursor={cursor}"), &[]).await;
         other.is_error(400, "the cursor belongs to another search or filter: start again without a cursor");
     }
-    // A cursor of the list of this peer is not valid for the list of all peers.
+    // A cursor from a `local=true` listing is not valid for the cluster-wide listing.
     let local = server.send("GET /pins?local=true&limit=1", &[]).await;
     let cursor = local.header("x-next-cursor").unwrap();
     server

@@ -121,7 +121,7 @@ async fn the_server_sends_100_continue_before_the_answer() {
     let answer = read_until(&mut stream, "\"code\":200").await;
     assert!(answer.starts_with("HTTP/1.1 200 OK\r\n"), "{answer}");
 
-    // A client that waits for the head of the answer before it sends anything gets that head.
+    // The server must not deadlock with a client that waits for the response headers before sending its body.
     let mut stream = connect(server.address).await;
     stream.write_all(WITH_EXPECT).await.unwrap();
     read_until(&mut stream, "HTTP/1.1 200 OK\r\n").await;
@@ -131,7 +131,7 @@ async fn the_server_sends_100_continue_before_the_answer() {
 
 #[tokio::test]
 async fn a_client_that_is_still_sending_gets_the_refusal() {
-    /// More than the system's buffers hold.
+    /// A body size that exceeds the kernel's socket buffers.
     const LARGE: usize = 12 << 20;
     let mut config = config();
     config.credentials = Some(Credentials::new([("ann".to_owned(), "secret".to_owned())]));
@@ -139,12 +139,12 @@ async fn a_client_that_is_still_sending_gets_the_refusal() {
     let long = "x".repeat(LARGE);
     let refused = send_with_body(server.address, "POST /pins", &long).await;
     refused.is_error(401, "unauthorized: no auth provided");
-    // The same with a connection that the client wants to use again.
+    // A keep-alive client also gets the 401, along with `Connection: close`.
     let mut stream = connect(server.address).await;
     stream.write_all(CHUNKED).await.unwrap();
     let answer = read_until(&mut stream, "}\n").await;
     assert!(answer.starts_with("HTTP/1.1 401 ") && answer.contains("\r\nConnection: close\r\n"), "{answer}");
-    // The same with a client that waits for `100 Continue` and has sent nothing.
+    // A client that is waiting for `100 Continue` also gets the 401.
     let mut stream = connect(server.address).await;
     stream.write_all(WITH_EXPECT).await.unwrap();
     let answer = String::from_utf8(read_all(&mut stream).await).unwrap();

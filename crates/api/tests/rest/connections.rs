@@ -167,8 +167,7 @@ async fn slow_heads_and_idle_connections_are_closed() {
     for start in ["", "GET /ver", "GET /version HTTP/1.1\r\nHost: x\r\n"] {
         assert_eq!(exchange(server.address, start.as_bytes()).await, "", "{start}");
     }
-    // Between requests the time limit for heads does not apply. It starts again with the first byte of the next
-    // request.
+    // The header timeout does not run between requests. It restarts at the first byte of the next request.
     let mut stream = connect(server.address).await;
     stream.write_all(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     read_until(&mut stream, "}\n").await;
@@ -196,7 +195,7 @@ async fn a_client_that_reads_nothing_is_disconnected() {
     server.api.stream_pins(endless);
     let mut stream = connect(server.address).await;
     stream.write_all(b"GET /allocations HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
-    // Disconnecting drops the stream of pins, and with it the sender of this channel.
+    // When the server closes the connection, it drops the pin stream, which owns the sender for `noticed`.
     assert!(timeout(DEADLINE, noticed).await.expect("given up in time").is_err());
 }
 
@@ -253,7 +252,7 @@ async fn each_listener_has_its_own_limit_of_connections() {
 async fn a_slow_reader_gets_the_end_of_an_answer() {
     let limits = ConnectionLimits { idle_timeout: Some(SHORT), ..ConnectionLimits::default() };
     let api = Arc::new(FakeApi::default());
-    // This fits into the HTTP layer's buffer, but not into that of the connection.
+    // The response fits in hyper's write buffer, but not in the 64-byte duplex pipe.
     api.stream_pins(stream::iter([Ok(vec![Pin::new(CID.parse().unwrap()); 5])]));
     let (connections, incoming) = mpsc::channel(1);
     let streams = HttpStreams { name: "test".to_owned(), incoming: Mutex::new(incoming) };
@@ -262,7 +261,7 @@ async fn a_slow_reader_gets_the_end_of_an_answer() {
     let (mut client, served) = tokio::io::duplex(64);
     connections.send(Box::new(served)).await.unwrap();
     client.write_all(b"GET /allocations HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
-    // Wait until an idle connection, which is opened later, is closed for idleness.
+    // To be sure that the idle timeout has elapsed, open a second connection and wait for the server to close it.
     let (mut idle, served) = tokio::io::duplex(64);
     connections.send(Box::new(served)).await.unwrap();
     idle.write_all(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();

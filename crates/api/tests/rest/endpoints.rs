@@ -148,7 +148,7 @@ async fn malformed_cids_and_paths_are_bad_requests() {
         "GET /pins/recover",
         "POST /pins/ipfs/recover",
         "POST /pins/ipfs",
-        // The CID at the end must not be used.
+        // These segments end in a valid CID, but must still be rejected.
         "DELETE /pins/x%2Fipfs%2Fbafkqaaa",
         "GET /pins/x%2Fipfs%2Fbafkqaaa",
     ] {
@@ -168,7 +168,7 @@ async fn malformed_cids_and_paths_are_bad_requests() {
     assert!(server.api.calls().is_empty());
 }
 
-/// A failure, and the status and text of its answer.
+/// The error to inject, and the expected response status and message.
 type Case = (fn() -> ApiError, u16, &'static str);
 
 #[tokio::test]
@@ -230,7 +230,7 @@ async fn each_failure_has_its_status_and_text() {
             assert_eq!(answer.header("retry-after"), (status == 429).then_some("1"));
         }
     }
-    // Texts are escaped as Go escapes them.
+    // Error messages are HTML-escaped as by Go's `encoding/json`.
     server.api.fail_with(|| ApiError::Submit(SubmitError::Busy { cause: "<&>".to_owned() }));
     let answer = server.send(&format!("POST /pins/{CID}"), &[]).await;
     assert_eq!(answer.body, "{\"code\":429,\"message\":\"\\u003c\\u0026\\u003e\"}\n");

@@ -1,4 +1,4 @@
-//! A fake peer behind the API. It records the calls of the API and gives the answers that the test sets.
+//! A fake `ClusterApi` that records calls and returns results set by the test.
 
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
@@ -31,7 +31,7 @@ use std::sync::{
 pub(crate) const CID: &str = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
 /// The CID that paths resolve to.
 pub(crate) const RESOLVED: &str = "bafkqaaa";
-/// A CID whose status always fails.
+/// A CID for which status lookups always fail.
 pub(crate) const FAILING: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
 type Pages<T> = Mutex<Option<BoxStream<'static, Result<Vec<T>, ApiError>>>>;
@@ -58,7 +58,7 @@ impl FakeApi {
         *self.failure.lock().unwrap() = Some(failure);
     }
 
-    /// Sets what the next listing of the pinset streams.
+    /// Sets the pages that the next pinset listing returns.
     pub(crate) fn stream_pins(
         &self,
         pages: impl futures_util::Stream<Item = Result<Vec<Pin>, ApiError>> + Send + 'static,
@@ -66,7 +66,7 @@ impl FakeApi {
         *self.pins.lock().unwrap() = Some(pages.boxed());
     }
 
-    /// Sets what the next listing of statuses streams.
+    /// Sets the pages that the next status listing returns.
     pub(crate) fn stream_statuses(&self, pages: Vec<Result<Vec<GlobalPinStatus>, ApiError>>) {
         *self.statuses.lock().unwrap() = Some(stream::iter(pages).boxed());
     }
@@ -76,7 +76,7 @@ impl FakeApi {
         *self.garbage.lock().unwrap() = outcomes;
     }
 
-    /// Sets the metrics. Each also has an alert.
+    /// Sets the metrics to return. The fake also reports one alert per metric.
     pub(crate) fn set_metrics(&self, metrics: Vec<Metric>) {
         *self.metrics.lock().unwrap() = metrics;
     }
@@ -96,7 +96,7 @@ impl FakeApi {
         self.events_are_endless.store(true, Relaxed);
     }
 
-    /// Returns the calls since the last time this was called.
+    /// Returns and clears the recorded calls.
     pub(crate) fn calls(&self) -> Vec<String> {
         std::mem::take(&mut self.calls.lock().unwrap())
     }
@@ -111,8 +111,7 @@ impl FakeApi {
         self.add_wish.lock().unwrap().take().expect("content was added")
     }
 
-    /// Returns the pieces that were added since the last time this was called. The bytes of a file are joined to one
-    /// piece.
+    /// Returns and clears the recorded upload pieces. Each file's content is merged into one piece.
     pub(crate) fn added(&self) -> Vec<AddPiece> {
         std::mem::take(&mut self.added.lock().unwrap())
     }
@@ -123,7 +122,7 @@ impl FakeApi {
     }
 }
 
-/// Makes a peer ID from one byte. It is the same in every run.
+/// Creates a peer ID from one byte. It is the same in every run.
 pub(crate) fn peer(seed: u8) -> PeerId {
     let hash = multihash::Multihash::wrap(0, &[8, 1, 18, 4, seed, seed, seed, seed]).unwrap();
     PeerId::from_multihash(hash).unwrap()
@@ -278,7 +277,7 @@ impl MembershipApi for FakeApi {
 /// The pins that every search finds, with their positions. Two of them fit on a page.
 const FOUND: [(&str, u8); 3] = [(CID, 0), (RESOLVED, 1), (FAILING, 2)];
 
-/// Returns the page after a position, which is one byte.
+/// Returns the next page of `FOUND`. `after` is the one-byte index of the last entry already returned.
 fn found(after: Option<Vec<u8>>, limit: usize) -> (Vec<Cid>, Option<Vec<u8>>) {
     let start = after.map_or(0, |after| usize::from(after[0]) + 1);
     let page: Vec<_> = FOUND.iter().skip(start).take(limit.min(2)).collect();

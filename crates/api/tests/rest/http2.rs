@@ -1,4 +1,4 @@
-//! HTTP/2 without TLS, with hand-made frames: limits for clients that do not accept answers.
+//! Tests the limits on HTTP/2 clients that stop reading responses, using hand-built frames without TLS.
 
 use crate::{
     raw_client::{DEADLINE, connect},
@@ -19,9 +19,9 @@ const SETTINGS: u8 = 4;
 const PING: u8 = 6;
 const END_STREAM_AND_HEADERS: u8 = 5;
 
-/// `:method GET`, `:scheme http`, `:path /`, from the static table.
+/// HPACK encoding of `:method GET`, `:scheme http`, `:path /`, using the static table.
 const GET_NOTHING: &[u8] = b"\x82\x86\x84";
-/// The same with `:path /events`.
+/// Like `GET_NOTHING`, but with `:path /events`.
 const GET_EVENTS: &[u8] = b"\x82\x86\x04\x07/events";
 /// Settings with `SETTINGS_INITIAL_WINDOW_SIZE` 0: the server may not send any part of a body.
 const NO_WINDOW: &[u8] = &[0, 4, 0, 0, 0, 0];
@@ -70,7 +70,7 @@ async fn a_client_that_waits_for_events_stays_connected() {
     server.api.make_events_endless();
     let mut stream = begin(&server, &[], GET_EVENTS).await;
     read_until(&mut stream, b"\"quiet\"").await;
-    // Wait until another client, which connects later and accepts no answer, is disconnected.
+    // To be sure that the write timeout has elapsed, connect a stalled client and wait for the server to drop it.
     closed(&mut begin(&server, NO_WINDOW, GET_NOTHING).await).await;
     stream.write_all(&frame(PING, 0, 0, b"12345678")).await.unwrap();
     read_until(&mut stream, &frame(PING, 1, 0, b"12345678")).await;

@@ -95,7 +95,7 @@ async fn a_large_body_is_refused_before_it_is_read() {
     let text = read_until(&mut stream, refusal).await;
     assert!(text.starts_with("HTTP/1.1 413 "), "{text}");
 
-    // Without a length the server notices only while it reads.
+    // Without `Content-Length`, the server only detects the oversized body while reading it.
     let mut stream = connect(server.address).await;
     stream.write_all(b"POST /peers HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n").await.unwrap();
     stream.write_all(format!("10001\r\n{}\r\n0\r\n\r\n", "x".repeat(65537)).as_bytes()).await.unwrap();
@@ -107,7 +107,7 @@ async fn a_large_body_is_refused_before_it_is_read() {
     assert_eq!(server.api.calls().len(), 1);
 }
 
-/// A failure, and the status and text of its answer.
+/// The error to inject, and the expected response status and message.
 type Case = (fn() -> ApiError, u16, String);
 
 #[tokio::test]

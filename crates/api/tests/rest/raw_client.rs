@@ -35,7 +35,7 @@ impl Answer {
         values(&self.trailers, name)
     }
 
-    /// Asserts an error object with the status of the answer.
+    /// Asserts that this is a JSON error response with the given status and message.
     #[track_caller]
     pub(crate) fn is_error(&self, status: u16, message: &str) {
         assert_eq!(self.status, status, "{self:?}");
@@ -97,7 +97,7 @@ pub(crate) async fn send_with_body(address: SocketAddr, line: &str, body: &str) 
     parse(&exchange(address, (head + body).as_bytes()).await)
 }
 
-/// Parses one whole answer.
+/// Parses one whole response.
 #[track_caller]
 pub(crate) fn parse(text: &str) -> Answer {
     let (head, rest) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {text:?}"));

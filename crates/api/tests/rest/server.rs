@@ -43,12 +43,12 @@ impl TestServer {
         Self { address, api, stop: Some(stop), serving }
     }
 
-    /// Sends one request, `METHOD /path`, with extra header lines, and reads the answer.
+    /// Sends one request, `METHOD /path`, with extra header lines, and reads the response.
     pub(crate) async fn send(&self, line: &str, headers: &[&str]) -> Answer {
         raw_client::send(self.address, line, headers).await
     }
 
-    /// Starts to stop the server. The returned task ends when it has stopped.
+    /// Initiates shutdown. The returned task completes once the server has stopped.
     pub(crate) fn stop(mut self) -> JoinHandle<()> {
         drop(self.stop.take());
         self.serving

@@ -1,4 +1,4 @@
-//! Stopping the server while requests without an end are running.
+//! Tests of server shutdown while never-ending requests are in flight.
 
 use crate::{
     fake_api::CID,
@@ -8,7 +8,7 @@ use crate::{
 use std::time::{Duration, Instant};
 use tokio::{io::AsyncWriteExt, time::timeout};
 
-/// Well below the time that running requests have to finish.
+/// Shorter than the server's shutdown grace period (`DRAIN_LIMIT`).
 const SOON: Duration = Duration::from_secs(4);
 
 #[tokio::test]
@@ -68,7 +68,7 @@ async fn an_incomplete_head_does_not_delay_the_stop() {
     let server = TestServer::start().await;
     let mut stream = connect(server.address).await;
     stream.write_all(b"GET /ver").await.unwrap();
-    // Give the server time to read it. There is no way to see when it has.
+    // Sleep to let the server read the partial request, since there is no event to wait for.
     tokio::time::sleep(Duration::from_millis(200)).await;
     let begin = Instant::now();
     timeout(DEADLINE, server.stop()).await.expect("stops in time").unwrap();

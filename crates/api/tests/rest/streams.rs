@@ -1,4 +1,4 @@
-//! Streamed answers (reference/rest-api.md#answers-and-errors): lines, chunks, trailers.
+//! Streamed responses (reference/rest-api.md#answers-and-errors): lines, chunks, trailers.
 
 use crate::{
     fake_api::{CID, FAILING, RESOLVED, status_of},
@@ -51,7 +51,7 @@ async fn clients_that_request_no_trailers_get_them_as_in_the_go_suite() {
         let errors = ["the peer is stopping", "pin is not part of the pinset"];
         assert_eq!(answer.trailer("x-stream-error"), errors, "{headers:?}");
     }
-    // Several answers on one connection: each is complete and has only its own trailers.
+    // Several responses on one connection: each is complete and has only its own trailers.
     server.api.stream_pins(fails());
     let mut stream = connect(server.address).await;
     stream.write_all(b"GET /allocations HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
@@ -75,7 +75,7 @@ async fn long_answers_to_slow_readers_end_with_trailers() {
     );
     let mut stream = connect(server.address).await;
     stream.write_all(b"GET /allocations HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
-    // By now the buffers of both sides are full.
+    // Read only the start of the long response at first, so that the socket buffers fill up.
     read_until(&mut stream, "HTTP/1.1 200 OK").await;
     tokio::task::yield_now().await;
     let rest = String::from_utf8(read_all(&mut stream).await).unwrap();

@@ -89,7 +89,7 @@ async fn send(mut stream: TlsStream<TcpStream>, line: &str) -> crate::raw_client
     parse(&String::from_utf8(bytes).unwrap())
 }
 
-/// Waits until the server uses a certificate.
+/// Waits until the server presents `certificate`.
 async fn until_served(address: SocketAddr, certificate: &CertificateDer<'static>) {
     let started = Instant::now();
     while secure(address, certificate, &[]).await.is_err() {

@@ -12,7 +12,7 @@ use std::io;
 pub struct AddOptions {
     /// Options for the pin of the root.
     pub pin: PinOptions,
-    /// How files and folders become blocks; the peer's defaults apply to what is not set.
+    /// Chunking and DAG layout options. Unset options use the peer's defaults.
     pub import: ImportChoices,
     /// Whether the upload is files and folders or a CAR file.
     pub format: AddFormat,
@@ -22,7 +22,7 @@ pub struct AddOptions {
     pub no_pin: bool,
     /// Whether everything is wrapped in a folder without a name.
     pub wrap: bool,
-    /// Whether the answer also says how much of each file was read.
+    /// Whether the response also says how much of each file was read.
     pub progress: bool,
     /// Whether permissions are stored with the content.
     pub preserve_mode: bool,
@@ -98,7 +98,7 @@ impl Client {
         Ok(Lines::new(body, host, request))
     }
 
-    /// Finds the first host that answers. A server that refuses the credentials does so here, before the upload starts.
+    /// Finds the first reachable host. This also catches invalid credentials before the upload starts.
     async fn answering_host(&self) -> Result<crate::Host, ClientError> {
         self.send(Call::new(Method::GET, "/version")).await.map(|answer| answer.host)
     }

@@ -1,5 +1,5 @@
-//! Searches, pages, totals and changes, which Go servers do not have. Those servers ignore the parameters of a search
-//! and return everything. They answer paths that they do not know, such as `/totals`, with code 404.
+//! Search, pagination, totals and events, which are extensions to the Go API. Go servers ignore search parameters and
+//! return everything, and respond with 404 to the new endpoints such as `/totals`.
 
 use super::{Call, Client, page::Page, pins::local};
 use crate::{ClientError, Lines, Scope};
@@ -7,10 +7,10 @@ use cluster_api_types::{BulkChange, BulkOutcome, Event, GlobalPinInfo, Pin, Time
 use http::Method;
 use std::collections::BTreeMap;
 
-/// Conditions of a search. Fields that are not set exclude no pin.
+/// Search filters. An unset field matches every pin.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Search {
-    /// What to find, separated by commas: types in a search for pins, statuses in a search for statuses.
+    /// Comma-separated pin types (when listing pins) or statuses (when listing statuses).
     pub filter: Option<String>,
     /// The exact name of the pin.
     pub name: Option<String>,
@@ -22,7 +22,7 @@ pub struct Search {
     pub created_from: Option<Timestamp>,
     /// Created before this time.
     pub created_before: Option<Timestamp>,
-    /// Sorts by the time of creation.
+    /// Sorts by the creation time.
     pub order: Option<Order>,
 }
 
@@ -36,8 +36,8 @@ pub enum Order {
 }
 
 impl Search {
-    /// Says whether a pin with this name, metadata and time of creation matches; `filter` and `order` are not
-    /// considered. Clients of Go servers use this to search, because those servers return every pin.
+    /// Returns whether a pin with this name, metadata and creation time matches, ignoring `filter` and `order`. Use
+    /// this for client-side filtering with Go servers, which return every pin.
     pub fn finds(&self, name: &str, metadata: Option<&BTreeMap<String, String>>, created: Timestamp) -> bool {
         let has = |(key, value): &(String, String)| metadata.and_then(|all| all.get(key)) == Some(value);
         self.name.as_ref().is_none_or(|wanted| wanted == name)
@@ -120,7 +120,7 @@ impl Client {
         self.page(searching("/pins", search, scope), limit, cursor).await
     }
 
-    /// Lists the pinset as it is at one moment (`GET /allocations?at-once=true`), sorted by CID.
+    /// Lists a consistent snapshot of the pinset (`GET /allocations?at-once=true`), sorted by CID.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -138,7 +138,7 @@ impl Client {
 
     /// Lists the changes after `cursor` (`GET /events`). Without a cursor only new changes are listed; with the cursor
     /// `oldest` the list starts at the oldest change that the peer keeps. With `follow` the stream does not end, but
-    /// waits for further changes. A cursor is valid only at the peer that gave it: see [`Client::only`].
+    /// waits for further changes. A cursor is valid only at the peer that issued it: see [`Client::only`].
     ///
     /// # Errors
     /// [`ClientError`]; code 410 when the peer no longer keeps the changes after the cursor.
@@ -159,7 +159,7 @@ impl Client {
         let mut body = Vec::new();
         for change in changes {
             let start = body.len();
-            // Writing these structs as JSON cannot fail. If it did, the line and its outcome would be missing.
+            // Serialization cannot fail, but discard the partial line just in case.
             if change.to_line(&mut body).is_err() {
                 body.truncate(start);
             }

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page<T> {
-    /// At most as many as requested. There may be fewer, even none, although another page follows.
+    /// The entries, up to the requested limit. A page may be short or empty even if more pages follow.
     pub entries: Vec<T>,
     /// The cursor of the next page; `None` at the end.
     pub next: Option<String>,

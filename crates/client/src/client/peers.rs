@@ -6,7 +6,7 @@ use cluster_api_types::{AddrText, Id, PeerAddBody, PeerText, Version};
 use http::Method;
 
 impl Client {
-    /// Returns what the peer reports about itself (`GET /id`).
+    /// Returns the contacted peer's identity (`GET /id`).
     ///
     /// # Errors
     /// [`ClientError`].
@@ -30,8 +30,8 @@ impl Client {
         self.stream(Call::new(Method::GET, "/peers")).await
     }
 
-    /// Adds a member and returns what it reports about itself (`POST /peers`). Addresses may end in `/p2p/<peer>`. Go
-    /// servers ignore all addresses.
+    /// Adds a member and returns its identity (`POST /peers`). Addresses may end in `/p2p/<peer>`. Go servers ignore
+    /// `addresses`.
     ///
     /// # Errors
     /// [`ClientError`]; code 500 when the contacted peer cannot reach the new member.
@@ -42,8 +42,8 @@ impl Client {
         self.object(Call::new(Method::POST, "/peers").json(&body)).await
     }
 
-    /// Gives a member a vote in Raft, or takes it away (`POST /peers/{peer}/promote` or `/demote`; not in Go IPFS
-    /// Cluster).
+    /// Promotes a Raft member to voter or demotes it to learner (`POST /peers/{peer}/promote` or `/demote`; not in Go
+    /// IPFS Cluster).
     ///
     /// # Errors
     /// [`ClientError`]; code 404 from a Go peer, 501 in a cluster without Raft.

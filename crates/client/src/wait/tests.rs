@@ -30,7 +30,7 @@ fn limits_and_remote_peers() {
     assert!(wait(S::Pinned, 9).look(&info(&[S::Pinned, S::Pinned])).is_enough());
     assert!(!wait(S::Unpinned, 0).look(&info(&[S::Unpinned, S::Remote])).is_enough());
     assert!(!wait(S::Pinned, 0).look(&info(&[])).is_enough());
-    // A limit above the number of peers that are to pin it could never be reached.
+    // The limit is capped at the number of allocated peers; otherwise the wait would never end.
     assert!(wait(S::Pinned, 3).look(&info(&[S::Pinned, S::Remote, S::Pinned])).is_enough());
     assert!(!wait(S::Pinned, 3).look(&info(&[S::Pinned, S::Remote, S::Pinning])).is_enough());
     assert!(!wait(S::Unpinned, 2).look(&info(&[S::Unpinned, S::Remote])).is_enough());

@@ -1,4 +1,4 @@
-//! Answers to uploads: a stream with one line for each added entry, or one array at the end.
+//! Responses to uploads: a stream with one line for each added entry, or one array at the end.
 
 use crate::{
     rest::{
@@ -14,20 +14,21 @@ use futures_util::{StreamExt, stream};
 use http::{HeaderName, HeaderValue, Response, StatusCode};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-/// How many reports on added entries may wait for the client; each has a few hundred bytes. If there are more, the
-/// upload pauses until the client reads. Many clients read nothing before they have sent everything. They cannot add
-/// more entries than this in one upload.
+/// Maximum number of buffered `AddReport`s (a few hundred bytes each). When the buffer is full, the upload stalls until
+/// the client reads. Many clients only read the response after sending the whole request, so for them this caps the
+/// number of entries per upload.
 const REPORTS_AHEAD: usize = 250_000;
 
-/// Longest answer that is one array, in bytes. If it gets longer, the upload fails with an error that says what to do.
+/// Maximum size in bytes of a non-streaming (JSON array) response. Exceeding it fails the upload.
 pub(crate) const WHOLE_LIMIT: usize = 128 << 20;
 
-/// Kubo's header that marks an answer as a stream.
+/// Kubo's header that marks a response as a stream.
 pub(crate) const CHUNKED_OUTPUT: HeaderName = HeaderName::from_static("x-chunked-output");
 
 pub(crate) type Reports = BoxStream<'static, Result<AddReport, ApiError>>;
 
-/// Adds the content in a task of its own, so that the upload continues while the client does not read the answer.
+/// Drives `reports` in a separate task and buffers them, so that the upload proceeds even if the client is not reading
+/// the response.
 pub(crate) fn read_ahead(mut reports: Reports, permit: OwnedSemaphorePermit) -> Reports {
     let (sender, mut ahead) = mpsc::channel(REPORTS_AHEAD);
     tokio::spawn(async move {
@@ -47,7 +48,7 @@ pub(crate) fn read_ahead(mut reports: Reports, permit: OwnedSemaphorePermit) -> 
     stream::poll_fn(move |context| ahead.poll_recv(context)).boxed()
 }
 
-/// Answers with one line for each report. If an error comes before the first report, the answer has its status.
+/// Streams one line per report. An error before the first report determines the HTTP status.
 pub(super) async fn streamed(reports: Reports, permit: OwnedSemaphorePermit) -> Reply {
     let pages = read_ahead(reports, permit).map(|report| report.map(|report| vec![report]));
     let mut reply = ndjson::answer(pages, |report, lines| push_line(&output(report), lines)).await;
@@ -57,7 +58,7 @@ pub(super) async fn streamed(reports: Reports, permit: OwnedSemaphorePermit) -> 
     reply
 }
 
-/// Answers with one array when everything is added, or with the error.
+/// Responds with one array when everything is added, or with the error.
 pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -> Reply {
     let mut array = Vec::new();
     while let Some(report) = reports.next().await {
@@ -67,7 +68,7 @@ pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -
         };
         array.push(if array.is_empty() { b'[' } else { b',' });
         push_line(&output(&report), &mut array);
-        // Remove the line end.
+        // Remove the line ending.
         array.pop();
         if array.len() > WHOLE_LIMIT {
             let text = "too many entries for one answer: remove stream-channels=false, or add the files in several requests";

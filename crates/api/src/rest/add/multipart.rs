@@ -1,6 +1,6 @@
-//! A streaming parser for multipart bodies. It buffers only the head of a part, or the bytes that arrived last.
+//! A streaming multipart parser. It buffers only the current part's headers or the most recent chunk of input.
 //!
-//! It is as tolerant as Go IPFS Cluster: it accepts line ends without carriage return, spaces after a boundary, and
+//! It is as tolerant as Go IPFS Cluster: it accepts line endings without carriage return, spaces after a boundary, and
 //! headers that continue on the next line.
 
 use super::part_head::PartHead;
@@ -8,11 +8,11 @@ use bytes::{Buf, Bytes, BytesMut};
 use http::{HeaderMap, header};
 use memchr::memmem::Finder;
 
-/// Longest head of a part, in bytes; a longer one is an error. A path of 4,096 bytes fits, even if the client sends it
-/// twice and escapes every byte.
+/// Maximum size of a part's headers, in bytes. Enough for a 4,096-byte path that is fully percent-encoded and sent
+/// twice.
 const HEAD_LIMIT: usize = 64 << 10;
 
-/// What the parser returns: for each part its head, its bytes and its end, and at last the end of the body.
+/// A parser event. Each part yields `Part`, any number of `Data`, and `PartEnd`. `End` follows the last part.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum MultipartEvent {
     Part(PartHead),
@@ -55,15 +55,15 @@ enum State {
 /// The parser. Add bytes with [`Multipart::push`], and get events with [`Multipart::next`].
 #[derive(Debug)]
 pub(crate) struct Multipart {
-    /// The text that ends a part: a line end, two dashes and the boundary. The line end is `\n` at first, and becomes
-    /// `\r\n` if that follows the first boundary.
+    /// Searches for the end of a part: a newline, `--` and the boundary. The newline is `\n`, or `\r\n` if the first
+    /// boundary line turns out to end in CRLF.
     delimiter: Finder<'static>,
     buffer: BytesMut,
     state: State,
 }
 
 impl Multipart {
-    /// Makes a parser for the body of a request, given its headers.
+    /// Creates a parser for the body of a request, given its headers.
     pub(crate) fn of(headers: &HeaderMap) -> Result<Self, MultipartError> {
         let value = headers.get(header::CONTENT_TYPE).map_or(&b""[..], |value| value.as_bytes());
         let kind = value.split(|byte| *byte == b';').next().unwrap_or_default().trim_ascii();
@@ -78,7 +78,7 @@ impl Multipart {
     }
 
     pub(crate) fn new(boundary: &[u8]) -> Self {
-        // The first boundary may be at the very start of the body, without a line end before it. So add one.
+        // Seed the buffer with a newline, so that the delimiter also matches a boundary at the very start of the body.
         let buffer = BytesMut::from(&b"\n"[..]);
         Self { delimiter: delimiter(b"\n", boundary), buffer, state: State::Preamble }
     }
@@ -130,7 +130,7 @@ impl Multipart {
         }
     }
 
-    /// Finds the next delimiter. Only a space, a line end or `--` may follow it; otherwise the bytes are content.
+    /// Finds the next delimiter. Only a space, a line ending or `--` may follow it; otherwise the bytes are content.
     fn find_delimiter(&self) -> Found {
         let needle = self.delimiter.needle();
         let mut from = 0;
@@ -147,8 +147,8 @@ impl Multipart {
         Found::Not { free: free.unwrap_or(self.buffer.len()) }
     }
 
-    /// Says whether the next boundary directly follows the head of a part. Some clients send empty parts like this,
-    /// without a line end before the boundary. `None` if more bytes are needed.
+    /// Returns whether the next boundary directly follows the head of a part. Some clients send empty parts like this,
+    /// without a line ending before the boundary. `None` if more bytes are needed.
     fn is_empty_part(&mut self) -> Option<bool> {
         let needle = self.delimiter.needle();
         let boundary = &needle[needle.iter().position(|byte| *byte == b'-').unwrap_or_default()..];
@@ -212,13 +212,13 @@ impl Multipart {
 
 enum Found {
     At(usize),
-    /// There is no delimiter yet. The first `free` bytes cannot be a part of one.
+    /// No delimiter was found. The first `free` bytes cannot belong to a delimiter and are safe to consume.
     Not {
         free: usize,
     },
 }
 
-/// Says whether a match is a boundary, which depends on the text `after` it; `None` if more bytes are needed.
+/// Checks the bytes following a delimiter match to tell a real boundary from content. `None` if more bytes are needed.
 fn ends_boundary(after: &[u8]) -> Option<bool> {
     match after {
         [b' ' | b'\t' | b'\r' | b'\n', ..] | [b'-', b'-', ..] => Some(true),

@@ -2,8 +2,8 @@
 
 use percent_encoding::percent_decode;
 
-/// Returns the parameters, with lower-case names. Extended ones such as `filename*` come first and lose the star, so
-/// that they take precedence over `filename`.
+/// Returns the parameters with lowercased names. An extended parameter such as `filename*` is renamed to `filename` and
+/// listed first, so that it takes precedence over the plain one.
 pub(crate) fn parameters(header: &[u8]) -> Vec<(String, Vec<u8>)> {
     let mut found: Vec<(String, Vec<u8>)> = Vec::new();
     let mut extended = Vec::new();
@@ -39,7 +39,7 @@ fn take_value(text: &[u8]) -> (Vec<u8>, &[u8]) {
     while let Some(byte) = quoted.get(at) {
         match (byte, quoted.get(at + 1)) {
             (b'"', _) => return (value, &quoted[at + 1..]),
-            // A backslash escapes only these two characters. Before others it is text, as in a Windows path.
+            // Only `"` and `\` can be escaped. Any other backslash is literal, as in a Windows path.
             (b'\\', Some(escaped @ (b'"' | b'\\'))) => {
                 value.push(*escaped);
                 at += 1;

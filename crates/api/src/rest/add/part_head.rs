@@ -1,9 +1,9 @@
-//! The head of a part: its kind, path, permissions and modification time.
+//! Parses the headers of a multipart part: entry kind, path, permissions and modification time.
 
 use super::parameters::parameters;
 use cluster_core::ports::add_api::EntryAttributes;
 
-/// The setuid, setgid and sticky bits: first in Go's encoding, which clients send, then in that of Unix.
+/// The setuid, setgid and sticky bits as (Go `FileMode`, Unix mode) pairs. Clients send the Go encoding.
 const GO_PERMISSIONS: [(u32, u32); 3] = [(1 << 23, 0o4000), (1 << 22, 0o2000), (1 << 20, 0o1000)];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -14,7 +14,7 @@ pub(crate) enum PartKind {
     Symlink,
 }
 
-/// What the head of a part says about the file, folder or link in it.
+/// The metadata of an uploaded file, folder or symlink, parsed from its multipart headers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct PartHead {
     pub(crate) kind: PartKind,
@@ -24,7 +24,7 @@ pub(crate) struct PartHead {
 }
 
 impl PartHead {
-    /// Parses a head. Defaults to a file without a name if headers are missing or unknown, as in Go IPFS Cluster.
+    /// Parses a part's headers. Missing or unknown headers yield an unnamed file, as in Go IPFS Cluster.
     pub(crate) fn parse(head: &[u8]) -> Self {
         let mut parsed = Self::default();
         for (name, value) in headers(head) {
@@ -66,8 +66,7 @@ fn headers(head: &[u8]) -> Vec<(&[u8], Vec<u8>)> {
     headers
 }
 
-/// Decodes a name that is escaped like a query, with `+` for a space. If a percent sign is not followed by two digits,
-/// returns the name unchanged.
+/// Percent-decodes a name, treating `+` as a space. Returns the name unchanged if it has an invalid escape.
 fn unescape(name: &[u8]) -> Vec<u8> {
     let mut plain = Vec::with_capacity(name.len());
     let mut rest = name;

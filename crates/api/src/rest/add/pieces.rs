@@ -24,8 +24,7 @@ pub(crate) struct KeptAttributes {
     pub(crate) mtime: bool,
 }
 
-/// Returns the pieces of a body as a stream, which reads only when it is polled. It fails if the client sends nothing
-/// for `silence`.
+/// Lazily parses `body` into a stream of pieces. The stream fails if the client is idle for longer than `silence`.
 pub(crate) fn pieces(
     body: Body,
     form: Multipart,
@@ -54,8 +53,7 @@ struct Reader {
 
 enum Part {
     File,
-    /// A symbolic link. The part's content is the path that the link leads to, which is known only at the end of the
-    /// part.
+    /// A symlink. The part's content is the link target, which is buffered until the part ends.
     Symlink {
         path: Vec<u8>,
         attributes: EntryAttributes,

@@ -11,14 +11,14 @@ use cluster_core::{
 };
 use http::StatusCode;
 
-/// Longest content that `inline` puts into a CID if the request sets no limit, in bytes.
+/// The default size limit in bytes for content inlined into a CID.
 const INLINE_LIMIT: usize = 32;
 
 #[derive(Debug, Clone)]
 pub(crate) struct AddQuery {
     pub(crate) wish: AddWish,
     pub(crate) kept: KeptAttributes,
-    /// Whether the answer is a stream while content is added, rather than one array at the end.
+    /// Whether to stream the results during the upload, rather than return one array at the end.
     pub(crate) is_streamed: bool,
 }
 

@@ -10,13 +10,13 @@ use std::time::Duration;
 /// Longest line, in bytes. The largest valid pin is shorter.
 const MAX_LINE: usize = 2 << 20;
 
-/// How many lines a group has at most. The changes of a group run concurrently and share batches of the store.
+/// Maximum number of lines per group. A group's changes run concurrently, so that the store can batch the writes.
 const GROUP_LINES: usize = 512;
 
 /// A group gets no more lines once it has this many bytes.
 const GROUP_BYTES: usize = 2 << 20;
 
-/// The number of a line with its content, or with the reason why it and all further lines were not read.
+/// A line number, and either the line's content or the error that stopped reading at that line.
 pub(super) type Line = (u64, Result<Vec<u8>, Unread>);
 
 /// Why the rest of a request was not read.
@@ -32,7 +32,7 @@ pub(super) enum Unread {
 }
 
 impl Unread {
-    /// Returns the HTTP status that a request with only one change would get for this error.
+    /// Returns the HTTP status code to report for this error in the line's outcome.
     pub(super) fn status(&self) -> StatusCode {
         match self {
             Self::TooLong | Self::Broken(_) => StatusCode::BAD_REQUEST,
@@ -47,7 +47,7 @@ pub(super) struct Lines {
     timeout: Duration,
     stopping: Stopping,
     buffer: BytesMut,
-    /// How many bytes at the start of the buffer were already searched for a line end.
+    /// How many bytes at the start of the buffer were already searched for a line ending.
     scanned: usize,
     number: u64,
     ended: bool,
@@ -68,8 +68,8 @@ impl Lines {
         }
     }
 
-    /// Waits for a line, and returns it with those that have already arrived, up to the limits of a group. Empty at the
-    /// end of the body.
+    /// Waits for one line, then adds any lines already received, up to `GROUP_LINES` and `GROUP_BYTES`. Returns an
+    /// empty group at the end of the body.
     pub(super) async fn group(&mut self) -> Vec<Line> {
         let mut group: Vec<Line> = self.next().await.into_iter().collect();
         let size = |(_, line): &Line| line.as_ref().map_or(0, Vec::len);
@@ -87,7 +87,7 @@ impl Lines {
     /// # Cancel safety
     /// Nothing is lost when the future is dropped.
     pub(super) async fn fill(&mut self) {
-        // Start the timeout only now: before, the client may have been waiting for the outcomes of earlier lines.
+        // The timeout covers only this read: time spent processing earlier lines must not count against the client.
         let read = tokio::select! {
             biased;
             () = self.stopping.begun() => Err(Unread::Stopping),
@@ -129,7 +129,7 @@ impl Lines {
         }
     }
 
-    /// Removes a complete line from the buffer. At the end of the body, the last line needs no line end.
+    /// Removes a complete line from the buffer. At the end of the body, the last line needs no line ending.
     fn take(&mut self) -> Option<Vec<u8>> {
         if let Some(end) = self.buffer[self.scanned..].iter().position(|byte| *byte == b'\n') {
             let line = self.buffer.split_to(self.scanned + end).to_vec();
@@ -163,7 +163,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// A body whose parts are sent one by one.
+    /// Returns a request body and a sender that feeds it chunk by chunk.
     fn parts() -> (mpsc::Sender<&'static str>, Body) {
         let (sender, receiver) = mpsc::channel(4);
         let parts = stream::unfold(receiver, async |mut receiver: mpsc::Receiver<_>| {
@@ -215,7 +215,7 @@ mod tests {
         sender.send("a\n").await.unwrap();
         assert_eq!(lines.group().await.len(), 1);
         tokio::time::sleep(2 * timeout).await;
-        // Send at the moment of the next read, not before it.
+        // Send only after the read has started, so that the reader has to wait and an expired timeout would fire.
         let (group, _) = tokio::join!(lines.group(), sender.send("b\n"));
         assert_eq!(group[0].1.as_deref().unwrap(), b"b");
         let late = lines.group().await;

@@ -1,5 +1,5 @@
-//! The headers `If-Match`, `If-None-Match: *` and `Idempotency-Key` of changes. Go IPFS Cluster does not have these
-//! headers. Without them, changes behave as in Go IPFS Cluster.
+//! The optional `If-Match`, `If-None-Match: *` and `Idempotency-Key` headers of pin and unpin requests. They are an
+//! extension to Go IPFS Cluster's API.
 
 use cluster_core::ports::consensus::{Etag, Precondition, RequestId};
 use http::{HeaderMap, HeaderName, HeaderValue, header};
@@ -13,7 +13,7 @@ pub(crate) struct Conditions {
 }
 
 impl Conditions {
-    /// Parses the headers. The error is the message of a 400.
+    /// Parses the headers. On error, returns the message for a 400 response.
     pub(crate) fn parse(headers: &HeaderMap) -> Result<Self, &'static str> {
         let precondition = match (headers.get(header::IF_MATCH), headers.get(header::IF_NONE_MATCH)) {
             (None, None) => Precondition::None,

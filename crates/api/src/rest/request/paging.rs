@@ -7,7 +7,7 @@ use data_encoding::BASE64URL_NOPAD;
 
 const MAX_LIMIT: usize = 1000;
 
-/// Why the parameters are not valid. The text is the message of a 400.
+/// An invalid query parameter. The error message is returned in a 400 response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum PagingError {
     #[error("limit must be a number from 1 to {MAX_LIMIT}")]
@@ -21,14 +21,14 @@ pub(crate) enum PagingError {
 /// The requested page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Paging {
-    /// How many entries it has at most.
+    /// Maximum number of entries on the page.
     pub(crate) limit: usize,
-    /// The position after which it starts; `None` for the first page.
+    /// The position to resume after; `None` for the first page.
     pub(crate) after: Option<Vec<u8>>,
 }
 
 impl Paging {
-    /// Says whether a query requests a single page.
+    /// Returns whether a query requests a single page.
     pub(crate) fn is_requested(query: &Query<'_>) -> bool {
         query.get("limit").is_some() || query.get("cursor").is_some()
     }

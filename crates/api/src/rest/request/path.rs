@@ -32,7 +32,7 @@ pub(crate) fn pin_key(uri: &Uri) -> Result<PinKey, Box<Reply>> {
     cid(uri).map(|cid| PinKey::from_cid(&cid))
 }
 
-/// Parses a CID. The error is a complete answer.
+/// Parses a CID. On failure, returns the error response to send.
 pub(crate) fn parse_cid(text: &str) -> Result<Cid, Box<Reply>> {
     cluster_core::parse_cid(text)
         .map_err(|error| Box::new(bad_request(&format!("error decoding Cid: {error}"))))

@@ -7,7 +7,7 @@ use cluster_core::{
     pinset::search::{PinSearch, SearchOrder},
 };
 
-/// Why the parameters are not valid. The text is the message of a 400.
+/// An invalid query parameter. The error message is returned in a 400 response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum PinSearchError {
     #[error("{name} must be a time such as 2026-01-31T12:00:00Z, not before 1970")]
@@ -23,7 +23,7 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
         let Some(text) = query.get(name) else { return Ok(None) };
         let time: Timestamp = text.parse().map_err(|_| PinSearchError::Time { name })?;
         let seconds = u64::try_from(time.unix_seconds()).map_err(|_| PinSearchError::Time { name })?;
-        // Pins are stored with whole seconds. So a time with a fraction selects the same pins as the next whole second.
+        // Pin timestamps are whole seconds, so rounding the bound up to a whole second selects the same pins.
         let up = u64::from(time.subsec_nanos() > 0);
         Ok(Some(UnixMillis(seconds.saturating_add(up).saturating_mul(1000))))
     };

@@ -27,7 +27,7 @@ impl<'a> Query<'a> {
         })
     }
 
-    /// Returns which peers a request concerns. Only the exact value `true` of `local` means this peer alone.
+    /// Returns `Scope::Local` if the query has exactly `local=true`, and `Scope::Cluster` otherwise.
     pub(crate) fn scope(&self) -> Scope {
         if self.get("local") == Some("true") { Scope::Local } else { Scope::Cluster }
     }

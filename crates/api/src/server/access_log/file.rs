@@ -13,14 +13,14 @@ use std::{
     time::Duration,
 };
 
-/// How long the first line waits for others, so that one write takes them all.
+/// How long to buffer lines, so that they can be batched into one write.
 const WAIT: Duration = Duration::from_millis(25);
 
 /// How many bytes of lines may wait to be written. If the disk is too slow, further lines are dropped and counted, so
 /// that requests never wait for the log.
 const ROOM: usize = 4 << 20;
 
-/// The file of an access log. Dropping it writes the lines that still wait.
+/// An access log file. Buffered lines are flushed on drop.
 #[derive(Debug)]
 pub(crate) struct AccessLogFile {
     shared: Arc<Shared>,
@@ -45,7 +45,7 @@ impl AccessLogFile {
     /// Opens the file, readable by everyone (mode 0644), and starts the thread that writes to it.
     ///
     /// # Errors
-    /// When the system refuses the file or the thread.
+    /// When the file cannot be opened or the thread cannot be spawned.
     pub(crate) fn open(name: ApiName, path: PathBuf) -> io::Result<Self> {
         let file = open(&path)?;
         let shared = Arc::<Shared>::default();
@@ -54,7 +54,7 @@ impl AccessLogFile {
         Ok(Self { shared, writer: Some(writer) })
     }
 
-    /// Adds a line, given without its line end.
+    /// Adds a line, given without its line ending.
     pub(crate) fn push(&self, line: &str) {
         let mut waiting = lock(&self.shared.waiting);
         if waiting.lines.len() + line.len() >= ROOM {

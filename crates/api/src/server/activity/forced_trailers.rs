@@ -1,8 +1,8 @@
 //! Trailers for clients that did not say `TE: trailers` (reference/rest-api.md#answers-and-errors).
 //!
-//! Go IPFS Cluster sends trailers to every client, and its own client does not request them. But our HTTP library drops
-//! trailers that were not requested. So this module inserts them into the bytes that the library writes, before the
-//! empty line that ends a chunked body.
+//! Go IPFS Cluster always sends trailers, and its client relies on them without sending `TE: trailers`. hyper drops
+//! trailers in that case, so this module splices them into hyper's output, before the blank line that ends a chunked
+//! body.
 
 use bytes::{Buf, Bytes};
 use std::{
@@ -13,18 +13,18 @@ use std::{
 };
 use tokio::io::AsyncWrite;
 
-/// The end of a chunked body to which the HTTP layer adds no trailers.
+/// The bytes with which hyper ends a chunked body that has no trailers.
 const LAST_CHUNK: &[u8] = b"0\r\n\r\n";
 
 /// Length of the empty line that follows the trailers.
 const EMPTY_LINE: usize = 2;
 
-/// Trailers that still have to be inserted into the current answer of a connection.
+/// Trailers that still have to be inserted into the current response of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct ForcedTrailers(Mutex<Option<Bytes>>);
 
 impl ForcedTrailers {
-    /// Removes trailers that an earlier answer left.
+    /// Discards any trailers left over from a previous response.
     pub(crate) fn clear(&self) {
         self.set(None);
     }
@@ -38,11 +38,10 @@ impl ForcedTrailers {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = lines;
     }
 
-    /// Returns the trailers if `bytes` ends with the end of a body. `bytes` must be all that the HTTP layer has to
-    /// write.
+    /// Returns the pending trailers if `bytes` ends with `LAST_CHUNK`. `bytes` must be hyper's entire write buffer.
     ///
-    /// Only answers with JSON lines have trailers, and such a line never looks like the last chunk. So data at the end
-    /// of `bytes` is not mistaken for the end of the body.
+    /// Body data cannot cause a false match: only NDJSON responses have trailers, and a JSON line never looks like the
+    /// last chunk.
     pub(crate) fn insertion(&self, bytes: &[u8]) -> Option<Insertion> {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.is_none() || !bytes.ends_with(LAST_CHUNK) {
@@ -52,23 +51,23 @@ impl ForcedTrailers {
     }
 }
 
-/// Trailers that are being inserted into the bytes of the HTTP layer.
+/// The progress of splicing trailers into hyper's output.
 #[derive(Debug)]
 pub(crate) struct Insertion {
-    /// How many bytes of the HTTP layer still have to be written before the trailers.
+    /// Number of bytes of hyper's output left to write before the trailers.
     ahead: usize,
     /// The part of the trailers that is not written yet.
     lines: Bytes,
 }
 
 impl Insertion {
-    /// Says whether all trailers are written.
+    /// Returns whether all trailers are written.
     pub(crate) fn is_done(&self) -> bool {
         self.lines.is_empty()
     }
 
-    /// Writes the HTTP layer's `bytes` with the trailers in between. Returns only how many of `bytes` were written,
-    /// because the HTTP layer does not know of the trailers.
+    /// Writes `bytes` with the trailers spliced in. The returned count excludes the trailers, since hyper is unaware of
+    /// them.
     pub(crate) fn poll_write<W: AsyncWrite + Unpin>(
         &mut self,
         out: &mut W,
@@ -87,7 +86,7 @@ impl Insertion {
             let of_lines = (written - of_before).min(self.lines.len());
             self.ahead -= of_before;
             self.lines.advance(of_lines);
-            // If only trailers were written, go on: returning 0 would tell the HTTP layer that the stream is closed.
+            // If only trailers were written, go on: returning 0 would tell hyper that the stream is closed.
             if written == 0 || written > of_lines {
                 return Poll::Ready(Ok(written - of_lines));
             }
@@ -100,7 +99,7 @@ mod tests {
     use super::*;
     use std::task::Waker;
 
-    /// Accepts at most this many bytes per call.
+    /// A writer that accepts at most `self.0` bytes per write.
     struct Narrow(usize, Vec<u8>);
 
     impl AsyncWrite for Narrow {

@@ -12,7 +12,7 @@ const BASIC: &str = "Basic realm=\"Restricted IPFS Cluster API\"";
 const BEARER: &str = "Bearer realm=\"Restricted IPFS Cluster API\"";
 const BAD_TOKEN: &str = "Bearer realm=\"Restricted IPFS Cluster API\", error=\"invalid_token\"";
 
-/// Checks the credentials of a request. Returns the user, or the answer that refuses the request.
+/// Checks the credentials of a request. Returns the user, or the response that refuses the request.
 pub(crate) fn check(
     credentials: &Credentials,
     headers: &HeaderMap,
@@ -25,7 +25,7 @@ pub(crate) fn check(
         && let Some((user, password)) = decode(value)
     {
         if credentials.accept(&user, &password) {
-            // This cannot fail: the user is in the configuration, where all names are valid UTF-8.
+            // This cannot fail: `user` matched a configured name, so it is valid UTF-8.
             return Ok(String::from_utf8(user).unwrap_or_default());
         }
         return Err(refuse("unauthorized: access denied", &[BASIC]));

@@ -1,4 +1,4 @@
-//! CORS: what web pages of other origins may do (reference/rest-api.md#cors).
+//! CORS handling (reference/rest-api.md#cors).
 
 use crate::server::{
     config::CorsRules,
@@ -16,7 +16,7 @@ use http::{
 /// Headers that a page may send if none are configured.
 const DEFAULT_ALLOWED_HEADERS: [&str; 3] = ["accept", "content-type", "x-requested-with"];
 
-/// The CORS rules, and the value of the header `Access-Control-Expose-Headers`, which is always the same.
+/// The CORS rules, with the `Access-Control-Expose-Headers` value precomputed.
 #[derive(Debug)]
 pub(crate) struct Cors {
     rules: CorsRules,
@@ -59,7 +59,7 @@ impl Cors {
         Some(response)
     }
 
-    /// Adds CORS headers to the answer of a request that is not a preflight.
+    /// Adds CORS headers to the response of a request that is not a preflight.
     pub(crate) fn decorate(&self, method: &Method, origin: Option<&HeaderValue>, response: &mut HeaderMap) {
         response.append(VARY, HeaderValue::from_static("Origin"));
         let Some(origin) = origin.filter(|_| self.allows_method(method.as_str())) else { return };

@@ -1,18 +1,17 @@
-//! Redirects from unusual forms of a path, such as `//pins` and `/pins/`, to the usual one
-//! (reference/rest-api.md#server).
+//! Redirects non-canonical paths such as `//pins` and `/pins/` to the canonical path (reference/rest-api.md#server).
 
 use crate::server::reply::{Reply, empty};
 use http::{HeaderValue, StatusCode, Uri, header};
 
-/// Returns a redirect if the path has an unusual form.
+/// Returns a redirect if the path is not canonical.
 pub(crate) fn redirect(uri: &Uri) -> Option<Reply> {
     let path = uri.path();
-    // Remove double slashes first. If only the last slash were removed, `//host/` would become `//host`, and browsers
-    // would go to another host.
+    // Collapse double slashes before stripping the trailing slash. Otherwise `//host/` would redirect to `//host`,
+    // which browsers treat as another host.
     if let Some(clean) = cleaned(path) {
         return Some(to(StatusCode::MOVED_PERMANENTLY, &clean, uri.query()));
     }
-    // `/` is not redirected. (Go IPFS Cluster redirects it to itself, for ever.)
+    // `/` is not redirected. (Go IPFS Cluster redirects it to itself, forever.)
     let shorter = path.strip_suffix('/').filter(|shorter| !shorter.is_empty())?;
     Some(to(StatusCode::TEMPORARY_REDIRECT, shorter, uri.query()))
 }

@@ -18,7 +18,7 @@ pub(crate) struct Authenticated {
     pub(crate) credentials: Credentials,
 }
 
-/// Answers with a token for the user who sent the request, or with an error.
+/// Responds with a token for the user who sent the request, or with an error.
 pub(crate) fn post_token(request: &Request, error: ErrorForm) -> Reply {
     let who = request.extensions().get::<Authenticated>();
     match who.and_then(|who| issue(&who.credentials, &who.user)) {
@@ -27,7 +27,7 @@ pub(crate) fn post_token(request: &Request, error: ErrorForm) -> Reply {
             reply.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
             reply
         }
-        // The server has no users, so there is nobody to issue a token for.
+        // Authentication is disabled, so there is no user to issue a token for.
         None => error(StatusCode::UNAUTHORIZED, "unauthorized"),
     }
 }
@@ -75,14 +75,14 @@ fn signed(head: &Head, claims: &Claims, key: &Key) -> String {
 
 fn text_of<T: Serialize>(value: &T) -> Vec<u8> {
     let mut text = Vec::new();
-    // Writing these structs cannot fail. If it did, nobody would accept the incomplete token.
+    // Serializing these structs cannot fail. If it did, nobody would accept the incomplete token.
     let _ = json::to_line(value, &mut text);
     text.pop();
     text
 }
 
-/// Checks a token and returns its user. The time that this takes does not reveal which users exist: the signature of an
-/// unknown user's token is checked too, with a dummy key.
+/// Verifies a token and returns its user. Tokens of unknown users are verified against a dummy key, so that timing does
+/// not reveal which users exist.
 pub(crate) fn verify(credentials: &Credentials, token: &str, unix_seconds: f64) -> Option<String> {
     let (content, signature) = token.rsplit_once('.')?;
     let (head, claims) = content.split_once('.')?;

@@ -1,5 +1,4 @@
-//! A stream that keeps the [`Activity`] of its connection up to date, and inserts trailers that the HTTP layer would
-//! drop.
+//! A stream that keeps the [`Activity`] of its connection up to date, and inserts trailers that hyper would drop.
 
 use crate::server::activity::{Activity, forced_trailers::Insertion};
 use std::{
@@ -57,7 +56,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
         self.noted(result)
     }
 
-    // No trailers are inserted here: only HTTP/2 uses vectored writes, and it drops no trailers.
+    // No need to insert trailers here: vectored writes are only used for HTTP/2, where hyper always sends trailers.
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -72,7 +71,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        // TLS buffers what is written. Only flushing shows that the client does not read.
+        // TLS buffers writes, so a client that has stopped reading may only show up as a pending flush.
         let result = Pin::new(&mut self.inner).poll_flush(cx);
         self.activity.wrote(result.is_pending());
         result

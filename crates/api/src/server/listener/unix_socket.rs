@@ -21,7 +21,7 @@ type FileId = (u64, u64);
 pub(crate) struct UnixSocket {
     pub(super) listener: UnixListener,
     pub(super) path: PathBuf,
-    /// Identifies the socket's file, so that a file that somebody else created at the same path is not removed.
+    /// Checked on drop, to avoid deleting a different file that has since been created at the same path.
     file: Option<FileId>,
 }
 

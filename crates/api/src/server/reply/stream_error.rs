@@ -1,4 +1,4 @@
-//! The trailer `X-Stream-Error`, which reports an error that happened after the head of an answer was sent
+//! The trailer `X-Stream-Error`, which reports an error that happened after the response headers were sent
 //! (reference/rest-api.md#answers-and-errors).
 
 use super::Reply;
@@ -7,11 +7,11 @@ use http::{HeaderMap, HeaderName, HeaderValue, header};
 
 pub(crate) const STREAM_ERROR: HeaderName = HeaderName::from_static("x-stream-error");
 
-/// The name of the trailer in the spelling that clients see.
+/// The trailer's name, capitalized as it is sent to clients.
 const ANNOUNCED: &str = "X-Stream-Error";
 
-/// Announces the trailer in the header `Trailer`. Over HTTP/1 the HTTP library removes that header from answers that
-/// cannot have trailers (204, HTTP/1.0).
+/// Announces the trailer in the header `Trailer`. Over HTTP/1 hyper removes that header from responses that cannot have
+/// trailers (204, HTTP/1.0).
 pub(crate) fn announced(mut reply: Reply) -> Reply {
     reply.headers_mut().insert(header::TRAILER, HeaderValue::from_static(ANNOUNCED));
     reply

@@ -40,13 +40,13 @@ pub struct HttpMetrics(Arc<Numbers>);
 struct Numbers {
     requests: IntCounter,
     by_method: IntCounterVec,
-    /// Number of finished or aborted answers, by status.
+    /// Number of finished or aborted responses, by status.
     by_status: IntCounterVec,
-    /// Time from the head of a request to the last byte of its answer, in milliseconds.
+    /// Time from the head of a request to the last byte of its response, in milliseconds.
     latency: Histogram,
     /// Size of the body of a request, as its `Content-Length` says.
     request_bytes: Histogram,
-    /// Bytes of the body of an answer that were sent.
+    /// Bytes of the body of a response that were sent.
     response_bytes: Histogram,
 }
 
@@ -91,7 +91,7 @@ impl HttpMetrics {
 
     pub(crate) fn begin(&self, method: &Method, request_bytes: u64) -> Measured {
         self.0.requests.inc();
-        // Each method has its own time series. Without this list, clients could create millions by inventing methods.
+        // Limit the label to known methods, or clients could create unbounded time series by inventing methods.
         let known = ["GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH"];
         let method = known.into_iter().find(|known| *known == method.as_str()).unwrap_or("other");
         self.0.by_method.with_label_values(&[method]).inc();
@@ -101,7 +101,7 @@ impl HttpMetrics {
     }
 }
 
-/// The measurements of a running request. Dropping them records them in the metrics.
+/// Measurements of an in-flight request, recorded in the metrics on drop.
 #[derive(Debug)]
 pub(crate) struct Measured {
     numbers: Arc<Numbers>,

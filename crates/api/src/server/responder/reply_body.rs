@@ -1,4 +1,4 @@
-//! The body of an answer. After it was sent or aborted, the request is recorded in the access log, metrics and traces.
+//! The body of a response. After it was sent or aborted, the request is recorded in the access log, metrics and traces.
 
 use super::{http_metrics::Measured, traced::Traced};
 use crate::server::{access_log::AccessLog, activity::Busy, reply::stream_error};
@@ -10,8 +10,8 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-/// The body of an answer. The connection counts as busy until the body is dropped. Then the line of the access log is
-/// written, and the metrics are recorded.
+/// A response body that keeps its connection marked as busy. Dropping it writes the access log entry and records the
+/// metrics.
 #[derive(Debug)]
 pub(crate) struct ReplyBody {
     pub(crate) inner: Body,
@@ -20,8 +20,8 @@ pub(crate) struct ReplyBody {
     /// Ends the request's span in the traces when the body is dropped.
     pub(crate) _traced: Traced,
     pub(crate) busy: Busy,
-    /// Whether trailers must be inserted below the HTTP layer. That layer drops them if an HTTP/1.1 client did not
-    /// request them, but Go IPFS Cluster sends them to every client.
+    /// Whether to splice trailers directly into the socket's output. hyper drops them for HTTP/1.1 clients that omit
+    /// `TE: trailers`, but Go IPFS Cluster always sends them.
     pub(crate) forced_trailers: bool,
 }
 

@@ -1,5 +1,4 @@
-//! Reads bodies of requests. Most endpoints ignore them; then they are read and discarded, so that the connection can
-//! be used again.
+//! Reads request bodies. If an endpoint ignores the body, it is drained so that the connection can be reused.
 
 use bytes::{Bytes, BytesMut};
 use http::{StatusCode, Version, header, request::Parts};
@@ -16,14 +15,14 @@ use tokio::runtime::Handle;
 /// Largest body that is read and discarded, in bytes.
 const MAX_IGNORED: u64 = 1 << 20;
 
-/// Largest body that is read into memory, in bytes. A request that adds a peer with hundreds of addresses fits. This
-/// limit is small because the body is read before the user is authenticated: anybody can fill this memory.
+/// Maximum size of a buffered body, in bytes; enough for a `POST /peers` with hundreds of addresses. Kept small because
+/// bodies are buffered before authentication.
 const MAX_WHOLE: u64 = 64 << 10;
 
-/// How long a body may take if the configuration sets no limit.
+/// Default timeout for reading a request body.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long the rest of a refused body is read, so that the client gets the answer (see [`linger`]).
+/// How long to keep draining a rejected request's body, so that the client receives the response (see [`linger`]).
 const LINGER: Duration = Duration::from_secs(2);
 
 /// Why a body was not read to its end. The connection cannot be used again after such an error.
@@ -48,7 +47,7 @@ impl BodyError {
     }
 }
 
-/// Reads a body to its end. Returns it if `keep` is set, else nothing.
+/// Reads a body to the end. Unless `keep` is set, discards the data and returns an empty buffer.
 pub(crate) async fn read(body: Incoming, keep: bool, timeout: Option<Duration>) -> Result<Bytes, BodyError> {
     if body.is_end_stream() {
         return Ok(Bytes::new());
@@ -85,7 +84,7 @@ async fn read_to_end(mut body: Incoming, keep: bool, timeout: Duration) -> Resul
     outcome
 }
 
-/// How long a client may pause while it sends a streamed body and the endpoint waits for data.
+/// Timeout for each read from a streamed request body.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BodyTimeout(pub(crate) Duration);
 
@@ -95,8 +94,8 @@ impl BodyTimeout {
     }
 }
 
-/// Says whether the client waits for `100 Continue` before it sends the body. The HTTP layer sends that as soon as the
-/// server starts to read the body.
+/// Returns whether the client waits for `100 Continue` before it sends the body. hyper sends that as soon as the server
+/// starts to read the body.
 pub(crate) fn expects_continue(head: &Parts) -> bool {
     let expected = head.headers.get(header::EXPECT);
     head.version == Version::HTTP_11
@@ -151,8 +150,8 @@ impl Drop for Upload {
     }
 }
 
-/// Reads and discards the rest of a body in the background while the answer is sent. Closing a connection with unread
-/// bytes resets it, and the client could lose the answer.
+/// Reads and discards the rest of a body in the background while the response is sent. Closing a connection with unread
+/// bytes resets it, and the client could lose the response.
 fn linger(mut body: Incoming) {
     // There is no runtime if the body is dropped while the process ends.
     if let Ok(runtime) = Handle::try_current() {

@@ -8,7 +8,7 @@ use opentelemetry::{
 };
 use opentelemetry_http::HeaderExtractor;
 
-/// The span of one request. It lasts until the last byte of the answer. It records nothing if traces are off or the
+/// The span of one request. It lasts until the last byte of the response. It records nothing if traces are off or the
 /// request is not sampled.
 #[derive(Debug)]
 pub(crate) struct Traced(Context);
@@ -24,7 +24,8 @@ impl Traced {
         let span = context.span();
         if span.is_recording() {
             let (method, path) = (head.method.as_str(), head.uri.path());
-            // Name the span only by the first segment of the path: whole paths have CIDs, so each would be unique.
+            // Use only the first path segment in the span name: full paths contain CIDs, which would make every name
+            // unique.
             let word = path.split('/').nth(1).unwrap_or_default();
             span.update_name(format!("{method} /{word}"));
             span.set_attribute(KeyValue::new("http.request.method", method.to_owned()));
@@ -33,7 +34,7 @@ impl Traced {
         Self(context)
     }
 
-    /// Returns the context for calls that are made for the request. It makes their spans children of this span.
+    /// Returns the trace context in which to handle the request, so that new spans become children of this one.
     pub(crate) fn context(&self) -> Context {
         self.0.clone()
     }

@@ -75,7 +75,7 @@ impl<S> Endpoint<S> {
         self
     }
 
-    /// Excludes the endpoint from the comparison with the documentation, because another entry documents it.
+    /// Exempts the endpoint from the tests that compare routes with the docs, because it duplicates a documented route.
     pub(crate) fn undocumented(self) -> Self {
         Self { is_documented: false, ..self }
     }

@@ -33,7 +33,7 @@ pub struct TlsFiles {
     pub key: PathBuf,
 }
 
-/// State of both files; `None` for a missing one.
+/// Metadata of the certificate file and the key file; `None` if the file is missing.
 pub(super) type FileStates = [Option<FileState>; 2];
 
 /// Metadata that changes whenever the file does: device, inode, size, and times of modification and change.
@@ -81,7 +81,7 @@ fn read(key: &'static str, path: &Path) -> Result<Zeroizing<Vec<u8>>, TlsError> 
 }
 
 fn damaged(key: &'static str, path: &Path, error: &pem::Error) -> TlsError {
-    // Do not use the library's texts: some quote a line of the file, which may be part of a private key.
+    // Avoid the PEM parser's error messages: some quote the offending line, which could leak part of a private key.
     let cause = match error {
         pem::Error::MissingSectionEnd { .. } => "an END line is missing",
         pem::Error::IllegalSectionStart { .. } => "a BEGIN line is malformed",

@@ -15,10 +15,10 @@ const HANDSHAKE: u8 = 0x16;
 const MESSAGE: &str =
     "this port speaks HTTPS, but the request was plain HTTP: use https (cluster-ctl --https)";
 
-/// How long the rest of a refused request is read. Closing the connection with unread bytes would reset it, and the
-/// client could lose the answer.
+/// How long to keep draining a rejected request. Closing with unread data would reset the connection, and the client
+/// could lose the response.
 const LINGER: Duration = Duration::from_secs(1);
-/// At most this many bytes of the rest of a refused request are read.
+/// Maximum number of bytes to drain from a rejected request.
 const LINGER_BYTES: u64 = 64 * 1024;
 
 /// Checks the first byte of a connection. Returns the connection if it is TLS; otherwise answers and closes it.
@@ -30,7 +30,7 @@ pub(crate) async fn refuse_plain_http(stream: TcpStream) -> io::Result<Option<Tc
     if first[0] == HANDSHAKE {
         return Ok(Some(stream));
     }
-    // Every method of HTTP begins with a capital letter; anything else gets no answer at all.
+    // Respond only if the data looks like HTTP, whose methods all start with an uppercase letter.
     if first[0].is_ascii_uppercase() {
         answer(stream).await?;
     }
@@ -40,7 +40,7 @@ pub(crate) async fn refuse_plain_http(stream: TcpStream) -> io::Result<Option<Tc
 async fn answer(mut stream: TcpStream) -> io::Result<()> {
     let status = StatusCode::BAD_REQUEST;
     let mut body = Vec::new();
-    // Writing this struct cannot fail.
+    // Serializing this struct cannot fail.
     let _ =
         json::to_line(&Error { code: i32::from(status.as_u16()), message: MESSAGE.to_owned() }, &mut body);
     let head = format!(
@@ -50,7 +50,7 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
     stream.write_all(&[head.as_bytes(), &body].concat()).await?;
     stream.shutdown().await?;
     let mut rest = stream.take(LINGER_BYTES);
-    // Ignore errors: the answer is sent already.
+    // Ignore errors: the response is sent already.
     let _ = timeout(LINGER, tokio::io::copy(&mut rest, &mut tokio::io::sink())).await;
     Ok(())
 }

@@ -1,6 +1,6 @@
 use super::*;
 
-/// Reads a form whose boundary is `b`, in pieces of every size.
+/// Parses a form with the boundary `b`, once for every possible chunk size.
 fn read(form: &str) -> Result<Vec<(String, String)>, String> {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
     let whole = read_form(form.as_bytes(), form.len());
@@ -20,7 +20,8 @@ fn parts_end_only_at_boundaries() {
     for content in
         ["", "x", "\r\n", "\r", "-", "--b", "\r\n--", "\r\n--bc\r\n--b-x", "\n--b\n", "a\r\n\r\n--\r\n-"]
     {
-        // The space is needed: at the very start of a part, a boundary may come without a line end.
+        // Prepend a space, since `--b` at the very start of a part counts as a boundary even without a preceding
+        // newline.
         let content = format!(" {content}");
         let form = format!("preamble\r\n{first}{content}\r\n{second}y\r\n--b--\r\nepilogue");
         let expected = vec![("1".to_owned(), content), ("2".to_owned(), "y".to_owned())];
@@ -35,7 +36,7 @@ fn common_mistakes_of_clients_are_tolerated() {
     assert_eq!(read(&form), one("x"));
     assert_eq!(read(&form.replace("\r\n", "\n")), one("x"));
     assert_eq!(read(&form.replace("--b\r\n", "--b \t\r\n")), one("x"));
-    // The line end of an empty part is missing.
+    // An empty part with no newline before the next boundary.
     assert_eq!(read(&format!("{}--b--\r\n", part("1"))), one(""));
     assert_eq!(read("--b\r\n\r\nx\r\n--b--"), Ok(vec![(String::new(), "x".to_owned())]));
     assert_eq!(read("--b--"), Ok(Vec::new()));
