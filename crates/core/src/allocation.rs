@@ -1,6 +1,5 @@
-//! The choice of the peers that hold a pin (reference/behaviour.md#allocation). First, the peer that gets the request
-//! orders the candidates with [`rank()`]. Later, when the consensus applies the operation, [`allocate`] chooses among
-//! them.
+//! Chooses the peers that hold a pin (reference/behaviour.md#allocation). The peer that receives the request ranks the
+//! candidates with [`rank()`]. Later, when the operation is applied to the pinset, [`allocate`] chooses among them.
 
 mod rank;
 
@@ -9,13 +8,12 @@ pub use rank::{Placement, rank};
 use crate::{pin::ReplicationPolicy, ports::consensus::Rejection};
 use libp2p_identity::PeerId;
 
-/// Chooses the allocations of a pin. `current` are the peers that it is allocated to so far. `candidates` are all peers
-/// that could take it now, ranked best first, including those of `current`.
+/// Chooses the peers to allocate a pin to. `current` is the pin's existing allocations. `candidates` lists every peer
+/// that is eligible now, best first, and may overlap with `current`.
 ///
-/// Only current peers that are candidates count towards the minimum. If they reach it, the pin gets no new peers. It
-/// only loses some if it has more than the maximum: first those that are not candidates, then the worst ranked. If they
-/// do not reach it, the current peers that are not candidates are replaced, and the pin gets new peers up to the
-/// maximum.
+/// Only current peers that are still candidates count towards the minimum replication factor. If the minimum is met, no
+/// peers are added, and any peers beyond the maximum are dropped: non-candidates first, then the lowest ranked.
+/// Otherwise, all non-candidates are dropped and new peers are added up to the maximum.
 ///
 /// # Errors
 /// [`Rejection::NotEnoughPeers`] when the minimum cannot be reached.
@@ -76,10 +74,10 @@ mod tests {
         let between = |min, max| ReplicationPolicy::Between { min, max };
         // One of the two current peers is a candidate. That is enough for a minimum of one, so nothing changes.
         assert_eq!(allocate(between(1, 3), current, alive).unwrap(), p[..2]);
-        // One is too few for a minimum of two. The peer that is no candidate is replaced, and the pin gets peers up to
-        // its maximum.
+        // With a minimum of two, the current peer that is not a candidate is replaced, and peers are added up to the
+        // maximum.
         assert_eq!(allocate(between(2, 3), current, alive).unwrap(), p[1..4]);
-        // If there are too many peers, the one that is no candidate is dropped first.
+        // When the pin has too many peers, the non-candidate is dropped first.
         assert_eq!(allocate(between(1, 1), current, alive).unwrap(), [p[1]]);
         let error = allocate(between(3, 3), current, &p[1..3]).unwrap_err();
         assert_eq!(error, Rejection::NotEnoughPeers { needed: 2, wanted: 2, available: 1 });

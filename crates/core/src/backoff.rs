@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Growing pauses between retries: each is twice as long as the one before, up to a limit.
+/// Exponential back-off: the delay between retries doubles after each failure, up to a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Backoff {
     /// The pause after the first failure.
@@ -18,8 +18,8 @@ impl Backoff {
         self.first.saturating_mul(times).min(self.max)
     }
 
-    /// As [`Backoff::after`], but up to a quarter shorter or longer. So requests that failed at the same time are not
-    /// all retried at the same time. `random` is any number.
+    /// Like [`Backoff::after`], but with ±25% jitter derived from `random`, so that requests that failed together are
+    /// not all retried together.
     pub fn spread_after(&self, failures: u32, random: u64) -> Duration {
         // 75 % to 125 %, in steps of a thousandth.
         let permille = 750 + u32::try_from(random % 501).unwrap_or(0);

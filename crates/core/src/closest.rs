@@ -1,11 +1,11 @@
-//! Decides which one of several peers unpins an expired pin, or reallocates a pin of a silent peer
+//! Picks the peer responsible for removing an expired pin, or for reallocating a pin whose holder has gone silent
 //! (reference/behaviour.md#repinning-and-expiry, reference/wire-protocol.md#duties-of-a-trusted-peer).
 
 use blake2::{Blake2b, Digest, digest::consts::U32};
 use cid::Cid;
 use libp2p_identity::PeerId;
 
-/// The hashes of this peer and of others, from which their distances to a CID are computed.
+/// Precomputed peer ID hashes, for finding the peers that are closer to a CID than this peer by XOR distance.
 #[derive(Debug, Clone)]
 pub struct Closeness {
     me: [u8; 32],
@@ -13,13 +13,14 @@ pub struct Closeness {
 }
 
 impl Closeness {
-    /// Prepares the comparison of `me` with `peers`, which may include `me`.
+    /// Hashes the IDs of this peer (`me`) and of `peers`, which may include `me`.
     pub fn new(me: &PeerId, peers: &[PeerId]) -> Self {
         let others = peers.iter().map(|peer| (*peer, hash(&peer.to_bytes()))).collect();
         Self { me: hash(&me.to_bytes()), others }
     }
 
-    /// Lists the peers that are closer to a CID than `me`. They get the time to act on its pin before `me` does.
+    /// Returns the peers that are closer to `cid` than this peer. They get the first chance to expire or reallocate the
+    /// pin.
     ///
     /// The distance is a big-endian number: the XOR of the BLAKE2b-256 hashes of the binary CID and the binary peer ID.
     pub fn closer<'a>(&'a self, cid: &Cid) -> impl Iterator<Item = &'a PeerId> + use<'a> {
@@ -64,7 +65,7 @@ mod tests {
         assert_eq!(closer(&b, &[a, b]), []);
         assert_eq!(closer(&a, &[a, b]), [b]);
         assert_eq!(closer(&a, &[b]), [b]);
-        // Equally far is not closer.
+        // A peer at the same distance does not count as closer.
         assert_eq!(closer(&a, &[a, a]), []);
         assert_eq!(closer(&a, &[]), []);
         let many: Vec<PeerId> = (0..50).map(|_| PeerId::random()).collect();

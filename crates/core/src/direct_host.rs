@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-/// Says whether a host, written as in a URL, is this machine or on a local link. Callers then ignore `HTTP_PROXY`: a
-/// proxy on another machine would reach its own `localhost`, or nothing.
+/// Returns whether a URL's host is this machine or a link-local address. Callers ignore `HTTP_PROXY` for such hosts,
+/// because a proxy on another machine could not reach them.
 pub fn is_reached_directly(host: &str) -> bool {
     let host = host.trim_matches(['[', ']']).trim_end_matches('.').to_ascii_lowercase();
     match host.parse::<IpAddr>() {
@@ -19,7 +19,7 @@ fn is_near(ip: IpAddr) -> bool {
         IpAddr::V4(ip) => ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_unicast_link_local(),
     };
-    // A connection to "any address" (0.0.0.0 or ::) ends at this machine.
+    // Connecting to the unspecified address (`0.0.0.0` or `::`) reaches this machine.
     ip.is_loopback() || ip.is_unspecified() || is_link_local
 }
 

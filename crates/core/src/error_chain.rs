@@ -2,8 +2,8 @@
 
 use std::{error::Error, fmt};
 
-/// Prints an error and its causes, the outermost first. A cause is left out if an earlier text contains it, since many
-/// errors print their own cause.
+/// Displays an error and its sources, outermost first. Many errors include their source in their own message, so a
+/// source that has already been printed is skipped.
 #[derive(Debug, Clone, Copy)]
 pub struct ErrorChain<'a>(pub &'a (dyn Error + 'static));
 

@@ -1,21 +1,21 @@
-//! Classes of errors. The HTTP status and the exit code follow from them.
+//! Error categories, which determine the HTTP status and the exit code.
 
-/// What kind of failure an error is.
+/// The category of an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ErrorKind {
-    /// The caller sent something that can never work.
+    /// The request is invalid; retrying will not help.
     Invalid,
-    /// What the request names does not exist.
+    /// The requested resource does not exist.
     NotFound,
-    /// What the request names existed, but is no longer kept.
+    /// The requested resource existed, but has been discarded.
     Gone,
     /// The current state forbids the change: a precondition failed, or a rule of the pinset rejects it.
     Conflict,
-    /// An idempotency key was used again with another request.
+    /// An idempotency key was reused for a different request.
     Mismatch,
     /// The caller is not allowed to do what it requests.
     Forbidden,
-    /// Something is full or takes no writes at the moment: try again later.
+    /// A resource is exhausted or temporarily read-only; the caller should retry later.
     Busy,
     /// Something this peer depends on does not answer.
     Unavailable,

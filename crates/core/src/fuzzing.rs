@@ -1,14 +1,14 @@
-//! Fuzz targets: they read bytes that other peers may send. A panic means a bug.
+//! Fuzz targets for the parsers of data from other peers. Any panic is a bug.
 
 use crate::{Pin, PinKey};
 
-/// A target: its name, and the function that reads the bytes.
+/// A fuzz target's name and entry point.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
 pub const TARGETS: [Target; 1] = [("pin", pin)];
 
-/// Reads a pin in its stored form, as deltas of other peers contain it (reference/wire-protocol.md#pins-as-values).
+/// Fuzzes the decoder for pins that arrive in other peers' CRDT deltas (reference/wire-protocol.md#pins-as-values).
 pub fn pin(bytes: &[u8]) {
     let Ok(key) = PinKey::from_datastore_key("/AFKQAAA") else { return };
     let _ = Pin::decode_lossy(&key, bytes);

@@ -1,8 +1,8 @@
-//! Durations in Go's notation, as configurations, queries and flags have them: `5m0s`, `1h30m`, `200ms`.
+//! Go's duration syntax (`5m0s`, `1h30m`, `200ms`), as used in configuration files, query strings and flags.
 
 use std::time::Duration;
 
-/// Says why a text is not a duration.
+/// An error from parsing a duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DurationError {
     /// The text is not a sequence of numbers with units.
@@ -22,7 +22,7 @@ const LONGEST_NANOS: u128 = i64::MAX as u128;
 /// Reads a duration: signed decimal numbers, each with a unit, one after the other. A lone `0` needs no unit.
 ///
 /// # Errors
-/// Says what is wrong with the text. Durations below zero are an error, because no setting has a use for them.
+/// When `text` is malformed, out of range or negative. No setting accepts a negative duration.
 pub fn parse(text: &str) -> Result<Duration, DurationError> {
     let (negative, mut rest) = match text.as_bytes().first() {
         Some(b'-') => (true, &text[1..]),

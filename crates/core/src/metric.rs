@@ -4,8 +4,7 @@
 use crate::UnixMillis;
 use libp2p_identity::PeerId;
 
-/// Name of the metric with which a peer shows that it is alive. With the Merkle-CRDT, a peer is a member as long as its
-/// last one is valid.
+/// Name of the heartbeat metric. With the Merkle-CRDT, a peer is a cluster member as long as its latest ping is valid.
 pub const PING: &str = "ping";
 
 /// Nanoseconds since the Unix epoch, as metrics carry them.
@@ -31,22 +30,22 @@ pub struct Metric {
     pub name: String,
     /// The peer that measured itself and broadcast the metric.
     pub peer: PeerId,
-    /// What was measured, as text. The name says what it means.
+    /// The measured value, as a string. Its meaning depends on `name`.
     pub value: String,
     /// When the metric expires, by the clock of the peer that sent it.
     pub expires: UnixNanos,
-    /// Whether the sender calls the value valid. If not, the metric does not count.
+    /// Whether the sender marked the value as valid. Invalid metrics are not used.
     pub valid: bool,
-    /// Weight for the allocation: more is better.
+    /// Weight for ranking peers during pin allocation; higher is preferred.
     pub weight: i64,
-    /// Whether peers with the same value form a group for the allocation.
+    /// Whether allocation groups peers by this metric's value (a region, say) and spreads pins across the groups.
     pub partitionable: bool,
     /// When the metric arrived on this peer. The monitor sets it; until then it is 0.
     pub received_at: UnixNanos,
 }
 
 impl Metric {
-    /// Says whether the metric counts at `now`: it is valid and has not expired.
+    /// Returns whether the metric is marked valid and has not expired at `now`.
     pub fn counts_at(&self, now: UnixMillis) -> bool {
         self.valid && UnixNanos::from_millis(now) <= self.expires
     }

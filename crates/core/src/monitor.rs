@@ -20,39 +20,39 @@ use std::{
     time::Duration,
 };
 
-/// Limit on the alerts that are kept. Past it, the oldest are dropped.
+/// Maximum number of alerts kept. Beyond this, the oldest are dropped.
 pub const MAX_ALERTS: usize = 1000;
 
-/// An expired metric is forgotten after this many checks.
+/// An expired metric is dropped after this many calls to [`Monitor::check`].
 pub const MAX_FAILED_CHECKS: u16 = 300;
 
-/// The furthest that the expiry of a metric may lie in the future. A later one comes from a wrong clock and is cut to
-/// this limit: otherwise it would take long to notice that the peer is gone.
+/// Maximum time until a metric expires. A later expiry suggests that the sender's clock is wrong, and is clamped so
+/// that a dead peer does not appear alive for too long.
 pub const FARTHEST_EXPIRY: Duration = Duration::from_secs(24 * 3600);
 
 /// How an accepted metric was stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Taken {
-    /// The metric was stored unchanged: it had not expired, and its expiry was not cut.
+    /// The metric was stored unchanged: it had not expired, and its expiry was within [`FARTHEST_EXPIRY`].
     Fresh,
-    /// The expiry of the metric was cut to [`FARTHEST_EXPIRY`], as the clock of its peer is ahead of ours.
+    /// The metric's expiry was clamped to [`FARTHEST_EXPIRY`], because the sender's clock is ahead of ours.
     Shortened,
     /// The metric had expired when it arrived: the clock of its peer is behind ours, or the metric took long to arrive.
     Late,
 }
 
-/// Counts of metrics that were refused, cut or late.
+/// Counts of metrics that were refused, had their expiry clamped, or had expired on arrival.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct MonitorCounts {
-    /// Metrics that were refused because they were too large or too many.
+    /// Metrics refused for exceeding a size or count limit.
     pub refused: u64,
-    /// Metrics whose expiry was cut ([`Taken::Shortened`]).
+    /// Metrics whose expiry was clamped ([`Taken::Shortened`]).
     pub shortened: u64,
     /// Metrics that had expired when they arrived ([`Taken::Late`]).
     pub late: u64,
 }
 
-/// The last metric of each name and peer.
+/// Keeps each peer's latest metric of each name, and raises an alert when a metric expires.
 #[derive(Debug, Clone, Default)]
 pub struct Monitor {
     /// Sorted by binary peer ID.
@@ -65,8 +65,8 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Stores a metric that arrived at `now`. It replaces the last metric with its name from its peer. An expired
-    /// metric never replaces a valid one.
+    /// Stores a metric that arrived at `now`, replacing the same peer's previous metric of that name. An expired metric
+    /// never replaces a valid one.
     ///
     /// # Errors
     /// When the metric is too large, or when there is no room for another peer or name. Refused metrics are counted.
@@ -93,8 +93,8 @@ impl Monitor {
                 return Ok(taken);
             }
         }
-        // If the old metric expired, there may have been an alert about it. If the new one does not count either, it
-        // keeps the number of failed checks, so that there is no second alert.
+        // If the new metric is expired or invalid, carry over `failed_checks`. Resetting it would raise a second alert
+        // for the same outage.
         let failed_checks = if metric.counts_at(now) { 0 } else { old.map_or(0, |old| old.failed_checks) };
         self.total_len = total_len;
         let names = self.peers.entry(metric.peer).or_default();
@@ -102,7 +102,7 @@ impl Monitor {
         Ok(taken)
     }
 
-    /// Checks whether a metric may be stored, and returns the memory that all metrics take with it.
+    /// Checks that `metric` fits within the limits, and returns the total memory usage once it has replaced `old`.
     fn check_room(&self, metric: &Metric, old: Option<&Entry>) -> Result<usize, MetricRefusal> {
         entry::check_size(metric)?;
         let names = self.peers.get(&metric.peer).map(BTreeMap::len);
@@ -127,7 +127,7 @@ impl Monitor {
         self.counting(PING, now).map(|ping| ping.peer).collect()
     }
 
-    /// Returns the last metric of one name and peer, valid or not.
+    /// Returns `peer`'s latest metric called `name`, even if it is expired or invalid.
     pub fn last(&self, name: &str, peer: &PeerId) -> Option<&Metric> {
         Some(&self.peers.get(peer)?.get(name)?.metric)
     }
@@ -137,7 +137,7 @@ impl Monitor {
         entries.map(|entry| &entry.metric).filter(move |metric| metric.counts_at(now))
     }
 
-    /// Lists the names of all metrics that are not forgotten, sorted.
+    /// Returns the sorted names of all stored metrics.
     pub fn names(&self) -> Vec<String> {
         let names: BTreeSet<&String> = self.peers.values().flat_map(BTreeMap::keys).collect();
         names.into_iter().cloned().collect()
@@ -149,8 +149,8 @@ impl Monitor {
         self.total_len -= names.values().map(Entry::len).sum::<usize>();
     }
 
-    /// Returns an alert for each metric that expired and had none yet. After [`MAX_FAILED_CHECKS`] checks an expired
-    /// metric is forgotten.
+    /// Raises and returns an alert for each newly expired metric. Drops metrics that have been expired for
+    /// [`MAX_FAILED_CHECKS`] checks.
     pub fn check(&mut self, now: UnixMillis) -> Vec<Alert> {
         let mut raised = Vec::new();
         let total_len = &mut self.total_len;
@@ -181,7 +181,7 @@ impl Monitor {
         self.alerts.iter().cloned().collect()
     }
 
-    /// Returns how many metrics were refused, cut or late so far.
+    /// Returns how many metrics were refused, had their expiry clamped, or had expired on arrival.
     pub fn counts(&self) -> MonitorCounts {
         self.counts
     }

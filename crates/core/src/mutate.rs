@@ -1,8 +1,8 @@
-//! Deliberate defects, to prove that the simulators notice them.
+//! Injectable bugs for mutation testing, used to verify that the simulators detect them.
 //!
-//! Code that can misbehave calls [`active`] to learn whether it must. Without the feature `mutations`, which only
-//! the test kit enables, `active` is always false, and the compiler removes the call. So an installed program cannot be
-//! made to misbehave.
+//! Each injection site calls [`active`] to check whether its bug is enabled. Without the `mutations` feature, which
+//! only the test kit enables, `active` is always false and is optimized away, so the bugs cannot be enabled in
+//! production builds.
 
 /// Defines [`Defect`] from a list of defects and their names on the command line.
 macro_rules! defects {
@@ -43,40 +43,40 @@ defects! {
     ForgetRequest = "forget-request",
     /// Preconditions are not checked.
     IgnorePrecondition = "ignore-precondition",
-    /// When this peer packs a removal into a delta, it does not store the tombstone.
+    /// A local removal is packed into a CRDT delta, but its tombstone is not stored.
     DropTombstone = "drop-tombstone",
-    /// An element that was removed before it arrived is added all the same.
+    /// A CRDT element (a version of a pin) is added even though its tombstone arrived first.
     MergeTombstoned = "merge-tombstoned",
     /// An announcement with a single head is ignored.
     SkipHead = "skip-head",
-    /// A pin was removed, but the removal is not in a delta yet. A merge makes the pin visible again.
+    /// Merging a remote block resurrects a pin whose local removal has not been packed into a delta yet.
     IgnoreObserved = "ignore-observed",
-    /// A pin was removed, but the removal is not in a delta yet. Then this peer fetches an older element of the pin.
-    /// The removal should include that element, but does not.
+    /// A local removal fails to tombstone an older element (version) of the pin that is fetched before the removal is
+    /// packed into a delta.
     LeaveFound = "leave-found",
     /// As [`Self::LeaveFound`], but the element is fetched after the removal was packed into a delta.
     CloseRemoval = "close-removal",
-    /// The removal of a pin leaves one of the pin's elements in place.
+    /// Removing a pin tombstones all but one of its CRDT elements (versions).
     ObserveTooLittle = "observe-too-little",
-    /// A merged element replaces the value of a pin that was just added here, and is not in a delta yet.
+    /// A remote version of a pin overwrites a local add that has not been packed into a delta yet.
     OverwritePendingAdd = "overwrite-pending-add",
-    /// Of two values with the same priority the smaller one wins.
+    /// A priority tie between two values of a pin goes to the smaller value instead of the larger.
     WrongTieBreak = "wrong-tie-break",
     /// An operation stays in `pending` after it was packed into a delta.
     KeepPending = "keep-pending",
     /// When this peer packs a delta, the new head is not stored.
     ForgetHead = "forget-head",
-    /// This peer's own block is not stored.
+    /// A DAG block created by this peer is not stored.
     ForgetBlock = "forget-block",
     /// The store does not record which blocks are missing.
     SkipFrontierRow = "skip-frontier-row",
-    /// A new delta gets the greatest priority seen so far, not the next higher one.
+    /// A new delta reuses the highest priority seen so far instead of incrementing it.
     RepeatPriority = "repeat-priority",
-    /// When another value of a pin wins, the old value is lost, although its element still exists.
+    /// When a pin has conflicting values, the losing value is discarded although its CRDT element is still live.
     LoseParkedValue = "lose-parked-value",
     /// A walk of the DAG ends while blocks are missing.
     EndWalkEarly = "end-walk-early",
-    /// A walk ends while another one that it relies on still misses blocks.
+    /// A DAG walk finishes while another walk that it depends on is still missing blocks.
     IgnoreOtherWalks = "ignore-other-walks",
     /// A block that could not be fetched is not requested again.
     ForgetFailedFetch = "forget-failed-fetch",
@@ -92,7 +92,7 @@ defects! {
     ReadWithoutQuorum = "read-without-quorum",
     /// A strongly consistent read does not wait until this peer has applied what the leader had committed.
     ReadBeforeApplied = "read-before-applied",
-    /// A strongly consistent read uses the answers of a majority that was queried before the read began.
+    /// A strongly consistent read reuses a quorum check that started before the read did.
     JoinOldRound = "join-old-round",
     /// A peer gives its vote before the vote is flushed.
     SkipVoteFlush = "skip-vote-flush",
@@ -104,11 +104,11 @@ defects! {
     KeepTruncated = "keep-truncated",
     /// A peer votes for a candidate whose copy of Raft's log is shorter than its own.
     VoteForShorterLog = "vote-for-shorter-log",
-    /// The position up to which Raft's log is applied is only stored now and then.
+    /// The index of the last applied log entry is only persisted occasionally.
     ForgetPlace = "forget-place",
-    /// Entries get the time of the peer that applies them, not of the one that proposed them.
+    /// Log entries are applied using the local clock instead of the proposer's timestamp.
     DateWhereApplied = "date-where-applied",
-    /// A change that entered Raft's log too late is applied, although it may have been proposed again by then.
+    /// A proposal that was appended to Raft's log after its `last_term` is applied, although it may have been retried.
     CarryOutLate = "carry-out-late",
     /// Two submissions of one batch get each other's outcome.
     MixUpOutcomes = "mix-up-outcomes",
@@ -116,7 +116,7 @@ defects! {
     ProposeAgain = "propose-again",
     /// A change with an unknown outcome is reported as not made.
     DenyUnknown = "deny-unknown",
-    /// A snapshot lacks the outcomes of requests.
+    /// A snapshot omits the stored outcomes of requests with an idempotency key.
     SnapshotWithoutRequests = "snapshot-without-requests",
     /// A snapshot claims to include one entry more than it does.
     SnapshotAhead = "snapshot-ahead",
@@ -136,7 +136,7 @@ defects! {
     StayReady = "stay-ready",
 }
 
-/// Says whether this defect is selected. If so, the caller must misbehave.
+/// Returns whether the caller should inject the given defect; always false in this build.
 #[cfg(not(feature = "mutations"))]
 #[inline(always)]
 pub const fn active(_: Defect) -> bool {
@@ -148,10 +148,10 @@ mod selected {
     use super::Defect;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    /// Number of the selected defect, from 1; 0 for none.
+    /// The selected defect's discriminant plus one, or 0 if none is selected.
     static SELECTED: AtomicUsize = AtomicUsize::new(0);
 
-    /// Says whether this defect is selected. If so, the caller must misbehave.
+    /// Returns whether the caller should inject `defect`.
     pub fn active(defect: Defect) -> bool {
         SELECTED.load(Ordering::Relaxed) == defect as usize + 1
     }

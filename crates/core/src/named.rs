@@ -1,22 +1,22 @@
-//! The peer or peers that a multiaddress names.
+//! Determines which peer or peers a multiaddress refers to.
 
 use libp2p_identity::PeerId;
 use multiaddr::{Multiaddr, Protocol};
 
-/// What a peer's address names.
+/// The target of a multiaddress: a single peer, or a domain that lists peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Named {
     /// The peer at the end of the address: `/ip4/192.0.2.1/tcp/9096/p2p/<peer ID>`.
     Peer(PeerId),
-    /// The peers that a domain names in its TXT records `_dnsaddr.<domain>`: `/dnsaddr/<domain>`.
+    /// The peers listed in the `_dnsaddr.<domain>` TXT records: `/dnsaddr/<domain>`.
     Domain,
 }
 
 impl Named {
-    /// The valid forms of such an address, for error messages.
+    /// Describes the accepted address formats, for error messages.
     pub const EXPECTED: &str = "a multiaddress that ends in /p2p/<peer ID>, or /dnsaddr/<domain>";
 
-    /// Reads what an address names; `None` when it names no peer.
+    /// Returns the peer or domain that `address` refers to, or `None` if it has neither.
     pub fn by(address: &Multiaddr) -> Option<Self> {
         match (address.iter().next()?, address.iter().last()?) {
             (_, Protocol::P2p(peer)) => Some(Self::Peer(peer)),

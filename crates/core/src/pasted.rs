@@ -13,8 +13,8 @@ pub fn unquoted(text: &str) -> Option<&str> {
     })
 }
 
-/// Removes blanks, quotes and commas around a value. Only for values that contain none themselves: numbers, addresses,
-/// IDs, secrets.
+/// Trims whitespace, quotes and commas from a value. Only use this for values that cannot contain those characters,
+/// such as numbers, addresses, IDs and secrets.
 pub fn bare(text: &str) -> &str {
     let is_blank = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
     let mut bare = text.trim_matches(is_blank);
@@ -28,9 +28,9 @@ pub fn bare(text: &str) -> &str {
     }
 }
 
-/// As [`bare`], and joins a long secret that was broken into several lines.
+/// Like [`bare`], but also removes inner whitespace, to rejoin a secret that was wrapped across lines.
 pub fn joined(secret: &str) -> Zeroizing<String> {
-    // Reserve the full size: a string that grows leaves copies of the secret in memory.
+    // Allocate up front: reallocating would leave unzeroed copies of the secret in memory.
     let mut joined = Zeroizing::new(String::with_capacity(secret.len()));
     joined.extend(bare(secret).chars().filter(|c| !c.is_whitespace()));
     joined

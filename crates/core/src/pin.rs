@@ -23,17 +23,17 @@ use libp2p_identity::PeerId;
 /// One entry of the pinset (reference/objects.md#pins).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pin {
-    /// What is pinned.
+    /// Root CID of the pinned content.
     pub cid: Cid,
     /// Type of the pin.
     pub kind: PinKind,
     /// Peers that hold the pin; empty means every peer.
     pub allocations: Vec<PeerId>,
-    /// How deep below its root the pin reaches.
+    /// How many levels of the DAG below the root are pinned.
     pub depth: PinDepth,
-    /// The CID of a related pin: for a meta pin the list of its shards, for a shard the shard before it.
+    /// Links the pins of sharded content: a meta pin refers to its shard list, and a shard to the previous shard.
     pub reference: Option<Cid>,
-    /// Everything the user chose.
+    /// User-supplied options.
     pub options: PinOptions,
     /// When the pin was submitted.
     pub timestamp: Option<UnixSeconds>,
@@ -58,17 +58,17 @@ impl Pin {
         PinKey::from_cid(&self.cid)
     }
 
-    /// Says whether every peer holds the pin (both factors −1).
+    /// Returns whether the pin is replicated on every peer (both replication factors are −1).
     pub fn is_everywhere(&self) -> bool {
         self.options.replication.is_everywhere()
     }
 
-    /// Says whether other peers are to hold the pin, and `peer` is not.
+    /// Returns whether the pin is allocated only to peers other than `peer`.
     pub fn is_remote_for(&self, peer: &PeerId) -> bool {
         !self.is_everywhere() && !self.allocations.contains(peer)
     }
 
-    /// Says whether the pin's expiry has passed.
+    /// Returns whether the pin's expiry has passed.
     pub fn is_expired_at(&self, now: UnixMillis) -> bool {
         self.options.expire_at.is_some_and(|at| at.millis() < now)
     }

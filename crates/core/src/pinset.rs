@@ -1,7 +1,7 @@
-//! The pinset: its rules, its rows, its one writer and its reads.
+//! The pinset: validation rules, storage layout, the single writer, and queries.
 //!
-//! Indexes, counters, tracker rows, events and the fingerprint all follow from the pins. [`Writer`] alone writes them,
-//! in the same batch as the change that they follow from. [`check`] computes all of them again and compares.
+//! Indexes, counters, tracker rows, events and the fingerprint are all derived from the pins. Only [`Writer`] updates
+//! them, atomically with the pin itself. [`check`] recomputes them to verify the store.
 
 pub mod backend;
 pub mod check;

@@ -7,10 +7,10 @@ use zeroize::Zeroizing;
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClusterSecret(Zeroizing<[u8; 32]>);
 
-/// Says why a text is not a cluster secret, without repeating it.
+/// An error from parsing a cluster secret. The message never includes the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
-    /// The text has another length than 64 hexadecimal digits.
+    /// The input is not 64 characters long.
     #[error("found {found} characters, but a cluster secret is 64 hexadecimal digits (32 bytes)")]
     Length {
         /// Characters found.
@@ -36,7 +36,7 @@ impl ClusterSecret {
     /// and quotes from pasting are ignored.
     ///
     /// # Errors
-    /// Says what is wrong with the text without repeating it.
+    /// When `text` is not 64 hexadecimal digits. The error never includes the input.
     pub fn parse_hex(text: &str) -> Result<Self, SecretError> {
         let text = pasted::joined(text);
         if let Some(at) = text.chars().position(|c| !c.is_ascii_hexdigit()) {
@@ -49,7 +49,7 @@ impl ClusterSecret {
         Ok(Self::from_bytes(bytes))
     }
 
-    /// Returns the bytes, for the encryption of the network only.
+    /// Exposes the raw key. Use this only to encrypt network traffic.
     pub fn expose(&self) -> &[u8; 32] {
         &self.0
     }

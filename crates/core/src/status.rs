@@ -1,6 +1,6 @@
 //! Status of a pin on one peer, and filters over statuses (reference/objects.md#statuses).
 
-/// Status of one pin on one peer. The numbers are the bits of Go IPFS Cluster's protocol.
+/// Status of one pin on one peer. The discriminants are the bit flags used in Go IPFS Cluster's protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u16)]
 pub enum TrackerStatus {
@@ -80,15 +80,15 @@ impl std::fmt::Display for TrackerStatus {
     }
 }
 
-/// A set of statuses to keep; empty means all.
+/// A filter that matches a set of statuses. The empty set matches every status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct StatusFilter(u16);
 
 impl StatusFilter {
-    /// Keeps everything.
+    /// Matches every status.
     pub const ALL: Self = Self(0);
 
-    /// Keeps exactly the given statuses.
+    /// Creates a filter that matches the given statuses.
     pub fn of(statuses: &[TrackerStatus]) -> Self {
         Self(statuses.iter().fold(0, |bits, s| bits | s.bit()))
     }
@@ -115,17 +115,17 @@ impl StatusFilter {
         (Self(bits), unknown)
     }
 
-    /// Says whether every status passes.
+    /// Returns whether every status passes.
     pub fn is_all(self) -> bool {
         self.0 == 0
     }
 
-    /// Says whether `status` passes the filter. An undefined status always does.
+    /// Returns whether `status` passes the filter. An undefined status always does.
     pub fn matches(self, status: TrackerStatus) -> bool {
         self.0 == 0 || status.bit() == 0 || self.0 & status.bit() != 0
     }
 
-    /// Returns the bits of the statuses that pass, added up; 0 if all pass.
+    /// Returns the filter as a bit mask; 0 matches every status.
     pub fn bits(self) -> u16 {
         self.0
     }

@@ -1,7 +1,7 @@
 //! Reads text files as editors save them: in UTF-8 or UTF-16, with or without a byte-order mark.
 //!
-//! The encoding is never guessed. A file in a legacy code page does not say which one it uses, so it is refused, and
-//! the error says how to convert it.
+//! Legacy code pages cannot be detected reliably, so such files are rejected with an error that explains how to convert
+//! them.
 
 mod encoding;
 mod reader;
@@ -11,7 +11,7 @@ pub use reader::TextReader;
 use encoding::Encoding;
 use std::borrow::Cow;
 
-/// Why bytes cannot be read as text. The messages repeat nothing of the text, which may be a secret.
+/// A text decoding error. The messages never quote the input, which may contain secrets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
     /// The text is not UTF-8, and no byte-order mark names another encoding.

@@ -1,8 +1,8 @@
 //! The tracker: it makes this peer's IPFS daemon hold the pins that are allocated to this peer. It decides which
 //! requests to make, when, and how many at once.
 //!
-//! The state of each pin is its row in the tree `tracker` ([`TrackerRow`](crate::pinset::TrackerRow)). Only the
-//! pinset's writer changes it. A pin goes round in this circle:
+//! Each pin's state is a row in the `tracker` tree ([`TrackerRow`](crate::pinset::TrackerRow)), which only the pinset
+//! writer modifies. A pin goes through this cycle:
 //!
 //! 1. The writer commits a row in a queued state and sends a *signal*. The tracker puts the pin's key into the *lane*
 //!    of that state, which is a queue.

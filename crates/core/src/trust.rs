@@ -1,5 +1,5 @@
-//! Trusted peers (reference/wire-protocol.md#trust), and forgotten ones, which were removed and are refused until
-//! somebody adds them again.
+//! Tracks which peers are trusted (reference/wire-protocol.md#trust) and which are *forgotten*: removed with `peers rm
+//! --forget`, and refused until they are added again.
 
 use libp2p_identity::PeerId;
 use std::{
@@ -17,16 +17,16 @@ pub enum Trust {
     Only(BTreeSet<PeerId>),
 }
 
-/// Stores the list of forgotten peers, so that it survives restarts.
+/// Persists the list of peers removed with `peers rm --forget`.
 pub trait ForgottenPeers: Send + Sync + 'static {
-    /// Replaces the stored list. It is durable when this returns. Blocks.
+    /// Replaces the stored list, blocking until it is durable.
     ///
     /// # Errors
     /// When the list could not be written; the old one stays valid.
     fn save(&self, peers: &BTreeSet<PeerId>) -> io::Result<()>;
 }
 
-/// Says which peers are trusted now.
+/// The currently trusted peers: those in the configuration, minus those removed with `peers rm --forget`.
 pub struct TrustSet {
     local: PeerId,
     trust: Trust,
@@ -41,7 +41,7 @@ impl std::fmt::Debug for TrustSet {
 }
 
 impl TrustSet {
-    /// Makes a set of the configured trust and the peers that were forgotten in earlier runs.
+    /// Creates the set from the configured trust and the peers removed with `peers rm --forget` in earlier runs.
     pub fn new(
         local: PeerId,
         trust: Trust,
@@ -51,12 +51,12 @@ impl TrustSet {
         Self { local, trust, forgotten: RwLock::new(forgotten), list: Some(list) }
     }
 
-    /// Makes a set that cannot forget peers, because it has no place to store the list of forgotten ones.
+    /// Creates a set without persistent storage, which therefore does not support [`TrustSet::set_forgotten`].
     pub fn fixed(local: PeerId, trust: Trust) -> Self {
         Self { local, trust, forgotten: RwLock::default(), list: None }
     }
 
-    /// Says whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
+    /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
     /// peers.
     pub fn is_trusted(&self, peer: &PeerId) -> bool {
         let listed = match &self.trust {
@@ -66,12 +66,12 @@ impl TrustSet {
         *peer == self.local || (listed && !self.is_forgotten(peer))
     }
 
-    /// Says whether a peer was forgotten.
+    /// Returns whether `peer` was removed with `peers rm --forget`.
     pub fn is_forgotten(&self, peer: &PeerId) -> bool {
         self.forgotten.read().unwrap_or_else(PoisonError::into_inner).contains(peer)
     }
 
-    /// Lists the forgotten peers.
+    /// Lists the peers removed with `peers rm --forget`.
     pub fn forgotten(&self) -> Vec<PeerId> {
         self.forgotten.read().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
     }
@@ -84,7 +84,7 @@ impl TrustSet {
         }
     }
 
-    /// Forgets a peer (`true`), or trusts it again (`false`). The change is durable when this returns. Blocks.
+    /// Adds `peer` to the list of forgotten (banned) peers, or removes it. Blocks until the change is durable.
     ///
     /// # Errors
     /// When the list could not be written; nothing changed.

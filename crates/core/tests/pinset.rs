@@ -198,7 +198,7 @@ fn preconditions_and_request_ids_are_evaluated_in_order() {
     assert_eq!(again.pin, once.pin);
     assert_eq!(f.rows(Tree::Pins, PinKey::from_cid(&cid(2)).as_bytes()), 0, "it was not applied again");
     assert_eq!(f.rejected(keyed(add(pin(3)))), Rejection::RequestMismatch);
-    // A repeated request with a lifetime is the same request, although the expiry computed from it is later.
+    // A retry with the same `expires_in` counts as the same request, even though its computed `expire_at` is later.
     let living = |seconds| {
         let mut living = pin(4);
         living.options.expire_at = Some(UnixSeconds(seconds));
@@ -406,7 +406,7 @@ fn reading_by_state_finds_all_rows_of_every_state_few_or_many() {
     };
     assert_eq!(in_state(&f, TrackedState::PinQueuedPriority).len(), many.len());
     assert_eq!(in_state(&f, TrackedState::Pinned), []);
-    // Nearly all rows leave the state. The engine still has their remains in the range.
+    // Move all but three pins from queued to pinned, so that the index range for queued pins is mostly deleted rows.
     let (kept, pinned) = many.split_at(3);
     for pin in pinned {
         let key = pin.key();
@@ -420,7 +420,7 @@ fn reading_by_state_finds_all_rows_of_every_state_few_or_many() {
     assert_eq!(in_state(&f, TrackedState::Pinned).len(), pinned.len());
 }
 
-/// A change out of Raft's log is applied with the factors and the time of its submission, and needs no flush.
+/// A change from Raft's log is applied with the submitter's replication factors and timestamp, and needs no fsync.
 #[test]
 fn a_change_out_of_the_log_is_applied_as_it_was_submitted() {
     let mut fixture = Fixture::new();

@@ -29,7 +29,7 @@ fn cid(n: u32) -> Cid {
     Cid::new_v1(0x55, multihash::Multihash::wrap(0x12, &digest).unwrap())
 }
 
-/// Makes a pin with one of a few names and metadata values, so that searches find several.
+/// Creates a pin whose name and metadata come from a small pool, so that searches have several matches.
 fn some_pin(n: u32, rng: &mut ChaCha8Rng) -> Pin {
     let mut pin = Pin::new(cid(n));
     let names =
@@ -89,7 +89,7 @@ impl World {
         found.pins
     }
 
-    /// Reads a search to its end.
+    /// Collects all pages of a search.
     fn search(&self, search: &PinSearch, limit: usize) -> Vec<Pin> {
         let (mut all, mut after) = (Vec::new(), None);
         loop {
@@ -176,14 +176,14 @@ fn a_search_with_few_matches_returns_short_pages_and_misses_nothing() {
         ..PinSearch::default()
     };
     assert_eq!(world.search(&search, 1000).len(), 4);
-    // No index narrows a search by type, so it examines every pin.
+    // Pin types are not indexed, so this search scans every pin.
     let by_kind = PinSearch { kinds: PinKindFilter::parse("meta-pin").0, ..PinSearch::default() };
     let first = search::page(&*world.store.snapshot().unwrap(), &by_kind, None, 1000).unwrap();
     assert!(first.pins.is_empty() && first.next.is_some());
     assert_eq!(world.search(&by_kind, 1000), []);
 }
 
-/// Turns a store back into one of format 3, without indexes, but with rows of an unknown index version.
+/// Downgrades a store to format 3, which predates search indexes, and leaves stray index rows of an unknown version.
 fn forget_indexes(store: &MemoryStore) {
     let mut batch = Batch::new();
     format::stamp(&mut batch, 3);
@@ -219,7 +219,7 @@ fn indexes_are_built_while_the_pinset_changes_and_after_a_restart() {
         let mut steps = 0;
         while let Some((index, state)) = world.writer.stage_index_step(NOW) {
             steps += 1;
-            // One change in the same batch as the step, and some in a batch of their own.
+            // Change one pin in the same batch as the indexing step, then more pins in a separate batch.
             world.change(1, 1200);
             world.change(20, 1200);
             world.check();
@@ -230,7 +230,7 @@ fn indexes_are_built_while_the_pinset_changes_and_after_a_restart() {
                 );
             }
             if steps == stop_after {
-                // A restart loses the step that is staged and not committed.
+                // A restart discards an uncommitted indexing step.
                 world.writer.stage_index_step(NOW);
                 world.writer = open(&world.store, world.local);
             }

@@ -97,7 +97,7 @@ impl World {
         self.commit();
     }
 
-    /// Reports to the tracker how a job ended, and leaves the transition with the writer.
+    /// Reports a job's result to the tracker, without committing the resulting row update.
     fn report(&mut self, job: &Job, result: JobResult) {
         let event =
             TrackerEvent::Finished { key: job.key.clone(), revision: job.revision, result, random: 250 };
@@ -114,7 +114,7 @@ impl World {
         count(TrackedState::PinQueued) + count(TrackedState::PinQueuedPriority)
     }
 
-    /// Lets the listing name some recursive pins.
+    /// Tells the tracker that the daemon's pin listing contains these CIDs as recursive pins.
     fn list(&mut self, numbers: impl IntoIterator<Item = u32>) {
         let pin = |n| IpfsPin { cid: cid(n), status: IpfsPinStatus::Recursive };
         self.handle(TrackerEvent::Listed(numbers.into_iter().map(pin).collect()));
@@ -147,7 +147,7 @@ fn done() -> JobResult {
 #[test]
 fn every_pin_gets_one_request_and_no_more_run_at_once_than_allowed() {
     let mut w = World::new();
-    // More pins than a lane holds in memory, so that the sweep has to find the rest.
+    // Overflow the in-memory queue, so that the tracker has to find the remaining pins in the store.
     w.submit((0..10_000).map(add));
     let mut requests = std::collections::BTreeMap::new();
     while let Some(job) = w.started.pop_front() {
@@ -172,7 +172,8 @@ fn a_slow_writer_neither_blocks_the_tracker_nor_makes_it_grow() {
             w.finish(&job, done());
             done_before += 1;
         }
-        // Until the writer commits, the rows still say that these pins are queued, so a sweep finds them again.
+        // Until the writer commits, these pins are still stored as queued, so the tracker's index scan finds them
+        // again.
         let mut unsettled = 0;
         while let Some(job) = w.started.pop_front() {
             w.report(&job, done());
@@ -264,7 +265,7 @@ fn one_listing_settles_all_waiting_pins_that_the_daemon_has() {
     w.submit((1000..3000).map(add));
     w.pass(Duration::from_secs(1));
     assert_eq!(w.listings, 1);
-    // Three requests run already. The listing does not touch their pins.
+    // Leave out of the listing the first three pins, whose requests are already running.
     w.list(3..2999);
     assert_eq!(w.waiting(), 4);
     assert_eq!(w.state(&key(2998)), Some(TrackedState::Pinned));
@@ -309,7 +310,7 @@ fn a_resync_recovers_from_lost_signals() {
     let mut w = World::new();
     w.submit((0..6).map(add));
     let first: Vec<Job> = w.started.drain(..).collect();
-    // The removal's signals never arrive.
+    // Remove the pins without notifying the tracker, as if the writer's signals were lost.
     for n in 0..6 {
         w.writer.stage(Input::Submit(Box::new(Operation::new(OperationKind::Unpin(key(n))))), w.now);
     }

@@ -8,8 +8,8 @@ use http::HeaderValue;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiSecret(HeaderValue);
 
-/// The error for a text that [`ApiSecret::parse`] cannot read. Its message is worded as the end of "expected …". It
-/// does not repeat the text, which may hold a real secret.
+/// An error from [`ApiSecret::parse`]. The message is phrased to follow the word "expected", and omits the input, which
+/// may be a real secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a secret in Kubo's notation: bearer:<token>, basic:<user>:<password> or a token without colons and line breaks"

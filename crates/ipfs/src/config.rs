@@ -17,32 +17,31 @@ pub struct KuboConfig {
     pub node: Multiaddr,
     /// The secret for a daemon with `API.Authorizations`.
     pub api_secret: Option<ApiSecret>,
-    /// The longest time for a short call, and the longest silence within a listing of pins.
+    /// Timeout for quick calls such as `id`, and idle timeout for a streamed pin listing.
     pub ipfs_request_timeout: Duration,
-    /// The longest time that a pin may go without progress. A pin that updates another one may first spend five times
-    /// as long on the update, see `PinRequest::update_from`.
+    /// How long a pin may go without progress. A `pin/update` (see `PinRequest::update_from`) gets five times as long
+    /// before the connector falls back to `pin/add`.
     pub pin_timeout: Duration,
-    /// The longest time for an unpin.
+    /// Timeout for an unpin.
     pub unpin_timeout: Duration,
-    /// The longest time for a garbage collection.
+    /// Timeout for a garbage collection.
     pub repogc_timeout: Duration,
     /// Whether every unpin is refused.
     pub unpin_disable: bool,
-    /// Limit on the connections to the daemon; must be at least [`KuboConfig::MIN_CONNECTIONS`]. Half of them are for
-    /// pins. A garbage collection uses one more, and added blocks use up to a quarter more.
+    /// Maximum number of connections to the daemon; at least [`KuboConfig::MIN_CONNECTIONS`]. Half are reserved for
+    /// pinning. On top of this limit, garbage collection uses one connection, and block uploads up to 25% more.
     pub max_connections: usize,
-    /// Limit on the pins that the daemon makes at the same time. The number of connections limits them as well. A pin
-    /// that the daemon has already does not wait for its turn.
+    /// Maximum number of concurrent pin requests, further limited by `max_connections`. CIDs that are already pinned
+    /// bypass this limit.
     pub concurrent_pins: usize,
 }
 
 impl KuboConfig {
-    /// The smallest valid number of connections. With fewer, some class of calls would have no connection of its own,
-    /// and the other classes could starve it.
+    /// The minimum for `max_connections`: enough to reserve a connection for each class of calls (pins, unpins, queries
+    /// and so on), so that none is starved.
     pub const MIN_CONNECTIONS: usize = 8;
 
-    /// Makes the settings for the daemon at `node`, with 32 connections and the defaults of the configuration for
-    /// everything else.
+    /// Returns the default settings, with 32 connections, for the daemon at `node`.
     pub fn new(node: Multiaddr) -> Self {
         Self {
             node,
@@ -87,7 +86,7 @@ pub enum KuboConfigError {
         /// Name of the setting.
         name: &'static str,
     },
-    /// There are too few connections to give each class of calls its own.
+    /// `max_connections` is below [`KuboConfig::MIN_CONNECTIONS`].
     #[error("max_connections is {given}, but at least {} are needed", KuboConfig::MIN_CONNECTIONS)]
     TooFewConnections {
         /// The configured number of connections.

@@ -1,4 +1,4 @@
-//! Turns the multiaddress of a daemon's RPC into the base of its URLs.
+//! Converts the multiaddress of the daemon's RPC API to a base URL.
 
 use cluster_core::is_reached_directly;
 use multiaddr::{Multiaddr, Protocol};
@@ -58,7 +58,8 @@ impl Endpoint {
                 if path.trim_matches('/').is_empty() {
                     return Err(fail("the Unix socket has no path"));
                 }
-                // An address read from text has lost the first slash of the path; one in binary form has it.
+                // The socket path lacks its leading slash if the multiaddress was parsed from a string, but not if it
+                // was decoded from bytes.
                 let path = PathBuf::from(format!("/{}", path.trim_start_matches('/')));
                 let base = Url::parse("http://localhost/api/v0/");
                 let base = base.map_err(|_| fail("the host is not valid in a URL"))?;
@@ -82,7 +83,7 @@ impl Endpoint {
         Ok(Self { base: base.map_err(|_| fail("the host is not valid in a URL"))?, route })
     }
 
-    /// Says whether the daemon speaks TLS.
+    /// Returns whether the daemon speaks TLS.
     pub(crate) fn is_tls(&self) -> bool {
         self.base.scheme() == "https"
     }

@@ -37,8 +37,8 @@ use tokio::sync::{SemaphorePermit, broadcast};
 
 /// A Kubo daemon behind its HTTP RPC (reference/behaviour.md#calls-to-ipfs).
 ///
-/// Pins, unpins, queries, listings and connections to other daemons each have their own share of the connections, so
-/// that stuck pins never delay a status check. Nothing is sent before the first call.
+/// Pins, unpins, queries, listings and `swarm/connect` calls each have their own connection quota, so that stuck pins
+/// never delay a status check. Connections are opened lazily.
 #[derive(Debug)]
 pub struct Kubo {
     rpc: Rpc,
@@ -49,14 +49,14 @@ pub struct Kubo {
     repogc_timeout: Duration,
     unpin_disable: bool,
     metrics: Option<KuboMetrics>,
-    /// Records of the blocks that are kept from garbage collection until they are pinned.
+    /// Tracks uploaded blocks that are protected from garbage collection until they are pinned.
     kept: Option<Records>,
-    /// Tells running pins the root of content whose blocks were just stored on the daemon.
+    /// Broadcasts the root CID of each finished upload, so that a `pin/add` waiting for that content can be restarted.
     stored_roots: broadcast::Sender<Cid>,
 }
 
-/// How many of the `stored_roots` wait for a running pin that is slow to read them. If a pin misses some, its own root
-/// may be among them, so it calls `pin/add` again.
+/// Capacity of the `stored_roots` channel. A pin whose receiver lags may have missed its own root, so it restarts
+/// `pin/add`.
 const STORED_ROOTS: usize = 64;
 
 impl Kubo {
@@ -88,15 +88,15 @@ impl Kubo {
         self
     }
 
-    /// Makes the connector keep stored blocks from garbage collection until they are released. The records of these
-    /// blocks go into `folder`, which need not exist yet.
+    /// Protects uploaded blocks from garbage collection until they are released. The bookkeeping files go into
+    /// `folder`, which need not exist yet.
     #[must_use]
     pub fn keeping_blocks(mut self, folder: PathBuf) -> Self {
         self.kept = Some(Records::new(folder));
         self
     }
 
-    /// Waits for a turn: until the lane has room for one more call.
+    /// Acquires a permit for one call in `lane`, waiting if the lane is at its concurrency limit.
     async fn enter(
         &self,
         lane: Lane,
@@ -106,7 +106,7 @@ impl Kubo {
         self.lanes.enter(lane, deadline).await.ok_or_else(|| self.rpc.too_late(path, deadline))
     }
 
-    /// Makes a call that returns one object.
+    /// Makes a call whose response is a single JSON object.
     async fn object<T: DeserializeOwned>(
         &self,
         lane: Lane,
@@ -117,7 +117,7 @@ impl Kubo {
         self.read_object(path, deadline, MAX_BODY).await
     }
 
-    /// Makes a call that returns one object of at most `limit` bytes. The caller must already have a turn from
+    /// Makes a call whose response is a single JSON object of at most `limit` bytes. The caller must hold a permit from
     /// [`Kubo::enter`].
     async fn read_object<T: DeserializeOwned>(
         &self,
@@ -129,7 +129,7 @@ impl Kubo {
         serde_json::from_slice(&body).map_err(|e| self.rpc.bad_answer(path, e.to_string()))
     }
 
-    /// Makes a short call that returns one object.
+    /// Makes a call with the ordinary request timeout, and parses the response as a single JSON object.
     async fn query<T: DeserializeOwned>(&self, path: &str) -> Result<T, IpfsError> {
         self.object(Lane::Query, path, Deadline::within(self.request_timeout)).await
     }

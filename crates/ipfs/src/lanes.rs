@@ -12,7 +12,7 @@ pub(crate) enum Lane {
     Unpin,
     /// Calls that should answer at once.
     Query,
-    /// Listings of all pins: each takes as long as its reader needs for all lines.
+    /// `pin/ls` of all pins: stays open until the consumer has read every line.
     Listing,
     /// `swarm/connect`: takes long if the other daemon is gone.
     Background,
@@ -22,7 +22,7 @@ pub(crate) enum Lane {
     Blocks,
 }
 
-/// The share of each lane. If a lane is full, a call waits for its turn, within its own deadline.
+/// One semaphore per [`Lane`]. Time spent waiting for a permit counts towards a call's deadline.
 #[derive(Debug)]
 pub(crate) struct Lanes {
     pins: Semaphore,
@@ -38,8 +38,8 @@ impl Lanes {
     /// Divides `connections`: about half for pins, a quarter for queries, and the rest for unpins, listings and
     /// connections to other daemons.
     ///
-    /// Two lanes come on top of `connections`, because they are rarely used. Garbage collection gets one connection,
-    /// because the daemon runs only one collection at a time. Blocks get as many connections as queries.
+    /// Two rarely used lanes get extra connections beyond `connections`: `Garbage` gets one, since the daemon runs one
+    /// collection at a time, and `Blocks` gets as many as `Query`.
     pub(crate) fn new(connections: usize, concurrent_pins: usize) -> Self {
         let eighth = connections / 8;
         let sixteenth = (connections / 16).max(1);
@@ -57,7 +57,7 @@ impl Lanes {
         }
     }
 
-    /// Waits for a turn. Returns `None` if `deadline` comes first.
+    /// Acquires a permit for `lane`, or returns `None` if `deadline` passes first.
     pub(crate) async fn enter(&self, lane: Lane, deadline: Deadline) -> Option<SemaphorePermit<'_>> {
         let semaphore = match lane {
             Lane::Pin => &self.pins,

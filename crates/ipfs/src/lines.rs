@@ -2,15 +2,15 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// The longest line, in bytes. Real answers are far shorter; a longer line comes from something that is no IPFS daemon.
+/// Maximum line length in bytes. Kubo's lines are far shorter, so exceeding this suggests the server is not an IPFS
+/// daemon.
 pub(crate) const MAX_LINE: usize = 1024 * 1024;
 
 /// A line longer than [`MAX_LINE`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LineTooLong;
 
-/// Collects the pieces of a body and returns whole lines, without their newlines. Holds at most one line and the last
-/// piece.
+/// Reassembles body chunks into lines, without their newlines. Buffers at most one line plus the latest chunk.
 #[derive(Debug, Default)]
 pub(crate) struct Lines {
     buffer: BytesMut,
@@ -18,7 +18,7 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    /// Adds the next piece of the body. Before that, take out all whole lines, or the buffer grows.
+    /// Appends a body chunk. Drain all complete lines first, to keep the buffer bounded.
     pub(crate) fn push(&mut self, piece: &Bytes) {
         self.buffer.extend_from_slice(piece);
     }

@@ -44,7 +44,7 @@ pub struct KuboMetrics {
     pub(crate) blocks_put_errors: IntCounter,
     /// Blocks that the daemon has stored.
     pub(crate) blocks_added: IntCounter,
-    /// Bytes of these blocks.
+    /// Total size of the blocks counted by `blocks_added`, in bytes.
     pub(crate) blocks_added_size: IntCounter,
     completed: IntCounterVec,
     latency: HistogramVec,

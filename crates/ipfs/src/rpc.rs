@@ -24,7 +24,7 @@ use reqwest::Url;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How many bytes are read of an answer that has an error status.
+/// Maximum number of bytes read from the body of an error response.
 pub(crate) const MAX_ERROR_BODY: usize = 4 * 1024;
 
 /// The largest body of an ordinary call that returns one object, in bytes.
@@ -33,10 +33,10 @@ pub(crate) const MAX_BODY: usize = 1024 * 1024;
 /// The longest time for a TCP handshake; a daemon that listens answers far sooner.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The trailer with an error that occurred after the daemon began to answer.
+/// The HTTP trailer in which Kubo reports an error that occurs mid-response.
 const STREAM_ERROR: &str = "x-stream-error";
 
-/// When a call is given up, and whether that counts as a time-out or as a stall.
+/// A call's deadline, and whether missing it is reported as a timeout or as a stall.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Deadline {
     /// When the call is given up.
@@ -46,12 +46,12 @@ pub(crate) struct Deadline {
 }
 
 impl Deadline {
-    /// Gives a call this much time.
+    /// Creates a deadline `after` from now. Missing it is reported as a timeout.
     pub(crate) fn within(after: Duration) -> Self {
         Self { at: later(after), after, stall: false }
     }
 
-    /// Gives a pin this much time to show progress.
+    /// Creates a deadline for the next progress report, `after` from now. Missing it is reported as a stall.
     pub(crate) fn progress_within(after: Duration) -> Self {
         Self { at: later(after), after, stall: true }
     }
@@ -72,7 +72,7 @@ fn later(after: Duration) -> Instant {
 #[derive(Debug)]
 pub(crate) struct Rpc {
     client: reqwest::Client,
-    /// Ends in `/api/v0/`. Parsed once, because parsing the whole address for each call costs as much as sending it.
+    /// The base URL, ending in `/api/v0/`. Parsed once, because parsing a full URL costs as much as sending a request.
     base: Url,
     node: String,
     throttle: Throttle,
@@ -116,7 +116,7 @@ impl Rpc {
         self.metrics = Some(metrics);
     }
 
-    /// Sends a call and waits for the head of its answer. An error status becomes the daemon's error. `path` is
+    /// Sends a request and waits for the response headers, converting an error status to an [`IpfsError`]. `path` is
     /// everything after `/api/v0/`, with its arguments already encoded.
     pub(crate) async fn open<'a>(
         &'a self,
@@ -126,7 +126,7 @@ impl Rpc {
         self.execute(path, deadline, reqwest::Request::new(Method::POST, self.url(path))).await
     }
 
-    /// Sends a call with a body, otherwise as [`Rpc::open`]. The answer may begin before the body has ended.
+    /// Like [`Rpc::open`], but with a request body. The response may begin before the body is fully sent.
     pub(crate) async fn send<'a>(
         &'a self,
         path: &'a str,
@@ -160,8 +160,8 @@ impl Rpc {
             response
         };
         let response = match tokio::time::timeout_at(deadline.at, request).await {
-            // While the daemon cannot be reached, the throttle holds calls back, perhaps until their deadline. So
-            // report why the daemon cannot be reached, not a time-out.
+            // The deadline may have passed while the call was throttled because the daemon is unreachable. In that
+            // case, report the connection error rather than a timeout.
             Err(_) => match self.throttle.why() {
                 Some(cause) => return Err(self.unreachable(path, cause)),
                 None => return Err(self.too_late(path, deadline)),
@@ -244,7 +244,7 @@ pub(crate) struct Answer<'a> {
 }
 
 impl Answer<'_> {
-    /// Waits for the next line; `None` at the proper end of the answer.
+    /// Returns the next line, or `None` once the response has ended cleanly.
     pub(crate) async fn next_line(&mut self, deadline: Deadline) -> Result<Option<Bytes>, IpfsError> {
         loop {
             match self.lines.next_line() {
@@ -259,7 +259,7 @@ impl Answer<'_> {
         }
     }
 
-    /// Waits for the end of an answer of at most `limit` bytes.
+    /// Reads the whole response body, failing if it exceeds `limit` bytes.
     pub(crate) async fn whole(mut self, deadline: Deadline, limit: usize) -> Result<Bytes, IpfsError> {
         let mut whole = BytesMut::new();
         while let Some(piece) = self.next_piece(deadline).await? {
@@ -310,7 +310,7 @@ impl Answer<'_> {
                     let room = MAX_ERROR_BODY - start.len();
                     start.extend_from_slice(&piece[..piece.len().min(room)]);
                 }
-                // If the body breaks off, the part that arrived says more than the reason for the break.
+                // Ignore read errors: a partial error body is more informative than the reason it was cut short.
                 Ok(None) | Err(_) => break,
             }
         }

@@ -9,17 +9,17 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-/// After more than this many failures in a row, requests are spaced out.
+/// Number of consecutive failures tolerated before requests are throttled.
 const FREE_FAILURES: u32 = 10;
 
 /// Time between two requests to a daemon that cannot be reached.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Counts the transport failures in a row. After more than ten, only one request per second may pass. Once the daemon
-/// answers, all waiting requests pass within a second.
+/// Limits requests to one per second after more than ten consecutive transport failures. Once the daemon responds
+/// again, all waiting requests are released within a second.
 #[derive(Debug)]
 pub(crate) struct Throttle {
-    /// Has a single permit. The request that holds it passes next; the others wait in line for it.
+    /// A single-permit semaphore that queues throttled requests. The permit holder is sent next.
     first: Semaphore,
     state: Mutex<State>,
 }
@@ -27,9 +27,9 @@ pub(crate) struct Throttle {
 #[derive(Debug, Default)]
 struct State {
     failures: u32,
-    /// What went wrong at the last failure.
+    /// The error message of the most recent failure.
     cause: String,
-    /// When the next request may pass. Only set while requests are spaced out.
+    /// When the next request may be sent; `None` unless throttling.
     next: Option<Instant>,
 }
 
@@ -38,10 +38,10 @@ impl Throttle {
         Self { first: Semaphore::new(1), state: Mutex::default() }
     }
 
-    /// Waits until a request may pass.
+    /// Waits until the throttle allows a request to be sent.
     ///
     /// # Cancel safety
-    /// If a wait is dropped, it does not use up a turn.
+    /// Dropping the future does not use up a time slot.
     pub(crate) async fn pass(&self) {
         if self.lock().next.is_none() {
             return;
@@ -68,7 +68,7 @@ impl Throttle {
         }
     }
 
-    /// Returns the cause of the last failure while requests are spaced out, and otherwise `None`.
+    /// Returns the most recent transport error if requests are being throttled, otherwise `None`.
     pub(crate) fn why(&self) -> Option<String> {
         let state = self.lock();
         state.next.map(|_| state.cause.clone())
@@ -83,7 +83,7 @@ impl Throttle {
         }
     }
 
-    /// Takes a turn and returns `None` if a request may pass now; otherwise returns when the next one may.
+    /// Claims a time slot and returns `None` if a request may be sent now. Otherwise returns the time of the next slot.
     fn take_turn(&self) -> Option<Instant> {
         let mut state = self.lock();
         let next = state.next?;
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    /// Lets `count` requests pass one after another, all of which fail. Returns how long that took on the paused clock.
+    /// Simulates `count` consecutive failing requests, and returns the time elapsed on tokio's paused clock.
     async fn failing(throttle: &Throttle, count: u32) -> Duration {
         let start = Instant::now();
         for _ in 0..count {

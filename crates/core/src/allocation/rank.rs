@@ -16,7 +16,7 @@ pub struct Placement<'a> {
     pub blacklist: &'a [PeerId],
 }
 
-/// The metrics with one name, by peer. Each name in `allocate_by` is one level of the ranking.
+/// One level of the ranking: each peer's metric for one of the names in the `allocate_by` setting.
 type Level<'a> = BTreeMap<PeerId, &'a Metric>;
 
 /// Ranks the peers that could take a pin, best first.
@@ -49,7 +49,7 @@ pub fn rank(
 /// Peers with the same value of a metric. If the metric does not group peers (see [`Metric::partitionable`]), each peer
 /// is a partition of its own.
 struct Partition {
-    /// Sort key: the weight by this metric, the weight by this and all later metrics, the value, the first peer.
+    /// Sort key: weight for this metric, total weight for this and all later metrics, metric value, first peer ID.
     key: (Reverse<i128>, Reverse<i128>, String, PeerId),
     peers: Vec<PeerId>,
 }
@@ -82,7 +82,7 @@ fn weight(peers: &[PeerId], level: &Level<'_>) -> i128 {
     peers.iter().filter_map(|peer| level.get(peer)).map(|metric| i128::from(metric.weight)).sum()
 }
 
-/// Takes one peer of each partition in turn until none is left.
+/// Interleaves the peers of all partitions, round-robin.
 fn in_turns(partitions: Vec<Partition>) -> Vec<PeerId> {
     let mut left: Vec<_> = partitions.into_iter().map(|partition| partition.peers.into_iter()).collect();
     let mut ordered = Vec::new();

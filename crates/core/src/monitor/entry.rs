@@ -5,7 +5,7 @@ use crate::{Metric, UnixMillis, metric::UnixNanos};
 /// Limit on the peers whose metrics are kept.
 pub const MAX_PEERS: usize = 10_000;
 
-/// Limit on the metrics that are kept of one peer.
+/// Maximum number of distinct metric names per peer.
 pub const MAX_NAMES: usize = 64;
 
 /// Limit on the name of a metric, in bytes.
@@ -14,11 +14,11 @@ pub const MAX_NAME_LEN: usize = 256;
 /// Limit on the value of a metric, in bytes.
 pub const MAX_VALUE_LEN: usize = 64 * 1024;
 
-/// Limit on the memory of all metrics together, in bytes. A metric counts with its name, its value and [`ENTRY_LEN`].
-/// If each of [`MAX_PEERS`] peers sends the four usual metrics, they take less than half of this.
+/// Memory budget for all metrics, in bytes. Each metric is charged the length of its name and value, plus
+/// [`ENTRY_LEN`]. [`MAX_PEERS`] peers with the usual four metrics each use less than half the budget.
 pub const MAX_TOTAL_LEN: usize = 64 * 1024 * 1024;
 
-/// Memory of a metric besides its name and value, in bytes; a generous estimate.
+/// Generous estimate of the per-metric memory overhead in bytes, excluding name and value.
 pub const ENTRY_LEN: usize = 512;
 
 /// Why a metric is not kept.
@@ -50,17 +50,17 @@ pub enum MetricRefusal {
 }
 
 impl MetricRefusal {
-    /// Says whether the metric was refused because it is invalid, not because there was no room for it.
+    /// Returns whether the metric was refused because it is invalid, not because there was no room for it.
     pub fn is_malformed(self) -> bool {
         matches!(self, Self::NameLength { .. } | Self::ValueLength { .. })
     }
 }
 
-/// The last metric of one name and peer.
+/// The latest metric that one peer sent under one name.
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub(super) metric: Metric,
-    /// Number of checks since the metric expired. The first one raised an alert.
+    /// Number of `Monitor::check` calls that found the metric expired. Only the first raises an alert.
     pub(super) failed_checks: u16,
 }
 

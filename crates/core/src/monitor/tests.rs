@@ -7,7 +7,7 @@ fn at(seconds: u64) -> UnixMillis {
     START.plus(Duration::from_secs(seconds))
 }
 
-/// A metric broadcast at `sent` for [`TTL`].
+/// Builds a metric that expires [`TTL`] after `sent`.
 fn metric(name: &str, peer: PeerId, sent: UnixMillis) -> Metric {
     Metric {
         name: name.to_owned(),
@@ -46,7 +46,7 @@ fn a_metric_counts_until_it_expires_and_the_last_one_stands() {
     let arrived = UnixNanos::from_millis(at(16));
     assert_eq!(monitor.latest(PING, at(40)), [Metric { received_at: arrived, ..newer }]);
     assert_eq!(monitor.latest("other", at(40)), []);
-    // The last metric says that it is not valid. The one before it does not take its place.
+    // If a peer's latest ping is marked invalid, the monitor does not fall back to the previous ping.
     monitor.insert(Metric { valid: false, ..metric(PING, p[0], at(20)) }, at(20)).unwrap();
     assert_eq!(monitor.members(at(21)), p[1..]);
 }
@@ -91,7 +91,7 @@ fn one_alert_per_metric_and_again_after_a_valid_one() {
     assert_eq!(names_of(&first), ["freespace", PING]);
     assert!(first.iter().all(|alert| alert.metric.peer == p[0] && alert.triggered_at == at(31)));
     assert_eq!(monitor.check(at(45)), []);
-    // A late metric does not count, so it causes no new alert.
+    // A metric that has expired on arrival does not trigger a second alert.
     assert_eq!(monitor.insert(metric(PING, p[0], at(10)), at(45)), Ok(Taken::Late));
     assert_eq!(monitor.check(at(45)), []);
     monitor.insert(metric(PING, p[0], at(46)), at(46)).unwrap();
@@ -118,7 +118,7 @@ fn a_metric_that_stays_expired_is_forgotten() {
     assert_eq!(monitor.names(), [""; 0]);
     assert_eq!((monitor.peers.len(), monitor.total_len), (0, 0));
     assert_eq!(monitor.check(at(10_000)), []);
-    // When the metric comes back, it can cause a new alert.
+    // Once the peer sends the metric again, its expiry triggers a new alert.
     monitor.insert(metric(PING, p[0], at(20_000)), at(20_000)).unwrap();
     assert_eq!(monitor.check(at(20_031)).len(), 1);
 }
@@ -130,7 +130,7 @@ fn a_late_metric_does_not_replace_one_that_counts() {
     monitor.insert(metric(PING, p[0], at(100)), at(100)).unwrap();
     assert_eq!(monitor.insert(metric(PING, p[0], at(10)), at(101)), Ok(Taken::Late));
     assert_eq!(monitor.members(at(101)), p);
-    // Without a valid metric the late one is stored, and causes an alert.
+    // If there is no valid metric to keep, an already expired metric is stored, and triggers an alert.
     assert_eq!(monitor.insert(metric("x", p[0], at(10)), at(101)), Ok(Taken::Late));
     assert_eq!(monitor.latest("x", at(101)), []);
     assert_eq!(names_of(&monitor.check(at(101))), ["x"]);

@@ -62,8 +62,8 @@ struct MetadataMessage {
 pub struct PinDecodeError(#[source] prost::DecodeError);
 
 impl Pin {
-    /// Writes the stored form. Equal pins give equal bytes: fields in number order, metadata sorted by key,
-    /// options always present, user allocations left out.
+    /// Encodes the pin as protobuf. The encoding is deterministic: fields are in tag order, metadata is sorted by key,
+    /// options are always present, and `user_allocations` is omitted.
     pub fn encode(&self) -> Vec<u8> {
         let options = &self.options;
         PinMessage {
@@ -92,11 +92,11 @@ impl Pin {
         .encode_to_vec()
     }
 
-    /// Reads a stored value. The CID comes from the key, whatever the value says. References, peers and addresses that
-    /// cannot be read are left out, as in Go (reference/objects.md#stored-pins).
+    /// Decodes a stored pin, taking the CID from `key` rather than `value`. Like Go IPFS Cluster, this drops malformed
+    /// reference CIDs, peer IDs and addresses (reference/objects.md#stored-pins).
     ///
     /// # Errors
-    /// When the bytes are no protobuf of a pin.
+    /// When `value` is not a protobuf-encoded pin.
     pub fn decode(key: &PinKey, value: &[u8]) -> Result<Self, PinDecodeError> {
         let message = PinMessage::decode(value).map_err(PinDecodeError)?;
         let options = message.options.unwrap_or_default();

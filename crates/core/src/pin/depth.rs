@@ -1,7 +1,6 @@
-//! How much of a graph a pin covers, as a depth and as the mode that clients see.
+//! Pin depth, and the corresponding mode (recursive or direct) shown to clients.
 
-/// How deep below its root a pin reaches (reference/objects.md#pins): −1 everything, 0 the root alone, n that many
-/// levels.
+/// How many levels of the DAG below the root are pinned (reference/objects.md#pins): −1 for all, 0 for just the root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct PinDepth(pub i32);
 

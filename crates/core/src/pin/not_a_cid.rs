@@ -1,8 +1,8 @@
-//! Reads CIDs that people type.
+//! Parses user-supplied CIDs.
 
 use cid::{Cid, Version, multibase};
 
-/// The end of the error message: what a CID looks like.
+/// A hint with example CIDs, appended to error messages.
 pub(crate) const LOOKS_LIKE: &str = "a CID looks like \"bafybei…\" or \"Qm…\"";
 
 /// The text is not a CID. The message shows what one looks like.
@@ -19,12 +19,12 @@ pub struct NotACid {
 /// When the text is not a CID. The error quotes it.
 pub fn parse_cid(text: &str) -> Result<Cid, NotACid> {
     let fail = |cause: String| NotACid { text: text.to_owned(), cause };
-    // The library would accept a path: it reads the CID after `/ipfs/`, and ignores what comes before.
+    // The `cid` crate would accept a path: it ignores everything up to and including `/ipfs/`.
     if text.contains('/') {
         return Err(fail("it is a path".to_owned()));
     }
     let cid: Cid = text.parse().map_err(|cause: cid::Error| fail(cause.to_string()))?;
-    // The library ignores bytes after the CID, so it accepts texts with extra letters at the end.
+    // The `cid` crate ignores trailing bytes, so check for extra characters after the CID here.
     let is_longer = |(_, bytes): (_, Vec<u8>)| bytes.len() > cid.encoded_len();
     if cid.version() == Version::V1 && multibase::decode(text).is_ok_and(is_longer) {
         return Err(fail("it has extra characters at the end".to_owned()));

@@ -1,4 +1,4 @@
-//! What the user chose for a pin (reference/objects.md#pin-options).
+//! User-supplied pin options (reference/objects.md#pin-options).
 
 use super::ReplicationFactors;
 use crate::time::UnixSeconds;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// Key-value pairs that the user chose. They are sorted by key, so that equal pins have equal stored forms.
 pub type Metadata = BTreeMap<String, String>;
 
-/// Options of a pin. The mode is not among them: it follows from the depth.
+/// Options of a pin. The mode (recursive or direct) is not stored here, but derived from `Pin::depth`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PinOptions {
     /// How many peers hold the pin.

@@ -6,7 +6,7 @@ use cid::Cid;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PinKey(Box<[u8]>);
 
-/// Says why bytes or text are not the key of a pin.
+/// An error from parsing a [`PinKey`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PinKeyError {
     /// The bytes are not exactly one binary CID.
@@ -36,7 +36,7 @@ impl PinKey {
         Ok(Self(bytes.into()))
     }
 
-    /// Parses a key as deltas contain it: `/` and unpadded upper-case base32 (reference/wire-protocol.md#keys).
+    /// Parses the key format used in CRDT deltas: `/` and unpadded upper-case base32 (reference/wire-protocol.md#keys).
     ///
     /// # Errors
     /// When the text has another form or does not hold a CID.
@@ -48,7 +48,7 @@ impl PinKey {
         Self::from_bytes(&bytes)
     }
 
-    /// Writes the key as deltas contain it.
+    /// Formats the key for use in a CRDT delta.
     pub fn to_datastore_key(&self) -> String {
         let mut text = String::with_capacity(1 + self.0.len() * 8 / 5 + 1);
         text.push('/');
@@ -56,7 +56,7 @@ impl PinKey {
         text
     }
 
-    /// Returns the bytes, whose order is the order of every listing.
+    /// Returns the binary CID. Pin listings are sorted by these bytes.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

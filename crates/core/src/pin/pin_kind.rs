@@ -66,16 +66,16 @@ impl PinKind {
     }
 }
 
-/// A filter for pins: the set of types that it keeps.
+/// A filter that matches a set of pin types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PinKindFilter(u8);
 
 impl PinKindFilter {
-    /// Keeps everything, unreadable pins included.
+    /// Matches every type, including pins that cannot be decoded.
     pub const ALL: Self = Self(0xff);
 
-    /// Parses a comma-separated list of type names and `all`. Also returns the words that are neither. An empty text
-    /// keeps all.
+    /// Parses a comma-separated list of type names or `all`, and returns the filter and any unrecognized words. An
+    /// empty string matches every type.
     pub fn parse(text: &str) -> (Self, Vec<String>) {
         let mut bits = 0;
         let mut unknown = Vec::new();
@@ -99,13 +99,13 @@ impl PinKindFilter {
         (Self(bits), unknown)
     }
 
-    /// Says whether `kind` passes.
+    /// Returns whether `kind` passes.
     pub fn matches(self, kind: PinKind) -> bool {
         self.0 & kind.bit() != 0
     }
 
-    /// Says whether only pins of type `bad-type` pass. Unknown names count as `bad-type`, so a list of them has this
-    /// effect too.
+    /// Returns whether the filter matches only `bad-type`. This includes a filter parsed from nothing but unknown
+    /// names, since those map to `bad-type`.
     pub fn is_only_bad(self) -> bool {
         self.0 == PinKind::Bad.bit()
     }

@@ -1,6 +1,6 @@
 //! How many peers hold a pin (reference/objects.md#pin-options, reference/configuration.md#cluster).
 
-/// The two factors exactly as clients and stored values carry them: −1 everywhere, 0 unset, n that many peers.
+/// A pin's unvalidated minimum and maximum replication factors. Each is a peer count, −1 for all peers, or 0 for unset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct ReplicationFactors {
     /// The smallest number of peers.
@@ -9,7 +9,7 @@ pub struct ReplicationFactors {
     pub max: i32,
 }
 
-/// What a valid pair of factors means.
+/// The validated form of [`ReplicationFactors`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicationPolicy {
     /// Every peer, those that join later included.
@@ -23,7 +23,7 @@ pub enum ReplicationPolicy {
     },
 }
 
-/// What is wrong with a pair of factors. The texts are those of Go IPFS Cluster.
+/// Why a pair of replication factors is invalid. The messages match Go IPFS Cluster's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicationError {
     /// One of the factors is 0.
@@ -47,7 +47,7 @@ impl ReplicationFactors {
     /// Every peer.
     pub const EVERYWHERE: Self = Self { min: -1, max: -1 };
 
-    /// Says whether both factors are −1.
+    /// Returns whether both factors are −1.
     pub fn is_everywhere(self) -> bool {
         self == Self::EVERYWHERE
     }
@@ -61,10 +61,10 @@ impl ReplicationFactors {
         }
     }
 
-    /// Checks the pair (reference/configuration.md#cluster) and says what it means.
+    /// Validates the factors (reference/configuration.md#cluster) and converts them to a policy.
     ///
     /// # Errors
-    /// The first rule that the pair breaks, in the reference's order.
+    /// When the factors are invalid. Only the first violated rule is reported.
     pub fn policy(self) -> Result<ReplicationPolicy, ReplicationError> {
         let Self { min, max } = self;
         if min == 0 || max == 0 {

@@ -1,4 +1,4 @@
-//! The part of the writer that differs between consensus backends: their own rules and rows.
+//! Hooks through which a consensus backend adds its own logic and rows to the pinset writer.
 
 use super::{counters::Counters, mutation::Mutation, staged::Staged};
 use crate::{PinKey, ports::datastore::StoreError};
@@ -14,12 +14,12 @@ pub struct Accepted<'a> {
     pub previous: Option<&'a [u8]>,
 }
 
-/// A consensus backend's part of the pinset's writer. What it stages goes into the same batch as the change that caused
-/// it.
+/// A consensus backend's hooks into the pinset writer. Rows staged by a hook are committed in the same batch as the
+/// change that triggered it.
 ///
 /// # Contract
-/// * A method that fails may leave the backend's memory wrong, but then [`Backend::reload`] must repair it. The writer
-///   calls `reload` after every failed commit.
+/// * A failed method may leave the backend's in-memory state inconsistent, as long as [`Backend::reload`] repairs it.
+///   The writer calls `reload` after every failed commit.
 /// * The outputs that `seal` returns are carried out only after the batch is durable.
 pub trait Backend: Send {
     /// Inputs from the backend's own worker, such as merged blocks.
@@ -27,13 +27,13 @@ pub trait Backend: Send {
     /// Work to do after the commit, such as announcing a head.
     type Output: Send;
 
-    /// Reads the backend's memory from the store: at the start, and again after a failed commit.
+    /// Loads the backend's in-memory state from the store. Called at startup and after a failed commit.
     ///
     /// # Errors
     /// When the store fails.
     fn reload(&mut self, staged: &Staged, counters: &Counters) -> Result<(), StoreError>;
 
-    /// Records a change that `plan` accepted. The pin's row still has its old value.
+    /// Records a change that passed validation (`plan`). Called before the pin's row is updated.
     ///
     /// # Errors
     /// When the store fails.
@@ -45,26 +45,26 @@ pub trait Backend: Send {
     /// When the store fails.
     fn apply(&mut self, mutation: &mut Mutation<'_>, input: Self::Input) -> Result<(), StoreError>;
 
-    /// Says whether the batch should be written at once, because somebody waits for the staged changes.
+    /// Returns whether the batch should be written at once, because somebody waits for the staged changes.
     fn is_urgent(&self) -> bool {
         false
     }
 
-    /// Adds the backend's last rows to the batch that is about to be written. Returns the work to do after the commit.
+    /// Stages the backend's final rows just before the batch is written. Returns the work to do after the commit.
     ///
     /// # Errors
     /// When the store fails.
     fn seal(&mut self, mutation: &mut Mutation<'_>) -> Result<Vec<Self::Output>, StoreError>;
 
-    /// Says whether the batch that [`Backend::seal`] completed last holds something that only this peer has. Such a
-    /// batch must not be visible before it is durable: a crash would lose it, and no other peer could send it again.
+    /// Returns whether the most recently sealed batch ([`Backend::seal`]) has data that exists only on this peer.
+    /// Readers must not see such a batch until it is durable, because no other peer could restore it after a crash.
     fn sealed_own(&self) -> bool {
         false
     }
 
-    /// Says whether the backend itself deletes the outcomes of old requests ([`super::requests::trim`]). Raft does,
-    /// because all its peers must delete them at the same point of Raft's log: otherwise a repeated request could have
-    /// different results on them. The writer goes by this peer's own batches and clock.
+    /// Returns whether the backend, rather than the writer, prunes old idempotency records ([`super::requests::trim`]).
+    /// The writer prunes by the local clock, but Raft peers must all prune at the same log index, or a retried request
+    /// could have different results on different peers.
     fn forgets_requests(&self) -> bool {
         false
     }

@@ -1,4 +1,5 @@
-//! `state check`: computes every derived row again and compares it with the store, in constant memory.
+//! Implements `state check`: recomputes indexes and other derived rows and compares them with the store, in constant
+//! memory.
 
 use super::{
     TrackedState, TrackerRow,
@@ -218,8 +219,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Checks the rows of a search index. While an index is being cleared, it has rows of an older version, which are
-    /// not checked.
+    /// Checks the rows of a search index. An index that is being cleared is skipped, since its rows are outdated.
     fn search_index(&mut self, index: SearchIndex) -> Result<(), StoreError> {
         if matches!(indexing::state(self.snapshot, index)?, IndexState::Clearing(_)) {
             return Ok(());
@@ -265,8 +265,8 @@ impl Checker<'_> {
             }
             Ok(())
         })?;
-        // Each outcome (`r…`) has one row that sorts it by time (`t…`). Each `t` row is checked to name an existing
-        // outcome. So if there are as many `t` rows as outcomes, none is missing.
+        // Each request outcome (key `r…`) should have one time-index row (key `t…`). Check that every `t` row points to
+        // an existing outcome; equal counts then prove that no `t` row is missing.
         let mut ordered = 0u64;
         self.each(Tree::Requests, |c, key, row| {
             match key.first() {

@@ -1,4 +1,4 @@
-//! Totals, kept up to date with every change so that reading them needs no count.
+//! Running totals, updated on every change so that counting never needs a scan.
 
 use super::{
     row_codec::{RowReader, RowWriter},
@@ -12,10 +12,10 @@ use crate::{
 use libp2p_identity::PeerId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is counted.
+/// Identifies one running total.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Counter {
-    /// Pins of one type, by its stored number.
+    /// Pins of one type, identified by [`PinKind::stored`].
     Kind(u8),
     /// Rows of `tracker` in one state.
     State(TrackedState),
@@ -25,7 +25,7 @@ pub enum Counter {
     Changes,
     /// Entries kept in `requests`.
     Requests,
-    /// Operations that no delta carries yet.
+    /// Local operations not yet packed into a CRDT delta.
     Pending,
     /// Elements that are not tombstoned.
     Elements,
@@ -36,8 +36,8 @@ pub enum Counter {
 }
 
 impl Counter {
-    /// Returns the two letters that name the total in the row [`TOTALS`]; `None` for a peer's total, which has its own
-    /// row.
+    /// Returns this counter's two-byte tag in the [`TOTALS`] row; `None` for per-peer counters, which have their own
+    /// rows.
     fn code(self) -> Option<[u8; 2]> {
         Some(match self {
             Self::Kind(kind) => [b'k', kind],
@@ -69,18 +69,18 @@ impl Counter {
 
 const VERSION: u8 = 1;
 
-/// Key of the row that holds all totals except those of peers. Nearly every batch changes several totals, and one row
-/// costs the engine less than several.
+/// Key of the row that holds all counters except the per-peer ones. They share a row because nearly every batch updates
+/// several of them, and writing one row is cheaper.
 const TOTALS: &[u8] = b"totals";
 
-/// Start of the key of a peer's total; the bytes of the peer ID follow.
+/// Key prefix of the per-peer counters, followed by the binary peer ID.
 const PEER: &[u8] = b"p/";
 
 fn peer_key(peer: &PeerId) -> Vec<u8> {
     [PEER, &peer.to_bytes()].concat()
 }
 
-/// Reads the row [`TOTALS`]; totals with unknown letters are skipped.
+/// Decodes the [`TOTALS`] row, skipping counters with unknown tags.
 fn read_totals(row: &[u8]) -> Option<BTreeMap<Counter, u64>> {
     let mut reader = RowReader::new(row, VERSION)?;
     let mut totals = BTreeMap::new();
@@ -92,7 +92,7 @@ fn read_totals(row: &[u8]) -> Option<BTreeMap<Counter, u64>> {
     Some(totals)
 }
 
-/// Converts the totals of format 2, which had one row for each, to today's rows.
+/// Migrates the counters from store format 2 (one row per counter) to the shared [`TOTALS`] row.
 ///
 /// # Errors
 /// When the store fails.
@@ -154,8 +154,8 @@ impl Counters {
         Ok(Self { totals, ..Self::default() })
     }
 
-    /// Reads one total with a single look-up. [`Counters::load`] is slower: it reads a range of rows, and the engine
-    /// then also steps over their old values that it still buffers. There are many, as totals change with every batch.
+    /// Reads one counter with a point lookup. This is faster than [`Counters::load`], whose range scan has to skip the
+    /// many overwritten counter values that the storage engine still buffers.
     ///
     /// # Errors
     /// When the store fails.
@@ -204,7 +204,8 @@ impl Counters {
         }
     }
 
-    /// Subtracts from a total. A total that is too small becomes zero: it was wrong before, and `check` reports that.
+    /// Subtracts from a counter, saturating at zero. Underflow means the counter was already wrong, which `state check`
+    /// reports.
     pub fn sub(&mut self, counter: Counter, by: u64) {
         if by != 0 {
             let total = self.change(counter);

@@ -1,4 +1,4 @@
-//! The stream of changes: one row per batch, kept for a day and at most a million changes.
+//! The pinset's change feed. Each committed batch is one row; at most a million changes are retained, for up to a day.
 
 use super::{
     row_codec::{RowReader, RowWriter},
@@ -14,28 +14,28 @@ use crate::{
 };
 use std::{ops::Bound, time::Duration};
 
-/// Limit on the changes that are kept. Past it, the oldest are deleted.
+/// Maximum number of changes kept. Beyond this, the oldest are deleted.
 pub const MAX_CHANGES: u64 = 1_000_000;
 
 /// How long a change is kept.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
-/// Limit on the batches of changes that one commit deletes. After a long quiet time, many are too old at once. Then it
-/// takes several commits to delete them.
+/// Maximum number of event rows pruned per commit. A larger backlog, as after a long idle period, is spread over
+/// several commits.
 const TRIM_ROWS: usize = 64;
 
 const VERSION: u8 = 1;
 
-/// Key of the row with the random ID of this store's history, see [`begin_history`].
+/// Key of the row that holds the random ID of this store's change feed; see [`begin_history`].
 const HISTORY: &[u8] = b"events-history";
 
-/// Key of the row with the number of the last batch whose changes were deleted.
+/// Key of the row that holds the number of the last batch pruned from the change feed.
 const TRIMMED: &[u8] = b"events-trimmed";
 
 /// What happened to a pin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChangeKind {
-    /// The pin was added or replaced. The tag identifies the new value.
+    /// The pin was added or replaced. Carries the ETag of the new value.
     Pinned(Etag),
     /// The pin was removed from the pinset.
     Unpinned,
@@ -64,7 +64,7 @@ pub struct EventBatch {
 }
 
 impl EventBatch {
-    /// Writes the row.
+    /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
         let mut row = RowWriter::new(VERSION).int(self.time.0).int(self.changes.len() as u64);
         for change in &self.changes {
@@ -79,7 +79,7 @@ impl EventBatch {
         row.finish()
     }
 
-    /// Reads a row; `None` when it has another form.
+    /// Decodes a row; returns `None` if it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
         let time = UnixMillis(reader.int()?);
@@ -109,7 +109,7 @@ pub fn key(sequence: u64) -> Vec<u8> {
     sequence.to_be_bytes().to_vec()
 }
 
-/// Returns the ID of the store's history; 0 before [`begin_history`].
+/// Returns the random ID of this store's change feed, or 0 if [`begin_history`] has not been called.
 ///
 /// # Errors
 /// When the store fails.
@@ -118,14 +118,13 @@ pub fn history(snapshot: &dyn Snapshot) -> Result<u32, StoreError> {
     Ok(row.and_then(|row| Some(u32::from_be_bytes(row.try_into().ok()?))).unwrap_or(0))
 }
 
-/// Says whether a row holds the ID of the history. That row must not be copied into another store.
+/// Returns whether this row holds the change feed's ID, which is unique to a store and must not be copied to another.
 pub fn is_history(tree: Tree, key: &[u8]) -> bool {
     tree == Tree::Meta && key == HISTORY
 }
 
-/// Begins a new history: gives the store a new ID, `number`, which must be random so that it differs from all others. A
-/// position in the stream of changes contains this ID. So the position is valid only in the store that it comes from,
-/// and only until the rows of that store are replaced.
+/// Sets the ID of the store's change feed to `number`, which must be random. Feed positions embed this ID, so a
+/// position is rejected if it comes from another store, or from before this store's contents were replaced.
 ///
 /// # Errors
 /// When the store fails.
@@ -135,7 +134,7 @@ pub fn begin_history(store: &dyn Datastore, number: u32) -> Result<(), StoreErro
     store.commit(batch, Durability::Flushed)
 }
 
-/// Returns the number of the last batch whose changes were deleted; 0 when none were.
+/// Returns the number of the last batch pruned from the change feed, or 0 if nothing was pruned.
 ///
 /// # Errors
 /// When the store fails.
@@ -143,7 +142,7 @@ pub fn trimmed(snapshot: &dyn Snapshot) -> Result<u64, StoreError> {
     Ok(snapshot.get(Tree::Meta, TRIMMED)?.as_deref().and_then(super::row_codec::read_be).unwrap_or(0))
 }
 
-/// Reads up to `limit` batches that have changes, from number `from` to number `to`, each with its number.
+/// Reads up to `limit` event batches with numbers between `from` and `to`. Returns each batch with its number.
 ///
 /// # Errors
 /// When the store fails.
@@ -161,8 +160,9 @@ pub fn batches(
         .collect())
 }
 
-/// Deletes the oldest rows while they are too old or too many, and returns how many changes they held. `oldest` is
-/// where the search starts: no row lies before it. It moves to the first row that stays.
+/// Prunes the oldest event batches to enforce [`MAX_AGE`] and [`MAX_CHANGES`], and returns the number of changes
+/// deleted. `total` is the number of changes stored. The scan starts at batch number `oldest`, which is advanced so
+/// that the next call resumes where this one stopped.
 ///
 /// # Errors
 /// When the store fails.

@@ -1,5 +1,5 @@
-//! A digest of the elements and tombstones of all deltas that this peer has, in 4,096 buckets. Peers with the same
-//! elements and tombstones have equal digests.
+//! A digest of this peer's CRDT elements and tombstones, split into 4,096 buckets. Peers with the same CRDT state have
+//! the same digest.
 
 use super::{
     row_codec::{RowReader, RowWriter},
@@ -38,7 +38,7 @@ impl SetDigest {
     }
 }
 
-/// One bucket: the elements and the tombstones of the keys that fall into it.
+/// Digests of the CRDT elements and tombstones whose pin keys hash to one bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Bucket {
     /// Elements that are not tombstoned, each identified by its key and its block.
@@ -68,7 +68,7 @@ impl Bucket {
     }
 }
 
-/// The fingerprint of the pinset, without the operations that are not in a delta yet.
+/// A digest of the pinset's CRDT state. Excludes local operations not yet packed into a delta.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fingerprint {
     buckets: Vec<Bucket>,

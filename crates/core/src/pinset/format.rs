@@ -25,13 +25,12 @@ const POSITION_KEY: &[u8] = b"migration";
 /// Number of rows that one step of a migration handles.
 const STEP: usize = 1024;
 
-/// One step of a migration. It gets the last key that the step before handled, and stages the new form of some rows
-/// after it. It returns the last key that it handled, or `None` at the end. A step is repeated after a crash, so it
-/// must be idempotent.
+/// One step of a migration. Takes the last key migrated so far, and adds the next few converted rows to the batch.
+/// Returns the new last key, or `None` when done. Must be idempotent, since a step may be rerun after a crash.
 pub type MigrationStep =
     fn(&dyn Datastore, Option<Vec<u8>>, &mut Batch) -> Result<Option<Vec<u8>>, StoreError>;
 
-/// The migration from each older format to the next: the first entry leads from 1 to 2.
+/// The migrations between consecutive format versions, starting with 1 → 2.
 const MIGRATIONS: &[MigrationStep] = &[index_every_state, fold_totals, leave_to_the_writer];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -43,13 +42,13 @@ fn int_row(value: u64) -> Vec<u8> {
     RowWriter::new(VERSION).int(value).finish()
 }
 
-/// Stages the row that says which format a store has. Tests use it to make stores of older formats.
+/// Writes the store's format version to `batch`. Tests use this to create stores in older formats.
 pub fn stamp(batch: &mut Batch, format: u32) {
     batch.put(Tree::Meta, FORMAT_KEY, int_row(u64::from(format)));
 }
 
-/// Brings a store to [`FORMAT`] and returns the format that it had, or `None` if it was empty. A store of an older
-/// format is migrated in place; after a crash the migration continues where it was. A newer one is refused.
+/// Migrates a store in place to [`FORMAT`], resuming an interrupted migration if necessary. Returns the previous format
+/// version, or `None` if the store was empty. Fails if the store's format is newer.
 ///
 /// # Errors
 /// [`StoreError::NewerFormat`], or whatever the store reports.
@@ -90,7 +89,7 @@ fn migrate(store: &dyn Datastore, from: u32, step: MigrationStep) -> Result<(), 
     }
 }
 
-/// 1 → 2: writes the `by-status` row of every tracker row.
+/// Format 1 → 2: adds every tracker row to the `by-status` index.
 fn index_every_state(
     store: &dyn Datastore,
     after: Option<Vec<u8>>,
@@ -109,7 +108,7 @@ fn index_every_state(
     Ok(if cursor.is_done() { None } else { rows.last().map(|(key, _)| key.clone()) })
 }
 
-/// 2 → 3: puts all totals except those of peers into one row.
+/// Format 2 → 3: merges all counters except the per-peer ones into a single row.
 fn fold_totals(
     store: &dyn Datastore,
     _: Option<Vec<u8>>,

@@ -1,9 +1,8 @@
-//! Builds the search indexes of a store that has none, or old ones, while the pinset is in use.
+//! Builds missing or outdated search indexes while the pinset stays in use.
 //!
-//! While an index is being built, the writer adds rows to it in two ways. Whenever it changes a pin, it updates the
-//! rows of that pin. Besides, it goes through all pins in key order, a step at a time, and adds their rows. A pin may
-//! get its rows in both ways; they are the same rows, so that does no harm. Each step is part of an ordinary batch and
-//! stores how far it came, so a restart continues there.
+//! The writer backfills an index by scanning all pins in key order, one step at a time. Meanwhile it also indexes each
+//! pin that changes; indexing a pin twice is harmless. Each step is committed with its progress as part of an ordinary
+//! batch, so the backfill resumes after a restart.
 
 use super::{
     row_codec::{RowReader, RowWriter},
@@ -21,31 +20,31 @@ const VERSION: u64 = 1;
 
 const ROW: u8 = 1;
 
-/// Start of the key of an index's state; the number of its tree follows.
+/// Key prefix of the rows that record each index's build progress, followed by the index's tree number.
 const KEY_PREFIX: &[u8] = b"index/";
 
-/// Number of pins that one step indexes, or of old rows that it deletes.
+/// Number of pins indexed, or outdated index rows deleted, per step.
 const STEP: usize = 512;
 
-/// How far an index is built.
+/// The build progress of a search index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IndexState {
     /// Old rows are being deleted. The value is the key of the last row deleted.
     Clearing(Vec<u8>),
-    /// Rows are being added, in the order of the pins.
+    /// Existing pins are being indexed, in key order.
     Building {
         /// Key of the last pin done.
         after: Vec<u8>,
         /// Number of pins done.
         done: u64,
     },
-    /// Every pin has its rows.
+    /// Every pin is indexed.
     Ready,
 }
 
 impl IndexState {
-    /// The state of an index if the store has no state for it. The index is cleared first, because it may have rows of
-    /// an unknown version.
+    /// The initial state of an index with no recorded progress. The index is cleared first, because it may contain rows
+    /// of an unknown version.
     fn start() -> Self {
         Self::Clearing(Vec::new())
     }
@@ -82,7 +81,7 @@ fn state_key(index: SearchIndex) -> Vec<u8> {
     [KEY_PREFIX, &[index.tree().number()]].concat()
 }
 
-/// Reads how far an index is built.
+/// Reads the build progress of `index`.
 ///
 /// # Errors
 /// When the store fails.
@@ -90,7 +89,7 @@ pub fn state(snapshot: &dyn Snapshot, index: SearchIndex) -> Result<IndexState, 
     Ok(IndexState::of_row(snapshot.get(Tree::Meta, &state_key(index))?.as_deref()))
 }
 
-/// Marks the indexes of a store without pins as complete.
+/// Marks all search indexes as complete. Only valid for a store that has no pins.
 pub(super) fn stamp(batch: &mut Batch) {
     for index in SearchIndex::ALL {
         batch.put(Tree::Meta, state_key(index), IndexState::Ready.encode());
@@ -111,7 +110,7 @@ pub(super) fn unfinished(staged: &Staged) -> Result<Option<SearchIndex>, StoreEr
     Ok(None)
 }
 
-/// Stages the next step of clearing or building an index, and returns how far it is built then.
+/// Stages the next step of clearing or building `index`, and returns its new state.
 ///
 /// # Errors
 /// When the store fails; then nothing is staged.

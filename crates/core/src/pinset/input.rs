@@ -1,8 +1,8 @@
 //! The writer's inputs and outcomes.
 //!
-//! There are two classes of inputs. A *flushed* input is committed at once: somebody waits for it, and only this peer
-//! has it. A *lazy* input can be obtained again after a crash. So it waits a moment for a flushed one, to share its
-//! sync of the disk.
+//! A *flushed* input is committed immediately, because a caller is waiting and no other copy of it exists. A *lazy*
+//! input can be recovered after a crash, so its commit is delayed briefly in the hope of sharing an fsync with a
+//! flushed input.
 
 use super::{
     tracker_row::TrackerSignal,
@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// Names one staged input, so that its outcome reaches the caller that submitted it.
+/// Identifies a staged input, so that its outcome can be routed back to the submitter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
@@ -25,24 +25,23 @@ pub struct Ticket(pub u64);
 pub struct Ordered {
     /// The change.
     pub operation: Operation,
-    /// Replication factors for a pin without its own: the defaults of the peer where the change was submitted.
+    /// The submitting peer's default replication factors, used if the pin does not set its own.
     pub replication: ReplicationFactors,
 }
 
-/// An input of the writer. It belongs to the *flushed* class (committed at once) or to the *lazy* class (it may wait a
-/// moment).
+/// An input to the pinset writer. *Flushed* inputs are committed immediately; *lazy* inputs may be delayed briefly.
 #[derive(Debug)]
 pub enum Input<B> {
-    /// A change of the pinset. Flushed class.
+    /// A change to the pinset. Committed immediately.
     Submit(Box<Operation>),
-    /// A change from Raft's log. Lazy class: the log is durable, so the change can be applied again.
+    /// A change from Raft's log. Committed lazily, since it can be replayed from the log after a crash.
     Ordered(Box<Ordered>),
-    /// A pin of an export, stored exactly as it is, without the rules for new pins. Only for a store that is being
-    /// built, where nothing but imports was staged. Flushed class.
+    /// A pin imported from an export, stored verbatim without validation. Only valid for a new store that has received
+    /// nothing but imports. Committed immediately.
     Import(Box<Pin>),
-    /// A transition of the tracker. Lazy class.
+    /// An update to a pin's tracker state. Committed lazily.
     Tracker(TrackerInput),
-    /// An input of the backend. Lazy class: merged blocks can be fetched again.
+    /// An input from the consensus backend, such as a block to merge. Committed lazily, since blocks can be refetched.
     Backend(B),
 }
 
@@ -65,11 +64,11 @@ pub struct Committed<O> {
     pub outcomes: Vec<(Ticket, Outcome)>,
     /// Tracker rows that changed.
     pub signals: Vec<TrackerSignal>,
-    /// Work that the backend wants done now.
+    /// Post-commit work requested by the consensus backend.
     pub outputs: Vec<O>,
     /// Number of the batch.
     pub batch: u64,
-    /// Whether the batch survives a power cut. Otherwise it does so after the next sync of the store.
+    /// Whether the batch has been synced to disk. If not, it becomes durable with the store's next sync.
     pub is_synced: bool,
 }
 
@@ -94,7 +93,7 @@ impl CommitFailed {
 
 fn failed(outcome: Outcome, error: &StoreError) -> Outcome {
     match outcome {
-        // A rejected input staged nothing, so its answer does not depend on the batch.
+        // A rejected input wrote nothing, so the rejection stands even though the commit failed.
         Outcome::Submit(Err(refusal)) => Outcome::Submit(Err(refusal)),
         Outcome::Submit(Ok(_)) => Outcome::Submit(Err(SubmitError::from_store(error))),
         Outcome::Tracker(_) => Outcome::Tracker(TrackerOutcome::Ignored),

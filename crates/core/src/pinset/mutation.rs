@@ -19,7 +19,7 @@ use crate::{
 use libp2p_identity::PeerId;
 use std::{collections::BTreeSet, time::Duration};
 
-/// Decides in which lane a pin waits: young pins with few failed attempts go into the priority lane.
+/// Chooses between the tracker's priority and normal queues (lanes). Recent pins with few failed attempts get priority.
 #[derive(Debug, Clone, Copy)]
 pub struct LaneRule {
     /// Age up to which a pin has priority.
@@ -29,7 +29,7 @@ pub struct LaneRule {
 }
 
 impl LaneRule {
-    /// Returns the state that puts a pin into its lane.
+    /// Returns the queued state for `pin`: priority or normal.
     pub fn queue(&self, pin: &Pin, attempts: u32, now: UnixMillis) -> TrackedState {
         let young = pin.timestamp.is_some_and(|t| now.since(t.millis()) < self.max_age);
         if young && attempts <= self.max_retries {
@@ -40,20 +40,20 @@ impl LaneRule {
     }
 }
 
-/// The parts of the writer that one input may change.
+/// A mutable view of the writer's state, used while staging one input.
 #[derive(Debug)]
 pub struct Mutation<'a> {
     /// The store, with the rows that were staged so far.
     pub staged: &'a mut Staged,
-    /// Totals, which change with the rows.
+    /// Running totals, which must be updated along with the rows they count.
     pub counters: &'a mut Counters,
-    /// Digest of the elements and tombstones. It shows whether two peers have the same ones.
+    /// Digest of the CRDT elements and tombstones, for comparing state between peers.
     pub fingerprint: &'a mut Fingerprint,
-    /// ID of this peer. Pins that are allocated only to others are remote.
+    /// This peer's ID, used to tell whether a pin is allocated here.
     pub local: PeerId,
     /// Which pins go into the priority lane.
     pub lanes: LaneRule,
-    /// The last revision that a tracker row got.
+    /// The most recent revision number assigned to a tracker row.
     pub revision: &'a mut u64,
     /// Changes of this batch.
     pub changes: &'a mut Vec<Change>,
@@ -63,7 +63,7 @@ pub struct Mutation<'a> {
     pub now: UnixMillis,
 }
 
-/// A pin before its change, as a row and decoded.
+/// The previous version of a pin that is being changed, both raw and decoded.
 #[derive(Debug)]
 pub struct Before {
     /// The row of `pins`.
@@ -84,7 +84,7 @@ impl Before {
         }))
     }
 
-    /// Returns the value inside the row.
+    /// Returns the encoded pin, without the row's version byte.
     pub fn value(&self) -> &[u8] {
         stored_pin::value(&self.row)
     }
@@ -112,7 +112,8 @@ impl Mutation<'_> {
         Ok(())
     }
 
-    /// As [`Mutation::put_pin`], for a key without a pin or tracker row. This reads nothing, which makes imports fast.
+    /// Like [`Mutation::put_pin`], for a key known to have no pin or tracker row yet. Skips all reads, which speeds up
+    /// imports.
     pub fn put_first_pin(&mut self, key: &PinKey, pin: &Pin, value: &[u8]) {
         self.put_untracked(key, pin, value);
         self.track(key, pin, None, None);
@@ -171,7 +172,8 @@ impl Mutation<'_> {
         Ok(self.staged.get(Tree::Tracker, key.as_bytes())?.as_deref().and_then(TrackerRow::decode))
     }
 
-    /// Stages the tracker row that a new or changed pin needs: `old` is its row so far, `before` the pin so far.
+    /// Stages the tracker row for a new or changed pin. `old` is the previous tracker row, and `before` the previous
+    /// pin.
     fn track(&mut self, key: &PinKey, pin: &Pin, old: Option<&TrackerRow>, before: Option<&Pin>) {
         let state = if pin.kind == PinKind::Meta || pin.kind == PinKind::Bad {
             TrackedState::Sharded
@@ -183,8 +185,8 @@ impl Mutation<'_> {
         } else {
             self.lanes.queue(pin, 0, self.now)
         };
-        // If only the description changed (a name, for instance), a pin that waits or is being pinned keeps its row. So
-        // it keeps its place in the queue, and its running request is not cancelled.
+        // If a queued or in-progress pin changed in a way that does not affect pinning (its name, say), keep its
+        // tracker row, so that it neither loses its place in the queue nor has its request cancelled.
         if let (Some(old), Some(before)) = (old, before) {
             let same_job = before.depth == pin.depth && before.kind == pin.kind;
             if same_job && old.state.is_queued() && old.state.wants_pin() && state.wants_pin() {
@@ -214,13 +216,14 @@ impl Mutation<'_> {
         Ok(())
     }
 
-    /// Returns a new revision. Each change of a tracker row that calls for new work gets one.
+    /// Allocates a revision number. A tracker row gets a new revision whenever there is new work to do for its pin.
     pub fn next_revision(&mut self) -> u64 {
         *self.revision += 1;
         *self.revision
     }
 
-    /// Stages a tracker row in place of `old`, with its index rows, total, event and signal.
+    /// Replaces the tracker row `old` with `row`. Also updates the indexes and counters, records an event, and queues a
+    /// notification for the tracker.
     pub fn put_tracker(&mut self, key: &PinKey, row: TrackerRow, old: Option<&TrackerRow>) {
         if let Some(old) = old {
             self.unindex_tracker(key, old, Some(&row));
@@ -237,7 +240,7 @@ impl Mutation<'_> {
         self.signals.push(TrackerSignal { key: key.clone(), row: Some(row) });
     }
 
-    /// Stages the removal of a tracker row, with everything that follows from it.
+    /// Stages the removal of a tracker row, and updates the state derived from it, such as indexes and counters.
     pub fn forget_tracker(&mut self, key: &PinKey, old: Option<&TrackerRow>) {
         if let Some(old) = old {
             self.unindex_tracker(key, old, None);
@@ -258,7 +261,7 @@ impl Mutation<'_> {
     }
 }
 
-/// Returns the peers of a pin, each once. A pin written by another peer may name one twice.
+/// Deduplicates a pin's allocations. Pins written by other peers may contain duplicates.
 fn distinct(peers: &[PeerId]) -> BTreeSet<&PeerId> {
     peers.iter().collect()
 }
@@ -270,7 +273,7 @@ pub fn peer_key(peer: &PeerId, key: &PinKey) -> Vec<u8> {
     index
 }
 
-/// Returns what every key of one peer in `by-peer` starts with.
+/// Returns the key prefix of `peer`'s rows in the `by-peer` index.
 pub fn peer_prefix(peer: &PeerId) -> Vec<u8> {
     let bytes = peer.to_bytes();
     let mut prefix = Vec::with_capacity(1 + bytes.len() + 40);

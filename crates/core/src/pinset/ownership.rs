@@ -1,4 +1,4 @@
-//! Which peer a store belongs to, and whether the store may be empty.
+//! Guards against using another peer's store, or an unexpectedly empty store.
 
 use super::row_codec::RowWriter;
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
@@ -7,8 +7,7 @@ const VERSION: u8 = 1;
 const IDENTITY_KEY: &[u8] = b"peer";
 const SETTLED_KEY: &[u8] = b"settled";
 
-/// Binds a store to its peer. The first call writes the peer into the store. Later calls return the peer that the store
-/// belongs to, if it is another one.
+/// Records `peer` as the store's owner if it has none yet. If a different peer owns the store, returns that peer's ID.
 ///
 /// # Errors
 /// When the store fails.
@@ -28,8 +27,8 @@ pub fn bind_peer(store: &dyn Datastore, peer: &[u8]) -> Result<Option<Vec<u8>>, 
 /// Once a store has held a pin or received a block, at least one of these trees has rows.
 const TREES_OF_USE: [Tree; 5] = [Tree::Pins, Tree::Pending, Tree::Heads, Tree::Frontier, Tree::Blocks];
 
-/// Says whether a store was never used, and nobody confirmed with [`accept_empty`] that it may be empty. Beside the
-/// state of a Go peer, such a store is refused: the operator would believe that the pins are gone.
+/// Returns whether the store has never been used and [`accept_empty`] has not been called. If Go IPFS Cluster state
+/// exists alongside such a store, the peer refuses to start, since the operator's pins would appear to be lost.
 ///
 /// # Errors
 /// When the store fails.
@@ -45,7 +44,7 @@ pub fn is_unexpectedly_empty(store: &dyn Datastore) -> Result<bool, StoreError> 
     Ok(true)
 }
 
-/// Records that somebody has confirmed that this store may be empty.
+/// Marks the store as intentionally empty; see [`is_unexpectedly_empty`].
 ///
 /// # Errors
 /// When the store fails.

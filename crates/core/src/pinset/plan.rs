@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-/// Largest stored pin, in bytes: with its key it must fit into one delta.
+/// Maximum size of an encoded pin, in bytes. A pin and its key must fit into a single CRDT delta.
 pub const MAX_VALUE: usize = 512 * 1024;
 
 /// The change that an accepted operation makes.
@@ -32,11 +32,11 @@ pub enum Planned {
 
 /// Checks `operation` against the pinset, staged changes included, and works out what it changes.
 ///
-/// `current` is the pin under `key` now, and `current_row` its row. `defaults` replaces replication factors that the
-/// operation leaves open.
+/// `current` is the existing pin under `key`, and `current_row` its raw row. `defaults` fills in any replication
+/// factors that the operation leaves unset.
 ///
 /// # Errors
-/// The outer error: the store failed. The inner one: the rule that rejects the operation.
+/// The outer error is a store failure. The inner error is the reason the operation was rejected.
 pub fn plan(
     operation: &Operation,
     key: &PinKey,
@@ -102,8 +102,8 @@ fn plan_pin(
         check_repin(&pin, current)?;
     }
     pin.timestamp = Some(now.seconds());
-    // Some pins need no allocation: one made by an add already names the peers that hold its blocks, and a meta pin is
-    // held by no peer.
+    // Skip allocation for uploaded content, whose pin already lists the peers that received the blocks, and for meta
+    // pins, which no peer holds.
     if pin.allocations.is_empty() && pin.kind != PinKind::Meta {
         let held = current.map(|c| c.allocations.as_slice()).unwrap_or_default();
         pin.allocations = allocate(policy, held, &operation.ranked_candidates)?;
@@ -111,8 +111,8 @@ fn plan_pin(
     put(pin)
 }
 
-/// Checks whether `pin` may replace `current`. As in Go, the first pin of a CID is not checked, not even by the rules
-/// that concern `pin` alone.
+/// Checks whether `pin` may replace `current`. Some of these checks involve only `pin`, but to match Go IPFS Cluster
+/// they are not run when a CID is first pinned.
 fn check_repin(pin: &Pin, current: &Pin) -> Result<(), Rejection> {
     if current.kind != PinKind::Bad && pin.kind != current.kind {
         return Err(Rejection::DifferentKind { new: pin.kind.name(), was: current.kind.name() });

@@ -1,4 +1,4 @@
-//! The numbers that the writer gives to its batches and to the revisions of tracker rows.
+//! The writer's sequence numbers for batches and for tracker row revisions.
 
 use super::{
     row_codec::{RowReader, RowWriter},
@@ -14,7 +14,7 @@ const POSITION: &[u8] = b"position";
 pub(super) struct Position {
     /// Number of the last batch.
     pub(super) batch: u64,
-    /// The last revision that a tracker row got.
+    /// The most recent revision number assigned to a tracker row.
     pub(super) revision: u64,
 }
 

@@ -1,5 +1,4 @@
-//! The outcomes of requests with an idempotency key. A request that is repeated with its key gets the first outcome
-//! again.
+//! Stores the outcomes of requests that have an idempotency key, so that a retry gets the original outcome.
 
 use super::{
     row_codec::{RowReader, RowWriter, read_be},
@@ -15,13 +14,13 @@ use crate::{
 use sha2::{Digest, Sha256};
 use std::time::Duration;
 
-/// Limit on the requests that are kept. Past it, the oldest are deleted.
+/// Maximum number of request outcomes kept. Beyond this, the oldest are deleted.
 pub const MAX_REQUESTS: u64 = 1_000_000;
 
 /// How long a request is kept.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
-/// Limit on the requests that one commit deletes. If more are too old or too many, later commits delete the rest.
+/// Maximum number of request outcomes pruned per commit. Later commits prune the rest.
 const TRIM_ROWS: usize = 64;
 
 const VERSION: u8 = 1;
@@ -29,7 +28,7 @@ const VERSION: u8 = 1;
 /// The outcome of an accepted request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RequestRow {
-    /// Hash of what was requested. It shows whether the idempotency key is used again for something else.
+    /// Hash of the request, used to detect reuse of the idempotency key for a different request.
     pub hash: [u8; 32],
     /// The key of the pin that the request changed.
     pub key: PinKey,
@@ -50,8 +49,8 @@ impl RequestRow {
     }
 }
 
-/// Hashes what a request asks for: the change and its precondition. Parts that differ when a client repeats the request
-/// are left out: the candidates, the time stamp, and an expiry that the server computed from a lifetime.
+/// Hashes an operation's change and precondition. Excludes the fields that can differ between retries: the candidate
+/// peers, the timestamp, and an expiry computed from `expires_in`.
 pub fn hash(operation: &Operation) -> [u8; 32] {
     let mut hash = Sha256::new();
     let mut part = |bytes: &[u8]| {
@@ -104,19 +103,19 @@ pub fn get(staged: &Staged, id: &RequestId) -> Result<Option<RequestRow>, StoreE
     Ok(staged.get(Tree::Requests, &row_key(id))?.as_deref().and_then(RequestRow::decode))
 }
 
-/// Says whether a row can be read as the outcome of a request.
+/// Returns whether a row can be read as the outcome of a request.
 pub(super) fn is_readable(row: &[u8]) -> bool {
     RequestRow::decode(row).is_some()
 }
 
-/// Stages the outcome of a request, and a row that sorts it by time for [`trim`].
+/// Stages the outcome of a request, along with a time-index row for [`trim`].
 pub fn put(staged: &mut Staged, id: &RequestId, row: &RequestRow, now: UnixMillis) {
     staged.put(Tree::Requests, row_key(id), row.encode());
     let order = [b"t".as_slice(), &now.0.to_be_bytes(), id.as_str().as_bytes()].concat();
     staged.put(Tree::Requests, order, Vec::new());
 }
 
-/// Deletes the oldest requests while they are too old or too many, and returns how many it deleted.
+/// Prunes the oldest request outcomes to enforce [`MAX_AGE`] and [`MAX_REQUESTS`]. Returns the number deleted.
 ///
 /// # Errors
 /// When the store fails.

@@ -1,4 +1,4 @@
-//! The encoding of most stored values: a version byte, then integers as LEB128 and byte strings with their length.
+//! The encoding of most stored values: a version byte, then LEB128 integers and length-prefixed byte strings.
 
 /// Builds a row.
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl RowWriter {
         writer
     }
 
-    /// Adds bytes without their length, because it is fixed or they run to the end of the row.
+    /// Appends bytes without a length prefix, for a fixed-size field or the last field of a row.
     #[must_use]
     pub fn raw(mut self, bytes: &[u8]) -> Self {
         self.0.extend_from_slice(bytes);
@@ -49,7 +49,7 @@ impl RowWriter {
     }
 }
 
-/// Reads a row from front to back. Every method returns `None` when the row is too short or has another form.
+/// Decodes a row field by field. Methods return `None` if the row is truncated or malformed.
 #[derive(Debug, Clone)]
 pub struct RowReader<'a>(&'a [u8]);
 
@@ -93,12 +93,12 @@ impl<'a> RowReader<'a> {
         Some(bytes)
     }
 
-    /// Takes what is left.
+    /// Returns the remaining bytes.
     pub fn rest(self) -> &'a [u8] {
         self.0
     }
 
-    /// Says whether nothing is left.
+    /// Returns whether nothing is left.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

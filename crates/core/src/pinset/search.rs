@@ -1,8 +1,8 @@
-//! Searches of pins by name, metadata or creation time, page by page. Memory is constant, and the cost grows with the
-//! pins that are found, not with the pinset.
+//! Paginated pin search by name, metadata or creation time. Uses constant memory, and time proportional to the number
+//! of hits rather than the size of the pinset.
 //!
-//! A search reads a range of one index, the *lead*: the index that is likely to yield the fewest pins. Each of these
-//! pins is then compared with the whole query.
+//! A search scans a range of the index that is likely to be most selective (the *lead*), then filters the pins it finds
+//! by the full query.
 
 use super::{
     indexing::{self, IndexState},
@@ -41,7 +41,7 @@ pub struct PinSearch {
 /// The order in which pins are found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SearchOrder {
-    /// Whatever order is cheapest: that of the index that is read, or of the binary CIDs if none is.
+    /// The cheapest order: index order if the search uses an index, otherwise binary CID order.
     #[default]
     Any,
     /// Latest first; pins without a time of creation are left out.
@@ -85,12 +85,12 @@ impl Default for PinSearch {
 }
 
 impl PinSearch {
-    /// Says whether the query matches all pins of its types, in any order.
+    /// Returns whether the query filters by nothing but pin type, and requests no particular order.
     pub fn is_all(&self) -> bool {
         *self == Self { kinds: self.kinds, ..Self::default() }
     }
 
-    /// Says whether a pin matches.
+    /// Returns whether a pin matches.
     pub fn matches(&self, pin: &Pin) -> bool {
         let options = &pin.options;
         let created = pin.timestamp.map(crate::UnixSeconds::millis);
@@ -102,8 +102,8 @@ impl PinSearch {
             && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
     }
 
-    /// Returns a digest of the query. A cursor contains the digest, so that nobody can continue another query with it.
-    /// `also` is whatever else the answer depends on.
+    /// Hashes the query, together with any other parameters that affect the results (`also`). Pagination cursors embed
+    /// this hash so that they cannot be reused with a different query.
     pub fn digest(&self, also: &str) -> [u8; 8] {
         let digest = Sha256::digest(format!("{self:?} {also}"));
         std::array::from_fn(|at| digest[at])
@@ -159,8 +159,8 @@ pub struct FoundPins {
     pub next: Option<Vec<u8>>,
 }
 
-/// Reads up to `limit` pins after a position that an earlier page returned, or from the start. A page examines a
-/// bounded number of rows. So it may hold fewer pins, or none, although more follow.
+/// Returns up to `limit` matching pins, starting after an earlier page's position if one is given. Each call scans a
+/// bounded number of rows, so a short or empty page does not mean the search is finished.
 ///
 /// # Errors
 /// When the store fails, or the index is not complete yet.
@@ -175,8 +175,8 @@ pub fn page(
     let mut looked_at = 0;
     let limit = limit.max(1);
     loop {
-        // If all rows match, the first read is enough for the page. Otherwise many more may be needed, so the next
-        // reads get as many rows as allowed.
+        // Start with just enough rows to fill the page if they all match. If that falls short, matches may be sparse,
+        // so switch to the largest reads allowed.
         let want = if looked_at == 0 { limit + 1 } else { MAX_PAGE };
         let batch = rows.read(want.min(MAX_PAGE))?;
         let is_last = batch.is_empty();
@@ -198,10 +198,10 @@ pub fn page(
     }
 }
 
-/// The position of a row, and the pin that it leads to; `None` when there is no such pin.
+/// A scanned row's position and the pin it refers to, if that pin exists.
 type Row = (Vec<u8>, Option<Pin>);
 
-/// The rows that a search examines, in its order.
+/// A scan over the candidate rows of a search, in result order.
 struct Rows<'a> {
     snapshot: &'a dyn Snapshot,
     lead: Option<Lead>,
@@ -229,7 +229,7 @@ impl<'a> Rows<'a> {
         Ok(Self { snapshot, lead, cursor })
     }
 
-    /// Reads the next rows, and the pin that each of them leads to.
+    /// Reads up to `limit` more rows and looks up their pins.
     fn read(&mut self, limit: usize) -> Result<Vec<Row>, StoreError> {
         let rows = match &mut self.lead {
             Some(Lead { index, from, to, backwards: true }) => {

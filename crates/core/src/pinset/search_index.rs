@@ -1,15 +1,13 @@
-//! The rows of the search indexes: by name, by metadata and by creation time. `indexing` builds them on a store that
-//! has none.
+//! Key layout of the search indexes by name, metadata and creation time. The `indexing` module builds missing indexes.
 //!
-//! The key of a row is a text, such as the pin's name, followed by the pin's key. So the rows are sorted by text. A
-//! text ends in `00 00`, and a zero byte inside it is written `00 ff`. So the end of a text is never ambiguous, and the
-//! rows of all texts with a common beginning form one range. The key holds only the first [`MAX_TEXT`] bytes of a text:
-//! a reader must compare the pin itself as well.
+//! An index key is the indexed string, such as the pin's name, followed by the pin's key. The string is terminated by
+//! `00 00`, with zero bytes escaped as `00 ff`, so its end is unambiguous and strings with a common prefix form a
+//! contiguous range. Strings are truncated to [`MAX_TEXT`] bytes, so readers must also check the pin itself.
 
 use super::tracker_row::TrackerRow;
 use crate::{Pin, PinKey, UnixMillis, ports::datastore::Tree};
 
-/// Limit on the bytes of a text in the key of an index row. The rest of a longer text is left out.
+/// Strings in index keys are truncated to this many bytes.
 pub const MAX_TEXT: usize = 255;
 
 const ESCAPED: [u8; 2] = [0, 0xff];
@@ -39,7 +37,7 @@ impl SearchIndex {
         }
     }
 
-    /// Returns the name for messages.
+    /// Returns the index's name, as shown in messages.
     pub fn name(self) -> &'static str {
         match self {
             Self::Name => "name",
@@ -48,7 +46,7 @@ impl SearchIndex {
         }
     }
 
-    /// Returns the key of the pin that a row of this index leads to; `None` when the row has another form.
+    /// Extracts the pin's key from a key of this index; `None` if `row_key` is malformed.
     pub fn pin_key(self, row_key: &[u8]) -> Option<PinKey> {
         let rest = match self {
             Self::Name => after_text(row_key)?,
@@ -69,21 +67,21 @@ pub fn rows<'a>(key: &'a PinKey, pin: &'a Pin) -> impl Iterator<Item = (SearchIn
         .chain(pin.timestamp.map(|at| (SearchIndex::Created, TrackerRow::time_key(at.millis().0, key))))
 }
 
-/// Returns the prefix that the rows for exactly this name have in common.
+/// Returns the index key prefix for pins named exactly `name`.
 pub fn name_exactly(name: &str) -> Vec<u8> {
     let mut prefix = name_starting(name);
     prefix.extend_from_slice(&END);
     prefix
 }
 
-/// Returns the prefix that the rows for all names with this beginning have in common.
+/// Returns the index key prefix for pins whose name starts with `beginning`.
 pub fn name_starting(beginning: &str) -> Vec<u8> {
     let mut prefix = Vec::with_capacity(beginning.len().min(MAX_TEXT) + 48);
     escape(beginning, &mut prefix);
     prefix
 }
 
-/// Returns the prefix that the rows for this entry of the metadata have in common.
+/// Returns the index key prefix for pins with this metadata entry.
 pub fn metadata_exactly(key: &str, value: &str) -> Vec<u8> {
     let mut prefix = name_exactly(key);
     escape(value, &mut prefix);
@@ -91,7 +89,7 @@ pub fn metadata_exactly(key: &str, value: &str) -> Vec<u8> {
     prefix
 }
 
-/// Returns the prefix that the rows for pins made at this time have in common.
+/// Returns the index key prefix for pins created at `time`.
 pub fn created_at(time: UnixMillis) -> Vec<u8> {
     time.0.to_be_bytes().to_vec()
 }
@@ -110,7 +108,7 @@ fn escape(text: &str, into: &mut Vec<u8>) {
     }
 }
 
-/// Returns the rest of a key after its first text.
+/// Skips the escaped string at the start of `key`, and returns the remainder.
 fn after_text(mut key: &[u8]) -> Option<&[u8]> {
     loop {
         let zero = key.iter().position(|byte| *byte == 0)?;

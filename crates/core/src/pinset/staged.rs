@@ -1,4 +1,4 @@
-//! The store as the writer sees it: a snapshot, with the rows on top that are staged and not yet written.
+//! The writer's view of the store: a snapshot overlaid with uncommitted writes.
 
 use crate::ports::datastore::{Batch, Row, Snapshot, StoreError, Tree, prefix_end};
 use std::{
@@ -9,7 +9,7 @@ use std::{
 
 type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// How to undo one write: its tree and key, and the write that was staged there before, if any.
+/// An undo log entry: the tree and key that were written, and the previously staged write for that key, if any.
 type Undo = (Tree, Vec<u8>, Option<Option<Vec<u8>>>);
 
 /// A snapshot with staged writes on top. Reads see the writes. [`Staged::rollback`] undoes all writes since a
@@ -30,7 +30,7 @@ impl std::fmt::Debug for Staged {
     }
 }
 
-/// Takes the place of a snapshot that was dropped. Every read fails.
+/// A placeholder for the snapshot after [`Staged::release`]. Every read fails.
 struct Released {
     folder: PathBuf,
 }
@@ -83,7 +83,7 @@ impl Staged {
         }
     }
 
-    /// Says whether a row exists.
+    /// Returns whether a row exists.
     ///
     /// # Errors
     /// When the store fails.
@@ -99,7 +99,7 @@ impl Staged {
         self.range(tree, prefix, usize::MAX)
     }
 
-    /// Reads up to `limit` rows of a prefix, in key order.
+    /// Reads up to `limit` rows whose keys start with `prefix`, in key order.
     ///
     /// # Errors
     /// When the store fails.
@@ -107,8 +107,8 @@ impl Staged {
         self.range_from(tree, prefix, prefix, limit)
     }
 
-    /// Reads up to `limit` rows of a prefix from the key `start` on, in key order. If many rows at the front were
-    /// deleted lately, `start` should lie after them: the engine would step over the remains of each one.
+    /// Like [`Staged::range`], but begins at the key `start`. Use this to skip recently deleted rows, whose deletion
+    /// markers the storage engine would otherwise have to scan.
     ///
     /// # Errors
     /// When the store fails.
@@ -121,8 +121,8 @@ impl Staged {
     ) -> Result<Vec<Row>, StoreError> {
         let end = prefix_end(prefix);
         let to = end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-        // Merges two ordered sequences: pages of the snapshot, and the staged writes. A staged write hides the stored
-        // row with its key.
+        // Merge the snapshot's rows with the staged writes, in key order. A staged write shadows a stored row with the
+        // same key.
         let mut from = Bound::Included(start.to_vec());
         let mut staged = self.writes(tree).range::<[u8], _>((Bound::Included(start), to)).peekable();
         let mut rows = Vec::new();
@@ -187,7 +187,7 @@ impl Staged {
         self.bytes = savepoint.bytes;
     }
 
-    /// Forgets how to undo the writes so far. Earlier savepoints are no longer valid.
+    /// Clears the undo log, invalidating all existing savepoints.
     pub fn forget_undo(&mut self) {
         self.undo.clear();
     }
@@ -197,7 +197,7 @@ impl Staged {
         self.trees.iter().map(BTreeMap::len).sum()
     }
 
-    /// Says whether nothing is staged.
+    /// Returns whether nothing is staged.
     pub fn is_empty(&self) -> bool {
         self.trees.iter().all(BTreeMap::is_empty)
     }
@@ -223,8 +223,8 @@ impl Staged {
         batch
     }
 
-    /// Drops the snapshot and everything staged. An engine cannot reopen its files while somebody still reads the old
-    /// ones. Until [`Staged::rebase`] every read fails with an error that names the store's `folder`.
+    /// Drops the snapshot and all staged writes, since the storage engine cannot reopen its files while a snapshot is
+    /// alive. Until [`Staged::rebase`] is called, reads fail with an error that mentions `folder`.
     pub fn release(&mut self, folder: &Path) {
         self.rebase(Box::new(Released { folder: folder.to_owned() }));
     }

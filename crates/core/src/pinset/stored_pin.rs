@@ -1,12 +1,11 @@
-//! The value of a row of `pins`: a version byte, then the pin in its stored form, exactly as the peer that added the
-//! pin encoded it.
+//! Row format of the `pins` tree: a version byte, then the pin exactly as the originating peer encoded it.
 
 use crate::{Pin, PinKey, ports::consensus::Etag};
 
 /// Version of the row.
 pub const VERSION: u8 = 1;
 
-/// Makes the row of a pin from its stored form.
+/// Builds a row by prefixing an encoded pin with the version byte.
 pub fn encode(value: &[u8]) -> Vec<u8> {
     let mut row = Vec::with_capacity(1 + value.len());
     row.push(VERSION);
@@ -14,8 +13,8 @@ pub fn encode(value: &[u8]) -> Vec<u8> {
     row
 }
 
-/// Returns the stored form of the pin inside a row; empty for a row of an unknown version. Such rows do not occur: a
-/// store of a newer format is refused when it is opened.
+/// Returns the encoded pin in `row`, or an empty slice if the row's version is unknown. That should never happen,
+/// because a store with a newer format fails to open.
 pub fn value(row: &[u8]) -> &[u8] {
     match row.split_first() {
         Some((&VERSION, value)) => value,
@@ -28,7 +27,7 @@ pub fn pin(key: &PinKey, row: &[u8]) -> Pin {
     Pin::decode_lossy(key, value(row))
 }
 
-/// Returns the tag of the value inside a row.
+/// Returns the ETag of the pin in `row`.
 pub fn etag(row: &[u8]) -> Etag {
     Etag::of(value(row))
 }

@@ -1,12 +1,12 @@
-//! The stored state of a pin on this peer: what its IPFS daemon holds, and what is still to do.
+//! Each pin's persisted state on this peer: whether the IPFS daemon has it, and any work still pending.
 
 use super::row_codec::{RowReader, RowWriter};
 use crate::{PinKey, TrackerStatus, UnixMillis};
 
-/// The state of a pin on this peer, as it is stored. While the IPFS daemon is pinning, the row stays queued: the
-/// request ends with this process, so only the tracker's memory knows of it ([`InFlight`](crate::tracker::InFlight)).
+/// The persisted state of a pin on this peer. There is no "pinning" state: requests to IPFS do not survive a restart,
+/// so they are tracked only in memory ([`InFlight`](crate::tracker::InFlight)) while the stored state remains queued.
 ///
-/// The numbers are stored (they are the first byte of a `by-status` key), so they must never change.
+/// The discriminants are persisted as the first byte of `by-status` keys, so they must never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum TrackedState {
@@ -24,7 +24,7 @@ pub enum TrackedState {
     UnpinError = 6,
     /// Allocated to other peers; nothing to do here.
     Remote = 7,
-    /// Allocated to other peers since the pin changed; still to be unpinned here.
+    /// Reallocated to other peers, and queued to be unpinned here.
     RemoteUnpinQueued = 8,
     /// As [`Self::RemoteUnpinQueued`], and the last attempt to unpin failed; the next one is at `next_attempt`.
     RemoteUnpinError = 9,
@@ -60,7 +60,7 @@ impl TrackedState {
         Self::ALL.into_iter().find(|s| s.number() == number)
     }
 
-    /// Returns the status that clients see while no request runs for the pin.
+    /// Returns the status shown to clients when no IPFS request is in flight for the pin.
     pub fn status(self) -> TrackerStatus {
         match self {
             Self::PinQueuedPriority | Self::PinQueued => TrackerStatus::PinQueued,
@@ -74,7 +74,7 @@ impl TrackedState {
         }
     }
 
-    /// Says whether the pin still has to be pinned, now or after a pause.
+    /// Returns whether the pin still has to be pinned, now or after a pause.
     pub fn wants_pin(self) -> bool {
         match self {
             Self::PinQueuedPriority | Self::PinQueued | Self::PinError | Self::UnexpectedlyUnpinned => true,
@@ -88,7 +88,7 @@ impl TrackedState {
         }
     }
 
-    /// Says whether the pin still has to be unpinned, now or after a pause.
+    /// Returns whether the pin still has to be unpinned, now or after a pause.
     pub fn wants_unpin(self) -> bool {
         match self {
             Self::UnpinQueued | Self::UnpinError | Self::RemoteUnpinQueued | Self::RemoteUnpinError => true,
@@ -102,7 +102,7 @@ impl TrackedState {
         }
     }
 
-    /// Says whether a row in this state waits in a lane, to be handled as soon as possible.
+    /// Returns whether the pin is queued to be pinned or unpinned as soon as possible.
     pub fn is_queued(self) -> bool {
         matches!(
             self,
@@ -110,7 +110,7 @@ impl TrackedState {
         )
     }
 
-    /// Says whether a row in this state is in back-off: it waits for its `next_attempt`.
+    /// Returns whether a row in this state is in back-off: it waits for its `next_attempt`.
     pub fn is_waiting(self) -> bool {
         matches!(
             self,
@@ -122,10 +122,10 @@ impl TrackedState {
 /// One row of `tracker`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrackerRow {
-    /// Changes whenever there is new work for the pin. The result of a request that was made for another revision is
-    /// dropped.
+    /// Changes whenever there is new work for the pin, so that results of IPFS requests for an older revision can be
+    /// discarded.
     pub revision: u64,
-    /// What is still to do for the pin on this peer, if anything.
+    /// The pin's state on this peer.
     pub state: TrackedState,
     /// Attempts made since the pin changed.
     pub attempts: u32,
@@ -145,12 +145,12 @@ const VERSION: u8 = 1;
 pub const MAX_ERROR: usize = 1024;
 
 impl TrackerRow {
-    /// Makes the row of a pin that gets a new state at the time `since`.
+    /// Creates the row for a pin that entered `state` at time `since`.
     pub fn new(revision: u64, state: TrackedState, since: UnixMillis) -> Self {
         Self { revision, state, attempts: 0, since, next_attempt: None, size: 0, error: String::new() }
     }
 
-    /// Writes the row.
+    /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
         let mut end = self.error.len().min(MAX_ERROR);
         while !self.error.is_char_boundary(end) {
@@ -167,7 +167,7 @@ impl TrackerRow {
             .finish()
     }
 
-    /// Reads a row; `None` when it has another form.
+    /// Decodes a row; returns `None` if it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
         let state = TrackedState::from_number(reader.byte()?)?;
@@ -204,7 +204,8 @@ impl TrackerRow {
     }
 }
 
-/// Tells the tracker how a row is now: after a change, or after a transition that was ignored.
+/// Notifies the tracker of a row's current value. The writer sends this after changing the row, or after ignoring an
+/// update to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrackerSignal {
     /// Key of the pin.

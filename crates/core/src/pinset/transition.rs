@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{PinKey, UnixMillis, ports::datastore::StoreError};
 
-/// What happened to a pin on the IPFS daemon, or what a user requested.
+/// An event that updates a pin's tracker row: the result of an IPFS request, or a user's request to retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerInput {
     /// A pin request succeeded.
@@ -40,7 +40,7 @@ pub enum TrackerInput {
     Missing {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row for which the daemon was checked.
+        /// Revision of the tracker row when the check started.
         revision: u64,
         /// When to pin it again.
         next_attempt: UnixMillis,
@@ -64,7 +64,7 @@ impl TrackerInput {
         }
     }
 
-    /// Returns the revision that the row must still have; `None` when any will do.
+    /// Returns the row revision that this input applies to, or `None` if it applies to any revision.
     pub fn revision(&self) -> Option<u64> {
         match self {
             Self::Pinned { revision, .. }
@@ -81,7 +81,7 @@ impl TrackerInput {
 pub enum TrackerOutcome {
     /// The row was changed.
     Applied,
-    /// Nothing changed: the row has another revision by now, or a state that the transition does not apply to.
+    /// Nothing changed, because the row's revision or state does not match the transition.
     Ignored,
 }
 

@@ -46,7 +46,8 @@ use crate::{
 use libp2p_identity::PeerId;
 use std::{sync::Arc, time::Duration};
 
-/// How long a *lazy* input may wait for a *flushed* one, so that one sync of the disk is enough for both.
+/// Maximum commit delay for a *lazy* input (one that is recoverable after a crash). The delay lets it share an fsync
+/// with later inputs.
 pub const LAZY_LIMIT: Duration = Duration::from_millis(20);
 
 /// Once a batch has this many bytes, it should be committed before more is staged.
@@ -57,11 +58,11 @@ pub const BATCH_BYTES: usize = 1024 * 1024;
 pub struct WriterConfig {
     /// ID of this peer.
     pub local: PeerId,
-    /// Replication factors of pins that name none.
+    /// Default replication factors, for pins that do not set their own.
     pub replication: ReplicationFactors,
     /// Which pins go into the priority lane.
     pub lanes: LaneRule,
-    /// Whether a committed change is durable on this peer alone or on a quorum. The outcome of each change says so.
+    /// The durability reported for committed changes: on this peer only, or on a quorum.
     pub applied_on: AppliedOn,
 }
 
@@ -74,11 +75,11 @@ pub struct Writer<B: Backend> {
     counters: Counters,
     fingerprint: Fingerprint,
     position: Position,
-    /// Events of the batch that is forming.
+    /// Change feed events for the uncommitted batch.
     changes: Vec<Change>,
-    /// Changed tracker rows of the batch that is forming.
+    /// Tracker rows changed by the uncommitted batch.
     signals: Vec<TrackerSignal>,
-    /// Outcomes of the batch that is forming; the commit returns them.
+    /// Outcomes of the staged inputs, returned by the next commit.
     outcomes: Vec<(Ticket, Outcome)>,
     next_ticket: u64,
     /// Whether an input is staged that must be committed at once.
@@ -87,7 +88,7 @@ pub struct Writer<B: Backend> {
     lazy_since: Option<UnixMillis>,
     /// Why the state in memory may differ from the store; `None` while they agree.
     stale: Option<String>,
-    /// No row of `events` has a lower number; the search for old rows starts here.
+    /// Lower bound on the batch numbers in the `events` tree. Pruning starts here.
     oldest_event: u64,
     /// The search index that is being built.
     unfinished: Option<SearchIndex>,
@@ -131,7 +132,7 @@ impl<B: Backend> Writer<B> {
         Ok(writer)
     }
 
-    /// Drops everything staged and reads the state in memory from the store again. Needed after a failed commit, once
+    /// Discards all staged writes and reloads the in-memory state from the store. Call this after a failed commit, once
     /// the store works again.
     ///
     /// # Errors
@@ -162,12 +163,13 @@ impl<B: Backend> Writer<B> {
         self.reload()
     }
 
-    /// Says whether the state in memory may differ from the store. Commits fail until [`Writer::reload`] succeeds.
+    /// Returns whether the state in memory may differ from the store. Commits fail until [`Writer::reload`] succeeds.
     pub fn is_stale(&self) -> bool {
         self.stale.is_some()
     }
 
-    /// Makes the writer stale. The first cause is kept, because later ones follow from it.
+    /// Marks the in-memory state as out of sync with the store. Keeps only the first cause, since later errors result
+    /// from it.
     fn mark_stale(&mut self, cause: impl FnOnce() -> String) {
         self.stale.get_or_insert_with(cause);
     }
@@ -187,8 +189,7 @@ impl<B: Backend> Writer<B> {
         &self.counters
     }
 
-    /// Returns when [`Writer::commit`] must be called at the latest: time 0 means at once, `None` that nothing is
-    /// staged.
+    /// Returns the deadline for calling [`Writer::commit`] (0 means immediately), or `None` if nothing is staged.
     pub fn deadline(&self) -> Option<UnixMillis> {
         if self.has_flushed_input || self.backend.is_urgent() {
             return Some(UnixMillis(0));
@@ -196,7 +197,7 @@ impl<B: Backend> Writer<B> {
         self.lazy_since.map(|t| t.plus(LAZY_LIMIT))
     }
 
-    /// Says whether the batch is so large that it should be committed before more is staged.
+    /// Returns whether the batch is so large that it should be committed before more is staged.
     pub fn is_full(&self) -> bool {
         self.staged.bytes() >= BATCH_BYTES
     }
@@ -211,7 +212,7 @@ impl<B: Backend> Writer<B> {
         self.unfinished
     }
 
-    /// Lends the parts of the writer that one input may change.
+    /// Splits `self` into a [`Mutation`] and the backend, so that both can be borrowed mutably.
     fn mutation(&mut self, now: UnixMillis) -> (Mutation<'_>, &mut B) {
         (
             Mutation {

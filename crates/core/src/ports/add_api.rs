@@ -8,22 +8,22 @@ use bytes::Bytes;
 use libp2p_identity::PeerId;
 use std::time::Duration;
 
-/// The options of an add.
+/// Options for adding content to the cluster.
 #[derive(Debug, Clone, Default)]
 pub struct AddWish {
-    /// How files and folders become blocks.
+    /// Options for chunking files and building the DAG.
     pub import: ImportChoices,
     /// The format of the upload.
     pub format: AddFormat,
-    /// Options of the pin of the root.
+    /// Options for pinning the root CID.
     pub pin: PinOptions,
-    /// The lifetime of the pin, if the user gave one instead of a time; `expire_at` was computed from it.
+    /// The pin's lifetime, if the user gave a relative expiry. `pin.expire_at` was computed from it.
     pub expires_in: Option<Duration>,
     /// Whether the blocks go to the IPFS daemon of this peer alone.
     pub is_local: bool,
     /// Whether the root stays unpinned.
     pub no_pin: bool,
-    /// Whether a folder without a name is put around everything.
+    /// Whether to wrap the upload in an unnamed directory.
     pub wrap: bool,
     /// Whether to report how much of each file was read.
     pub progress: bool,
@@ -39,7 +39,7 @@ pub enum AddFormat {
     Car,
 }
 
-/// How files and folders become blocks, with the option names of `ipfs add`; `None` for an option that was not given.
+/// Chunking and DAG layout options, named after the flags of `ipfs add`. `None` means the option was not given.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ImportChoices {
     /// `cid-version`
@@ -64,7 +64,7 @@ pub struct ImportChoices {
     pub profile: Option<String>,
 }
 
-/// Permissions and time of an entry, if they are to be stored.
+/// Optional mode and modification time to store with a file, folder or symlink.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct EntryAttributes {
     /// Unix permissions.
@@ -73,8 +73,8 @@ pub struct EntryAttributes {
     pub mtime: Option<(i64, u32)>,
 }
 
-/// A piece of an upload. The bytes of a file follow its `File`. The entries of a folder may come before its `Folder`,
-/// which may also be missing. A path is a list of names with slashes between them. Names are bytes, as in file systems.
+/// One item in an upload stream. Each `File` is followed by its contents as `Bytes` items. A `Folder` may come after
+/// its children, or be omitted. Paths are slash-separated byte strings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AddPiece {
     /// A folder.
@@ -100,7 +100,7 @@ pub enum AddPiece {
         /// Permissions and time.
         attributes: EntryAttributes,
     },
-    /// The next bytes of the last file.
+    /// The next chunk of the most recent `File`.
     Bytes(Bytes),
 }
 
@@ -121,29 +121,28 @@ pub enum AddReport {
 /// An entry that was added.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AddedEntry {
-    /// Path in the upload; empty for the folder that was put around everything.
+    /// Path in the upload; empty for the wrapping directory ([`AddWish::wrap`]).
     pub path: Vec<u8>,
-    /// CID of the entry. It is a text, because an identity CID contains the file itself, and may be too long for the
-    /// type `Cid`.
+    /// The entry's CID. Kept as a string because an identity CID inlines the file, and may be too long for `Cid`.
     pub cid: String,
-    /// Size of the entry's blocks, with all that they link to, in bytes. For a CAR file, the size of the content in it.
+    /// Cumulative size of the entry's DAG, in bytes. For a CAR file, the size of its content.
     pub size: u64,
     /// Bytes that were read; only for a CAR file.
     pub bytes: u64,
     /// Peers that get the blocks.
     pub allocations: Vec<PeerId>,
-    /// How many of these peers have all blocks; only for the root.
+    /// How many peers in `allocations` received every block. Only set for the root.
     pub copies: Option<usize>,
 }
 
 /// Adds content to the cluster.
 pub trait AddApi: Send + Sync + 'static {
-    /// Adds an upload. While it is read, the blocks go to the peers that are chosen for the pin; at the end the root is
-    /// pinned. If the stream of reports ends without an error, the root is pinned and at least the minimum number of
-    /// copies is complete. Otherwise nothing is pinned.
+    /// Streams an upload's blocks to the peers allocated to it, then pins the root. If the returned stream ends without
+    /// an error, the root is pinned and at least the minimum number of peers have every block. Otherwise nothing is
+    /// pinned.
     ///
     /// # Errors
-    /// At once, with [`ApiError::BadImport`], when content cannot be added with these options.
+    /// Fails immediately with [`ApiError::BadImport`] if the options are invalid.
     ///
     /// # Cancel safety
     /// Dropping the stream of reports ends the add and pins nothing.

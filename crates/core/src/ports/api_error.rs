@@ -1,4 +1,4 @@
-//! Why a use case failed.
+//! The error type of the operations that a peer offers to its API servers.
 
 use super::{
     add_input_error::AddInputError,
@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{ErrorKind, pinset::search::SearchError};
 
-/// Failure of a use case.
+/// Why an API operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
     /// The change was refused or its outcome is unknown.
@@ -32,7 +32,7 @@ pub enum ApiError {
     /// The members could not be changed.
     #[error(transparent)]
     Membership(#[from] MembershipError),
-    /// This peer cannot make sure that it has the latest state.
+    /// A strongly consistent read failed: this peer could not confirm that it is up to date.
     #[error(transparent)]
     Barrier(#[from] BarrierError),
     /// The pinset of this peer cannot be read yet.
@@ -40,13 +40,13 @@ pub enum ApiError {
         "this peer is not ready: it has not caught up with the other members since it started; try again later, or ask another peer"
     )]
     NotReady,
-    /// The consensus keeps no list of members, so it cannot remove one (reference/rest-api.md#endpoints).
+    /// Peers cannot be removed with the Merkle-CRDT, which keeps no member list (reference/rest-api.md#endpoints).
     #[error("crdt consensus component cannot remove peers")]
     CannotRemovePeers,
-    /// A peer was told to forget itself.
+    /// `peers rm --forget` named the peer that received the request.
     #[error("a peer cannot forget itself: stop it, and forget it on the other peers")]
     ForgetSelf,
-    /// The list of forgotten peers could not be written; nothing changed.
+    /// The list of peers removed with `peers rm --forget` could not be saved; nothing changed.
     #[error("the list of forgotten peers could not be written: {cause}")]
     Forgotten {
         /// Why the list could not be written.
@@ -58,15 +58,15 @@ pub enum ApiError {
     /// A page of a search could not be read.
     #[error(transparent)]
     Search(#[from] SearchError),
-    /// The cursor is not one that a page of this list returned.
+    /// The pagination cursor does not belong to this listing.
     #[error("the cursor does not belong to this list: start again without a cursor")]
     BadPosition,
-    /// Some changes after the requested position were deleted already.
+    /// Some changes after the requested position have already been pruned from the change feed.
     #[error(
         "changes after this cursor are no longer kept: the oldest cursor is {oldest}; list the pins again, then continue from that cursor"
     )]
     EventsGone {
-        /// The oldest position from which nothing is missed.
+        /// The oldest position from which the change feed can still be read without gaps.
         oldest: EventPosition,
     },
     /// An option for adding content is not valid, or does not fit the content or another option.
@@ -75,7 +75,7 @@ pub enum ApiError {
     /// The upload cannot be read, or ended early.
     #[error(transparent)]
     AddInput(#[from] AddInputError),
-    /// Too few peers got all blocks of what was added.
+    /// Too few peers received all blocks of the upload.
     #[error("failed to put block on all destinations: {complete} of {wanted} copies are complete ({cause})")]
     TooFewCopies {
         /// Peers that have all blocks.
@@ -88,10 +88,10 @@ pub enum ApiError {
     /// The peer is configured as a follower, which never changes the pinset.
     #[error("this peer is configured to be in follower mode. Write operations are disabled")]
     FollowerMode,
-    /// This version does not have the function.
+    /// This version does not support the requested feature.
     #[error("{what} is not supported by this version")]
     Unsupported {
-        /// What was requested.
+        /// The name of the unsupported feature.
         what: &'static str,
     },
     /// The peer is stopping.

@@ -1,4 +1,4 @@
-//! The port for what the APIs of Go IPFS Cluster lack: search, pages, totals and the stream of changes.
+//! API operations that Go IPFS Cluster does not have: search, pagination, pin counts and the change feed.
 
 pub use super::event_position::{EventPosition, EventPositionError};
 
@@ -20,7 +20,7 @@ pub struct FoundStatuses {
     pub next: Option<Vec<u8>>,
 }
 
-/// How many pins there are, without listing them.
+/// Pin counts by type, status and peer.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Totals {
     /// Number of pins of each type. Types without pins are left out.
@@ -31,7 +31,7 @@ pub struct Totals {
     pub peers: Vec<(PeerId, u64)>,
 }
 
-/// Where a reader of the changes starts.
+/// Where to start reading the change feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EventStart {
     /// With the first change that is made from now on.
@@ -53,7 +53,7 @@ pub struct Event {
     pub change: Change,
 }
 
-/// What the stream of changes yields.
+/// An item in the stream returned by [`BrowseApi::events`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EventPage {
     /// Changes, in the order in which they took effect.
@@ -64,8 +64,8 @@ pub enum EventPage {
 
 /// Searches and counts pins, and streams the changes of the pinset.
 pub trait BrowseApi: Send + Sync + 'static {
-    /// Reads a page of pins after a position. A page examines a limited number of rows, so it may hold fewer than
-    /// `limit` pins, or none, although more follow.
+    /// Returns the next page of matching pins. Each call scans a bounded number of rows, so a short or empty page does
+    /// not mean the search is finished.
     fn search_pins(
         &self,
         search: PinSearch,
@@ -73,8 +73,8 @@ pub trait BrowseApi: Send + Sync + 'static {
         limit: usize,
     ) -> BoxFuture<'_, Result<FoundPins, ApiError>>;
 
-    /// Reads a page of statuses after a position. Without a search this includes pins that were removed and are still
-    /// being unpinned.
+    /// Returns the next page of pin statuses. If no search criteria are given, this includes removed pins that are
+    /// still being unpinned.
     fn search_statuses(
         &self,
         search: PinSearch,
@@ -84,14 +84,14 @@ pub trait BrowseApi: Send + Sync + 'static {
         limit: usize,
     ) -> BoxFuture<'_, Result<FoundStatuses, ApiError>>;
 
-    /// Streams the pinset as it is at one moment, in key order. Some storage engines cannot write during that time:
-    /// with them, changes of the pinset fail with "busy" until the stream ends.
+    /// Streams a consistent snapshot of the pinset, in key order. With some storage engines, writes to the pinset fail
+    /// with "busy" until the stream ends.
     fn pinset_at_once(&self, kinds: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>>;
 
     /// Returns how many pins there are by type, status and peer.
     fn totals(&self) -> BoxFuture<'_, Result<Totals, ApiError>>;
 
-    /// Streams the stored changes. With `follow` the stream never ends, and new changes follow.
+    /// Streams the stored pinset changes. If `follow` is set, the stream stays open and also yields new changes.
     ///
     /// # Errors
     /// [`ApiError::EventsGone`] when changes after the position were deleted already.

@@ -62,22 +62,22 @@ pub struct PinWish {
     pub request_id: Option<RequestId>,
 }
 
-/// Use cases about the members of the cluster and their health.
+/// Operations on cluster membership and health.
 pub trait MembershipApi: Send + Sync + 'static {
     /// Describes this peer. The IPFS daemon is queried each time.
     fn id(&self) -> BoxFuture<'_, PeerInfo>;
 
-    /// Describes every member, in the order in which they answer. A member that does not answer within 15 s is
-    /// described by an error.
+    /// Streams each member's [`PeerInfo`] as it arrives. A member that does not respond within 15 s is reported with an
+    /// error.
     fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>>;
 
-    /// Adds a peer: remembers its addresses, connects to it, trusts it again if it was forgotten, and returns its
-    /// description.
+    /// Adds a peer: stores its addresses, connects to it, and undoes any earlier `peers rm --forget`. Returns the added
+    /// peer's [`PeerInfo`].
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>>;
 
-    /// Removes a peer. With `forget`, this peer no longer trusts it, refuses its connections, drops its addresses and
-    /// metrics, and reallocates its pins. That lasts until the peer is added again. Without `forget`, Raft removes it
-    /// from the list of members. The Merkle-CRDT has no such list, so the call fails.
+    /// Removes `peer`. With `forget`, the local peer drops `peer`'s addresses and metrics, reallocates its pins, and
+    /// neither trusts it nor accepts its connections until it is added again. Without `forget`, this removes `peer`
+    /// from Raft's member list, and fails with the Merkle-CRDT, which has no such list.
     fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Returns who is connected to whom.
@@ -89,10 +89,10 @@ pub trait MembershipApi: Send + Sync + 'static {
     /// Returns the state of Raft on this peer.
     ///
     /// # Errors
-    /// [`ApiError::Unsupported`] with another consensus.
+    /// [`ApiError::Unsupported`] if the cluster does not use Raft.
     fn raft_health(&self) -> Result<RaftHealth, ApiError>;
 
-    /// Gives a member a vote, or takes it away.
+    /// Promotes a Raft member to voter, or demotes it to learner.
     fn set_voter(&self, peer: PeerId, votes: bool) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Returns how many bytes the swarm has received and sent since the start, for each protocol.
@@ -116,13 +116,13 @@ pub trait MembershipApi: Send + Sync + 'static {
     fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>>;
 }
 
-/// The use cases of a peer. Streams yield pages of at most a few thousand items, in key order, and hold only one page
-/// in memory.
+/// The operations that a peer offers to its API servers. Streams yield pages of at most a few thousand items, in key
+/// order, and hold only one page in memory.
 ///
 /// # Cancel safety
-/// Dropping a future or a stream gives up the answer. A change that was requested may still be made.
+/// Dropping a future or stream discards the result, but a requested change may still be applied.
 pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
-    /// Says whether the pinset of this peer can be read now.
+    /// Returns whether the pinset of this peer can be read now.
     fn is_readable(&self) -> bool;
 
     /// Waits until a read on this peer sees every change that any peer acknowledged before this call.
@@ -148,7 +148,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
     /// Streams the pinset.
     fn allocations(&self, filter: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>>;
 
-    /// Returns the status of one CID. If the CID is not in the pinset, that is `unpinned`, not an error.
+    /// Returns the status of one CID. A CID that is not in the pinset is reported as `unpinned`, not as an error.
     fn status(&self, key: PinKey, scope: Scope) -> BoxFuture<'_, Result<GlobalPinStatus, ApiError>>;
 
     /// Streams the status of every pin that passes the filter.
@@ -161,6 +161,6 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
     /// Retries one CID on the peers where its last attempt failed, and returns its status.
     fn recover(&self, key: PinKey, scope: Scope) -> BoxFuture<'_, Result<GlobalPinStatus, ApiError>>;
 
-    /// Retries every failed CID; streams those that were queued again.
+    /// Retries every failed pin or unpin, and streams the statuses of the requeued CIDs.
     fn recover_all(&self, scope: Scope) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>;
 }

@@ -1,4 +1,4 @@
-//! The port of a consensus backend: how a change of the pinset is agreed on.
+//! The interface to the consensus backend, through which peers agree on changes to the pinset.
 
 mod raft_health;
 mod strong;
@@ -35,18 +35,18 @@ pub enum Precondition {
     /// There is no condition.
     #[default]
     None,
-    /// The pin exists and has this tag.
+    /// The pin exists and has this ETag.
     IfMatch(Etag),
     /// The pin does not exist.
     IfAbsent,
 }
 
-/// Tells versions of a pin apart: the first 16 bytes of the SHA-256 of its stored value. Equal on all peers.
+/// Identifies a version of a pin: the first 16 bytes of the SHA-256 of the encoded pin. The same on all peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Etag(pub [u8; 16]);
 
 impl Etag {
-    /// Makes the tag of a stored value.
+    /// Computes the ETag of an encoded pin.
     pub fn of(value: &[u8]) -> Self {
         let digest = <sha2::Sha256 as sha2::Digest>::digest(value);
         let mut tag = [0; 16];
@@ -69,7 +69,7 @@ impl RequestId {
     /// Longest key accepted, in bytes.
     pub const MAX_LEN: usize = 255;
 
-    /// Takes a key; `None` when it is empty or too long.
+    /// Wraps an idempotency key; returns `None` if it is empty or too long.
     pub fn new(text: &str) -> Option<Self> {
         (!text.is_empty() && text.len() <= Self::MAX_LEN).then(|| Self(text.into()))
     }
@@ -89,8 +89,8 @@ pub struct Operation {
     pub precondition: Precondition,
     /// Idempotency key: submissions with the same key are applied once.
     pub request_id: Option<RequestId>,
-    /// The lifetime of the pin, if the request gives one instead of an end time. Repeated requests are compared by the
-    /// lifetime, because `expire_at`, which is computed from it, differs each time.
+    /// The pin's lifetime, if the request gave a relative expiry. The idempotency check compares this instead of the
+    /// derived `expire_at`, which differs on every retry.
     pub expires_in: Option<Duration>,
     /// Peers that could hold the pin, best first. The choice among them is made when the operation is applied.
     pub ranked_candidates: Vec<PeerId>,
@@ -123,7 +123,7 @@ pub enum AppliedOn {
 pub struct Applied {
     /// The pin as stored, or for a removal the pin as it was before.
     pub pin: Pin,
-    /// Tag of that pin's value.
+    /// The ETag of `pin`.
     pub etag: Etag,
     /// Where the change is durable.
     pub durability: AppliedOn,
@@ -131,7 +131,7 @@ pub struct Applied {
     pub repeated: bool,
 }
 
-/// A rule of the pinset that refused an operation. The texts are those that clients match on
+/// Why the pinset rejected an operation. Clients match on these error messages
 /// (reference/behaviour.md#taking-in-a-pin).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
@@ -148,7 +148,7 @@ pub enum Rejection {
         /// Type stored.
         was: &'static str,
     },
-    /// A recursive pin exists and a direct one is requested. The text is Go's, because clients match on it.
+    /// A direct pin was requested for a recursively pinned CID. Clients match on this message from Go IPFS Cluster.
     #[error(
         "cannot repin a CID which is already pinned in recursive mode (new pin is pinned as {new}). Unpin it first."
     )]
@@ -171,7 +171,7 @@ pub enum Rejection {
     /// A shard cannot be removed by itself.
     #[error("cannot unpin a shard directly. Unpin content root CID instead")]
     UnpinShard,
-    /// The list of the shards of sharded content cannot be removed by itself. Go calls this list the cluster DAG.
+    /// The shard list of sharded content (the "cluster DAG") cannot be unpinned directly.
     #[error("cannot unpin a Cluster DAG directly. Unpin content root CID instead")]
     UnpinClusterDag,
     /// Too few peers can hold the pin.
@@ -179,9 +179,9 @@ pub enum Rejection {
         "not enough peers to allocate CID. Needed at least: {needed}. Wanted at most: {wanted}. Available candidates: {available}. See logs for more info."
     )]
     NotEnoughPeers {
-        /// How many peers are needed besides the candidates that already hold the pin.
+        /// Additional peers needed to reach the minimum replication factor.
         needed: usize,
-        /// How many peers the pin may get at most, besides the candidates that already hold it.
+        /// Additional peers needed to reach the maximum replication factor.
         wanted: usize,
         /// How many candidates do not hold the pin yet.
         available: usize,
@@ -192,7 +192,7 @@ pub enum Rejection {
     /// The request id was used before for another request.
     #[error("this idempotency key was used before for another request: use a new one")]
     RequestMismatch,
-    /// The pin is larger than a delta may be.
+    /// The encoded pin is too large to fit into a CRDT delta.
     #[error(
         "the pin takes {size} bytes, but at most {limit} are possible: shorten name, metadata or origins"
     )]
@@ -205,8 +205,8 @@ pub enum Rejection {
 }
 
 impl Rejection {
-    /// Classifies the rejection. As in Go IPFS Cluster, a missing pin leads to HTTP status 404, and a broken rule that
-    /// Go also has leads to 500.
+    /// Classifies the rejection. For compatibility, rejections that also exist in Go IPFS Cluster map to the same HTTP
+    /// status: 404 for a missing pin, otherwise 500.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotPinned => ErrorKind::NotFound,
@@ -244,7 +244,7 @@ pub enum SubmitError {
         "the outcome is not known ({cause}): the change may have been made; read the pin, or repeat the request"
     )]
     Unknown {
-        /// The failure that hides the outcome.
+        /// The failure that left the outcome unknown.
         cause: String,
     },
     /// The peer is stopping; nothing changed.
@@ -288,18 +288,18 @@ pub struct CrdtHealth {
     pub height: u64,
     /// Blocks merged.
     pub merged: u64,
-    /// Blocks that this peer lacks, although blocks in its store link to them. More may be missing below them.
+    /// Number of blocks that are linked from stored blocks but not fetched yet. Their ancestors may be missing too.
     pub missing: u64,
-    /// Number of open walks. A walk fetches the missing blocks below a new head. While a walk is open, the pinset is
-    /// incomplete, which commands call "dirty".
+    /// Number of DAG walks in progress, each fetching the missing ancestors of a new head. Until they finish, the
+    /// pinset is incomplete, which the CLI reports as "dirty".
     pub walks: u64,
     /// Elements that are not tombstoned.
     pub elements: u64,
     /// Tombstones.
     pub tombstones: u64,
-    /// Operations accepted here that no delta carries yet.
+    /// Local operations not yet packed into a delta.
     pub pending: u64,
-    /// A digest of the elements and tombstones: equal on peers of ipfs-cluster-rs that hold the same.
+    /// A digest of the elements and tombstones. ipfs-cluster-rs peers with the same CRDT state have the same digest.
     pub fingerprint: [u8; 16],
 }
 
@@ -325,14 +325,14 @@ pub trait Consensus: Send + Sync + 'static {
     /// Returns the members of the cluster, this peer included, sorted by binary peer ID.
     fn members(&self) -> Vec<PeerId>;
 
-    /// Says whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
+    /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
     /// peers.
     fn is_trusted(&self, peer: &PeerId) -> bool;
 
-    /// Publishes the changes of these pins again, because a Go peer lacks some of the pins, or still has removed ones.
-    /// This makes a new block. It links to the blocks that added the pins, so that Go peers fetch those that they
-    /// skipped, and it repeats the removals. Returns how many blocks and removals were published. One call publishes
-    /// only a limited number. Only the Merkle-CRDT has anything to publish.
+    /// Republishes the given pins for a Go peer that missed their addition or removal. Creates a block that repeats the
+    /// removals and links to the blocks that added the pins, prompting Go peers to fetch any blocks they skipped.
+    /// Returns the number of blocks and removals published, which is capped per call. A no-op except with the
+    /// Merkle-CRDT.
     fn republish(&self, _pins: Vec<PinKey>) -> BoxFuture<'_, Result<usize, StoreError>> {
         Box::pin(ready(Ok(0)))
     }
@@ -342,9 +342,8 @@ pub trait Consensus: Send + Sync + 'static {
         Box::pin(ready(Ok(None)))
     }
 
-    /// Waits until a read of this peer's own store sees every change that any peer acknowledged before this call. A
-    /// read after that is linearizable. It costs one round trip to a quorum, which concurrent calls share. Only Raft
-    /// can do it.
+    /// Waits until the local store has every change that any peer acknowledged before this call, making a subsequent
+    /// read linearizable. Costs one quorum round trip, shared between concurrent calls. Only Raft supports this.
     ///
     /// # Errors
     /// See [`BarrierError`]. After an error, a read may return old data.

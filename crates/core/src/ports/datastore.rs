@@ -14,24 +14,24 @@ pub use tree::Tree;
 
 use std::{ops::Bound, path::Path};
 
-/// Limit on the rows of a page. Longer answers are read page by page, each page from a fresh snapshot.
+/// Maximum number of rows per page. Longer ranges are read page by page, each from a fresh snapshot.
 pub const MAX_PAGE: usize = 4096;
 
 /// One row: key and value.
 pub type Row = (Vec<u8>, Vec<u8>);
 
-/// From when on a commit survives a power cut.
+/// When a commit becomes durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Durability {
     /// Before `commit` returns.
     Flushed,
-    /// After the next flushed commit or [`Datastore::sync`]. A crash before that may undo it, but always together with
-    /// all later commits: what survives is a prefix of the sequence of commits.
+    /// After the next flushed commit or [`Datastore::sync`]. An earlier crash may lose the commit, in which case all
+    /// later commits are lost too.
     Lazy,
 }
 
-/// A storage engine, opened on one generation of a peer's state: one complete set of files, which an import or restore
-/// replaces as a whole.
+/// An open storage engine. It operates on one *generation* of a peer's state: a complete set of files, which an import
+/// or restore replaces as a whole.
 ///
 /// # Contract
 /// * **Atomicity.** A batch is visible and durable as a whole or not at all, across all its trees.
@@ -40,8 +40,8 @@ pub enum Durability {
 ///   `commit` returns.
 /// * **Order.** Several threads may commit. A commit that begins after another one returned comes after it; calls that
 ///   overlap have no promised order. Commits also become durable in this order, whichever thread made them.
-/// * **Writers.** Whoever reads rows in order to change them must be their only writer. The pinset has one writer;
-///   Raft's log and arriving snapshots have their own writers, for other rows. There may be many readers.
+/// * **Writers.** Read-modify-write is only safe on rows with a single writer. The pinset, Raft's log and incoming
+///   snapshots each have one writer, and use disjoint rows. There may be many readers.
 /// * **Failure.** After a failed write the engine refuses the writes of all threads with [`StoreError::ReadOnly`],
 ///   until [`Datastore::recover`] succeeds. Only then is it known whether the failed batch survived. Reads still work
 ///   meanwhile, and return what was committed.
@@ -53,7 +53,7 @@ pub trait Datastore: Send + Sync + 'static {
     /// Returns the folder of the store, for errors about it.
     fn folder(&self) -> &Path;
 
-    /// Takes a consistent view for one page or one decision. Cheap; drop it soon.
+    /// Takes a cheap, short-lived snapshot, for example to read one page. Drop it promptly.
     ///
     /// # Errors
     /// When the engine is closed or damaged.
@@ -69,8 +69,8 @@ pub trait Datastore: Send + Sync + 'static {
     /// Applies `batch` atomically. An empty flushed batch still makes earlier lazy commits durable.
     ///
     /// # Errors
-    /// After [`StoreError::ReadOnly`] and [`StoreError::Busy`] nothing was tried. After any other error the outcome is
-    /// unknown and the engine is read-only.
+    /// [`StoreError::ReadOnly`] and [`StoreError::Busy`] mean that no write was attempted. After any other error, the
+    /// outcome is unknown and the engine becomes read-only.
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError>;
 
     /// Makes every commit so far durable.
@@ -79,27 +79,27 @@ pub trait Datastore: Send + Sync + 'static {
     /// As [`Datastore::commit`], except that it never returns [`StoreError::Busy`].
     fn sync(&self) -> Result<(), StoreError>;
 
-    /// Tries to leave the read-only state after a failed write: reopens the files, and drops an incomplete commit at
-    /// their end. Does nothing on a healthy engine. Afterwards, the caller must read again what it holds in memory,
-    /// since the failed commit may have survived or not.
+    /// Tries to make the store writable again after a failed write, by reopening its files and discarding any partial
+    /// commit. A no-op on a healthy engine. The caller must then reload its in-memory state, since the failed commit
+    /// may or may not have survived.
     ///
     /// # Errors
     /// When the disk still cannot be used. [`StoreError::Busy`] when the engine is healthy, but busy with a long
     /// snapshot.
     fn recover(&self) -> Result<(), StoreError>;
 
-    /// Measures what the engine occupies on disk, in bytes.
+    /// Returns the store's size on disk, in bytes.
     ///
     /// # Errors
     /// When the folder cannot be read.
     fn disk_usage(&self) -> Result<u64, StoreError>;
 
-    /// Says whether background work (flush, compaction) runs. Benchmarks wait for its end.
+    /// Returns whether a background flush or compaction is running, so that benchmarks can wait for it to finish.
     fn is_compacting(&self) -> bool;
 
-    /// Removes the remains of deleted index rows, which make reads of a range slow. Call it every half minute. Most
-    /// calls do nothing: there must be many remains, and no commit since the last call. It blocks its caller, but other
-    /// threads can read and commit meanwhile.
+    /// Compacts away deleted index rows, which slow down range scans. Call this every 30 seconds; it is a no-op unless
+    /// many deleted rows have accumulated and nothing was committed since the previous call. Blocks the caller, but not
+    /// other threads' reads and commits.
     ///
     /// # Errors
     /// When the engine fails. No data is lost.

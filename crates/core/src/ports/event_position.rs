@@ -2,15 +2,15 @@
 
 use std::{fmt, str::FromStr};
 
-/// A position in the stream of changes: after the first `index` changes of batch `batch`. Every store numbers its own
-/// batches. The ID of the store's history of changes tells its positions from those of other stores.
+/// A position in the change feed: just after the first `index` changes of batch `batch`. Batch numbers are local to a
+/// store, so `history` identifies the store that issued the position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct EventPosition {
-    /// ID of the store's history.
+    /// The random ID of the store's change feed.
     pub history: u32,
     /// Number of the batch.
     pub batch: u64,
-    /// Number of changes of that batch before the position.
+    /// How many changes in `batch` precede this position.
     pub index: u64,
 }
 

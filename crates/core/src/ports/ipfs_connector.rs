@@ -31,7 +31,7 @@ pub enum IpfsPinStatus {
 }
 
 impl IpfsPinStatus {
-    /// Says whether content with this status is already pinned as `depth` asks.
+    /// Returns whether this status already satisfies a request to pin at `depth`.
     pub fn satisfies(self, depth: PinDepth) -> bool {
         match self {
             Self::Unpinned => false,
@@ -44,7 +44,7 @@ impl IpfsPinStatus {
 /// One entry of the daemon's list of pins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IpfsPin {
-    /// What is pinned.
+    /// The pinned CID.
     pub cid: Cid,
     /// Whether the root alone or the whole graph is pinned.
     pub status: IpfsPinStatus,
@@ -66,14 +66,14 @@ pub struct PinProgress {
     pub blocks: u64,
     /// Bytes fetched; `None` before Kubo 0.40.
     pub bytes: Option<u64>,
-    /// Whether the pin has not begun because the daemon is collecting garbage. It pins nothing meanwhile.
+    /// Whether the pin is waiting for the daemon to finish a garbage collection, which blocks all pinning.
     pub waits_for_garbage_collection: bool,
 }
 
 /// Receives the progress of a running pin. Must not block.
 pub type ProgressSink = Arc<dyn Fn(PinProgress) + Send + Sync>;
 
-/// What to pin.
+/// A request to pin a CID on the IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinRequest {
     /// The root.
@@ -86,7 +86,7 @@ pub struct PinRequest {
     pub update_from: Option<Cid>,
 }
 
-/// A block of content on its way to a daemon.
+/// A content block to be stored on an IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContentBlock {
     /// CID of the block.
@@ -112,18 +112,18 @@ pub enum GcItem {
 /// * **Idempotence.** Pinning what is pinned succeeds, and so does unpinning what is not pinned.
 /// * **Cancel safety.** Dropping a future ends the request; the daemon may or may not have carried it out.
 pub trait IpfsConnector: Send + Sync + 'static {
-    /// Asks for the daemon's identity. This is also the test whether the daemon runs.
+    /// Returns the daemon's identity. Also serves as a liveness check.
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>>;
 
-    /// Pins a CID, and reports progress until it is done or stalled. The first report comes when the daemon gets the
-    /// request to pin. If the daemon has the pin already, it gets no such request: Kubo would remove the pin before
-    /// adding it again, and the content would be unprotected meanwhile.
+    /// Pins a CID, reporting progress from the start of the pin request until it completes or stalls. If the CID is
+    /// already pinned, no pin request is sent: Kubo would remove the pin before re-adding it, exposing the content to
+    /// garbage collection.
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>>;
 
     /// Unpins a CID. If it is not pinned, that counts as success.
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>>;
 
-    /// Asks whether one CID is pinned in the way that `depth` needs (one `pin/ls` of one type).
+    /// Queries a CID's pin status with a single `pin/ls`, restricted to the pin type that `depth` requires.
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>>;
 
     /// Streams the daemon's pins of one kind (recursive or direct).
@@ -141,12 +141,13 @@ pub trait IpfsConnector: Send + Sync + 'static {
     /// Collects garbage; streams what was removed.
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>>;
 
-    /// Stores blocks, a few MiB at a time, and checks that each has the hash of its CID. The whole stream has no time
-    /// limit, but the daemon must keep making progress. Garbage collection cannot remove the blocks until they are
-    /// released ([`IpfsConnector::kept_blocks`]). Blocks whose CID contains their data are skipped.
+    /// Stores blocks in batches of a few MiB, verifying each block against its CID and skipping identity CIDs. Times
+    /// out only if the daemon stops making progress. The blocks are protected from garbage collection until they are
+    /// released ([`IpfsConnector::kept_blocks`]).
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
 
-    /// Returns the stored blocks that are kept for a later pin; `None` if this connector never keeps any.
+    /// Returns a handle to the uploaded blocks that are protected from garbage collection while awaiting their pin, or
+    /// `None` if this connector does not protect blocks.
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
         None
     }

@@ -3,7 +3,7 @@
 use crate::ErrorKind;
 use std::time::Duration;
 
-/// Failure of a call to the daemon. Pin statuses show the texts; some of them are those of Go IPFS Cluster.
+/// A failed call to the IPFS daemon. The messages appear in pin statuses, and some match Go IPFS Cluster's.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum IpfsError {
     /// The daemon answered with an error of its own.
@@ -33,7 +33,7 @@ pub enum IpfsError {
         node: String,
         /// RPC path below `/api/v0/`.
         path: String,
-        /// What the transport said.
+        /// The transport's error message.
         cause: String,
     },
     /// The daemon did not answer in time.
@@ -69,7 +69,7 @@ pub enum IpfsError {
     /// A stream of blocks was empty.
     #[error("no blocks")]
     NoBlocks,
-    /// This peer could not write down which blocks it is storing on the daemon.
+    /// This peer could not update its on-disk record of the blocks that it uploads to the daemon.
     #[error("cannot update this peer's record of the blocks that it adds to the IPFS daemon: {cause}")]
     Record {
         /// Why the record could not be written.

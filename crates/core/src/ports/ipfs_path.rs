@@ -45,7 +45,7 @@ impl IpfsPath {
         Ok(Self { text: clean, immutable: immutable.filter(|_| rest.is_empty()) })
     }
 
-    /// Returns the CID if the path consists of nothing else, so that it needs no resolving.
+    /// Returns the CID if the path is just a root CID, which needs no resolving.
     pub fn as_cid(&self) -> Option<Cid> {
         self.immutable
     }

@@ -5,7 +5,7 @@ use super::{BoxFuture, ipfs_error::IpfsError};
 use crate::UnixMillis;
 use cid::Cid;
 
-/// A finished stream of blocks. The blocks are protected from garbage collection until the stream is released.
+/// A finished `put_blocks` upload, whose blocks are protected from garbage collection until it is released.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptStream {
     /// Identifies the stream.
@@ -16,15 +16,14 @@ pub struct KeptStream {
     pub last: Option<Cid>,
 }
 
-/// The blocks that an IPFS daemon keeps for later pins.
+/// Manages uploaded blocks that are protected from garbage collection while awaiting their pin.
 pub trait KeptBlocks: Send + Sync + 'static {
-    /// Lists the finished streams, including those from before the last start of this peer.
+    /// Lists the finished uploads that have not been released, including those from before a restart.
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>, IpfsError>>;
 
-    /// Ends the protection of a stream. Garbage collection may then remove the blocks that belong to no pin. Repeat the
-    /// call after an error.
+    /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
 
-    /// Says whether the daemon has a block, without fetching it.
+    /// Returns whether the daemon has a block, without fetching it.
     fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>>;
 }

@@ -6,13 +6,13 @@ use libp2p_identity::PeerId;
 /// A change of the members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberChange {
-    /// Add a peer. It first receives the state, and then gets a vote. A peer that is a member already does not change.
+    /// Add a peer as a learner, and promote it to voter once it has caught up. A no-op for an existing member.
     Add(PeerId),
     /// Remove a peer. If it is not a member, nothing changes.
     Remove(PeerId),
     /// Give a member a vote.
     Promote(PeerId),
-    /// Take away a member's vote. It still receives the state.
+    /// Demote a voter to learner. It keeps replicating the pinset.
     Demote(PeerId),
     /// Make a voter the leader.
     Lead(PeerId),

@@ -1,9 +1,9 @@
-//! The port that tells the Merkle-CRDT who the members are, because it keeps no list of them
+//! Supplies the current cluster members to the Merkle-CRDT, which keeps no member list itself
 //! (reference/wire-protocol.md#membership).
 
 use libp2p_identity::PeerId;
 
-/// Knows who the members are.
+/// A source of the current cluster members.
 pub trait PeerSet: Send + Sync + 'static {
     /// Lists the members now, this peer included, sorted by binary peer ID.
     fn members(&self) -> Vec<PeerId>;

@@ -32,7 +32,7 @@ pub struct PinStatusOnPeer {
 pub struct LocalPinStatus {
     /// The pin as stored. For a CID outside the pinset, a pin with that CID and default options.
     pub pin: Pin,
-    /// When the pin was made. For a CID outside the pinset, the time of the answer.
+    /// When the pin was created. For a CID outside the pinset, the time of the status query.
     pub created: UnixMillis,
     /// The status on that peer.
     pub on_peer: PinStatusOnPeer,
@@ -43,7 +43,7 @@ pub struct LocalPinStatus {
 pub struct GlobalPinStatus {
     /// The pin as stored. For a CID outside the pinset, a pin with that CID and default options.
     pub pin: Pin,
-    /// When the pin was made. For a CID outside the pinset, the time of the answer.
+    /// When the pin was created. For a CID outside the pinset, the time of the status query.
     pub created: UnixMillis,
     /// One entry per peer, sorted by textual peer ID.
     pub peers: Vec<PinStatusOnPeer>,

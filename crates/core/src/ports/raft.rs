@@ -1,13 +1,13 @@
-//! The ports between Raft and the swarm: requests to other members, and answers to theirs.
+//! Raft's transport interfaces, for sending requests to other members and handling incoming requests.
 
 use super::BoxFuture;
 use libp2p_identity::PeerId;
 
-/// Largest request or answer, in bytes. It must have room for a part of a snapshot, and for the log entries of one
-/// request. The sender adds entries until they have 1 MiB, but the last one may be large.
+/// Maximum size of a Raft request or reply, in bytes. Must fit a snapshot chunk or a batch of log entries. Batches are
+/// cut off once they reach 1 MiB, but a large final entry can overshoot that.
 pub const MAX_RAFT_MESSAGE: usize = 4 * 1024 * 1024;
 
-/// The kind of a request. Each kind has its own stream to a peer, so that none waits for another.
+/// A class of Raft traffic. Each class uses a separate stream per peer, to avoid head-of-line blocking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RaftLane {
     /// Heartbeats and votes. They are small, and if they are late the leader loses its leadership.
@@ -26,7 +26,7 @@ impl RaftLane {
 /// Why a peer refuses the requests of another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RaftRefusal {
-    /// The sender is not a member of this peer's cluster, and is not adding this peer to its own cluster.
+    /// The sender is neither a member of the receiver's cluster nor inviting the receiver to join a cluster.
     #[error("the sender is not a member of the receiver's Raft cluster")]
     NotMember,
 }
@@ -43,7 +43,7 @@ pub enum RaftCallError {
     /// The request was sent, but no answer came. It may have been carried out.
     #[error("the peer did not answer: {cause}")]
     NotAnswered {
-        /// What failed while this peer waited.
+        /// The error that occurred while waiting for the reply.
         cause: String,
     },
     /// The peer refused the request without reading it.
@@ -59,8 +59,8 @@ pub enum RaftCallError {
 /// * **Loss.** [`RaftCallError::NotSent`] is returned only if the request certainly did not leave this peer.
 ///   A request is never delivered twice.
 /// * **Identity.** The answer comes from the named peer, and that peer knows who sent the request.
-/// * **Limits.** A request and an answer have at most [`MAX_RAFT_MESSAGE`] bytes. Requests that the other peer cannot
-///   take yet wait on this one. If too many wait, further calls fail with [`RaftCallError::NotSent`].
+/// * **Limits.** Requests and replies are at most [`MAX_RAFT_MESSAGE`] bytes. Requests are queued locally until the
+///   remote peer can accept them. When the queue is full, calls fail with [`RaftCallError::NotSent`].
 /// * **Cancel safety.** Dropping the future withdraws its request, unless sending has begun.
 pub trait RaftCalls: Send + Sync + 'static {
     /// Sends a request and waits for its answer, without a time limit.
@@ -75,19 +75,19 @@ pub trait RaftCalls: Send + Sync + 'static {
 /// Answers requests of other members.
 ///
 /// # Contract
-/// * Requests of one peer in one lane are passed on, and their futures polled for the first time, in the order in which
-///   they were sent. They are then answered concurrently.
+/// * For each peer and lane, `answer` is called, and its future first polled, in the order the requests were sent.
+///   After that, the futures run concurrently.
 /// * An answer has at most [`MAX_RAFT_MESSAGE`] bytes.
 /// * **Cancel safety.** When the caller disconnects, the futures of its requests are dropped. The request may or may
 ///   not have been carried out.
 pub trait RaftAnswers: Send + Sync + 'static {
-    /// Says whether requests of a peer are answered. Called for each request before any of it is read. Must not block.
+    /// Decides whether to accept a request from `from`. Called before each request is read. Must not block.
     ///
-    /// Do not refuse a peer only because it is missing in this peer's list of members. A member that was away must
-    /// answer members that it does not know yet, and a peer that joins knows no members at all.
+    /// Do not refuse a sender just because it is not in the local member list: the list may be outdated after downtime,
+    /// and is empty while this peer is joining.
     ///
     /// # Errors
-    /// Why requests are refused. The peer gets this as the answer.
+    /// The reason for the refusal, which is sent back to `from`.
     fn admit(&self, from: &PeerId) -> Result<(), RaftRefusal>;
 
     /// Answers a request of a peer that was admitted.

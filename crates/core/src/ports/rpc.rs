@@ -13,7 +13,7 @@ use std::{sync::Arc, time::Duration};
 /// Why a call failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// The peer does not allow this call. Whoever queries many peers leaves such a peer out of the result
+    /// The remote peer does not authorize this call. Cluster-wide queries omit such peers from their results
     /// (reference/wire-protocol.md#rpc-errors).
     #[error("the peer refuses {method}: it does not trust this peer")]
     Refused {
@@ -57,7 +57,7 @@ pub struct RepoGc {
     pub peer: PeerId,
     /// Display name of the peer.
     pub peername: String,
-    /// Each block that was removed, or an error of the daemon about one.
+    /// One entry per block: the removed CID, or the daemon's error.
     pub keys: Vec<GcItem>,
     /// Why the collection failed as a whole; empty when it did not.
     pub error: String,
@@ -69,7 +69,7 @@ pub struct RepoGc {
 /// # Contract
 /// * Every call to a remote peer has a deadline: 15 s for a single answer. A stream fails when nothing arrives for 30
 ///   s.
-/// * Streams of peers of ipfs-cluster-rs are in key order. Those of Go peers are not.
+/// * ipfs-cluster-rs peers stream their results in key order; Go peers do not.
 /// * **Cancel safety.** Dropping a future or stream ends the call on the other side.
 pub trait PeerCalls: Send + Sync + 'static {
     /// `Cluster.IDStream`: returns the peer's description of itself.
@@ -95,7 +95,7 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `PinTracker.StatusAll`: returns the status of all CIDs on the peer that pass the filter.
     fn status_all(&self, filter: StatusFilter) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-    /// Only between peers of ipfs-cluster-rs: as [`PeerCalls::status_all`], but only CIDs after `after`, in key order.
+    /// Like [`PeerCalls::status_all`], but resumes after the key `after`, in key order. Go peers do not support this.
     fn statuses_after(
         &self,
         filter: StatusFilter,
@@ -105,11 +105,11 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;
 
-    /// `Cluster.RecoverAllLocal`: retries all CIDs that failed, and streams those that were queued again.
+    /// `Cluster.RecoverAllLocal`: retries all failed CIDs, and streams the status of each requeued CID.
     fn recover_all(&self) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-    /// `Consensus.LogPin` (`Some`) and `Consensus.LogUnpin` (`None`): the peer changes the pinset as if the change were
-    /// its own. Allocations in the pin are kept.
+    /// `Consensus.LogPin` if `pin` is `Some`, otherwise `Consensus.LogUnpin`: asks the peer to submit the change to its
+    /// own consensus. The pin's allocations are preserved.
     fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>>;
 
     /// `IPFSConnector.SwarmPeers`: lists the peers that the IPFS daemon is connected to.
@@ -125,14 +125,14 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `Cluster.RepoGCLocal`: collects garbage on the IPFS daemon. Only the daemon's own deadline applies.
     fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>>;
 
-    /// Only between peers of ipfs-cluster-rs: sends the heads of `from`, and returns the peer's own
-    /// (reference/wire-protocol.md#announced-heads). `from` itself is not sent: the called peer takes the caller's ID
-    /// from the connection.
+    /// Sends the caller's CRDT heads and returns the callee's (reference/wire-protocol.md#announced-heads). `from` is
+    /// the caller's ID; it is not transmitted, since the connection identifies the caller. Go peers do not support
+    /// this.
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
 }
 
 /// Calls other peers.
 pub trait Rpc: Send + Sync + 'static {
-    /// Returns the calls to a peer. Nothing is sent before a call is made.
+    /// Returns a handle for calling `peer`. Creating the handle sends nothing.
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls>;
 }

@@ -7,15 +7,15 @@ use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use std::time::Duration;
 
-/// What to do with a gossip message. The blame for an invalid message falls on the peer that passed it on, even if
-/// another peer wrote it.
+/// The result of validating a gossip message. A rejection penalizes the peer that forwarded the message, who may not be
+/// its author.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Valid: pass it on.
+    /// The message is valid: forward it.
     Accept,
-    /// Not judged, for instance because a queue is full: do not pass it on, and blame nobody.
+    /// The message was not validated, for instance because a queue is full: drop it without penalty.
     Ignore,
-    /// Invalid: do not pass it on, and blame the peer that it came from.
+    /// The message is invalid: drop it and penalize the peer that forwarded it.
     Reject,
 }
 
@@ -28,11 +28,11 @@ pub enum PeerEvent {
     Identified {
         /// The peer.
         peer: PeerId,
-        /// Whether it runs ipfs-cluster-rs. Then it answers calls that Go peers do not know, and its streams are in key
-        /// order.
+        /// Whether the peer runs ipfs-cluster-rs. Unlike Go peers, such peers support extra RPC methods and stream
+        /// their results in key order.
         runs_this_suite: bool,
     },
-    /// The peer receives metrics from now on. It missed everything that was broadcast before.
+    /// The peer subscribed to metrics. It has missed all earlier broadcasts.
     ListensToMetrics(PeerId),
     /// The last connection to a peer was closed.
     Disconnected(PeerId),
@@ -51,13 +51,13 @@ pub trait SwarmListener: Send + Sync + 'static {
     fn on_peer(&self, event: PeerEvent);
 }
 
-/// Broadcasts to all peers. The methods do not wait. What cannot be sent now is dropped, since everything is broadcast
-/// again later.
+/// Broadcasts to all peers without blocking. A message that cannot be sent immediately is dropped, which is safe
+/// because metrics and heads are rebroadcast.
 pub trait Broadcast: Send + Sync + 'static {
     /// Broadcasts a metric of this peer.
     fn publish_metric(&self, metric: &Metric);
 
-    /// Broadcasts heads; the payload is that of reference/wire-protocol.md#announced-heads.
+    /// Broadcasts this peer's CRDT heads, encoded as in reference/wire-protocol.md#announced-heads.
     fn publish_heads(&self, payload: Vec<u8>);
 }
 
@@ -81,11 +81,11 @@ pub enum FetchError {
 /// Gets blocks from other peers.
 ///
 /// # Contract
-/// * What is returned hashes to the CID requested and is at most 4 MiB large.
+/// * A returned block matches the requested CID and is at most 4 MiB.
 /// * Several fetches of one CID share one request.
 /// * **Cancel safety.** Dropping the future withdraws the request.
 pub trait Blocks: Send + Sync + 'static {
-    /// Fetches a block within `limit`. `first`, if connected, is asked before the others.
+    /// Fetches a block, timing out after `limit`. If the peer `first` is connected, it is asked before the others.
     fn fetch(
         &self,
         cid: Cid,
@@ -93,11 +93,11 @@ pub trait Blocks: Send + Sync + 'static {
         limit: Duration,
     ) -> BoxFuture<'_, Result<Vec<u8>, FetchError>>;
 
-    /// Says that this peer has a block now. Peers that requested it earlier get it.
+    /// Notifies the swarm that a block is now available locally, so that it is sent to the peers waiting for it.
     fn announce(&self, cid: Cid);
 
-    /// Says that a block of this peer is being announced now. If it is small, connected peers of ipfs-cluster-rs get it
-    /// at once, without a request.
+    /// Pushes a local block, if it is small, to connected ipfs-cluster-rs peers, saving them a request. Call this when
+    /// announcing the block.
     fn offer(&self, cid: Cid);
 }
 
@@ -107,7 +107,7 @@ pub trait BlockSource: Send + Sync + 'static {
     fn block(&self, cid: &Cid) -> Option<Vec<u8>>;
 }
 
-/// What this peer knows of another peer of the swarm.
+/// Another peer in the swarm, and its connection state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownPeer {
     /// ID of the peer.
@@ -125,12 +125,12 @@ pub enum ConnectError {
         /// The peer.
         peer: PeerId,
     },
-    /// The domain names no peers at the moment.
+    /// The `/dnsaddr` lookup found no peers.
     #[error("cannot find peers through the domain {domain}: {cause}")]
     NobodyNamed {
         /// The domain, as `/dnsaddr/<domain>`.
         domain: Multiaddr,
-        /// What the domain's name servers said.
+        /// The result of the DNS lookup.
         cause: String,
     },
     /// No address of the peer could be reached.
@@ -141,7 +141,7 @@ pub enum ConnectError {
         /// What went wrong with each address.
         cause: String,
     },
-    /// Somebody answered, but the handshake broke. That happens when the cluster secrets differ.
+    /// The address was reachable, but the handshake failed, as it does when the cluster secrets differ.
     #[error(
         "cannot connect to peer {peer}: the handshake broke ({cause}); most likely its cluster secret differs from ours (cluster.secret)"
     )]
@@ -177,8 +177,8 @@ pub struct Traffic {
 
 /// The connections of this peer.
 pub trait Network: Send + Sync + 'static {
-    /// Returns the traffic since the start: one entry for each protocol of ipfs-cluster-rs's own streams, and one for
-    /// all the rest.
+    /// Returns the traffic since startup: one entry per stream protocol that ipfs-cluster-rs implements itself, plus
+    /// one for all other traffic.
     fn traffic(&self) -> Vec<(String, Traffic)>;
 
     /// Returns the addresses this peer announces to others, each ending in `/p2p/<id>`.
@@ -187,18 +187,19 @@ pub trait Network: Send + Sync + 'static {
     /// Lists the peers that are connected or of which an address is known, sorted by binary ID.
     fn known_peers(&self) -> Vec<KnownPeer>;
 
-    /// Says whether a connected peer runs ipfs-cluster-rs; `None` when it is not connected or has not said yet.
+    /// Returns whether `peer` runs ipfs-cluster-rs; `None` if it is not connected or has not identified itself yet.
     fn runs_this_suite(&self, peer: &PeerId) -> Option<bool>;
 
-    /// Returns the known addresses of a peer, each ending in `/p2p/<id>`; when it has DNS addresses, only those.
+    /// Returns the known addresses of `peer`, each ending in `/p2p/<id>`. If there are DNS addresses, returns only
+    /// those.
     fn addresses_of(&self, peer: &PeerId) -> Vec<Multiaddr>;
 
-    /// Remembers the addresses of a peer, and connects to it unless it is connected. Without `addresses`, it tries
-    /// known ones and those that the swarm finds.
+    /// Stores `addresses` and connects to `peer` unless already connected. If `addresses` is empty, dials previously
+    /// known or discovered addresses.
     fn connect(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<(), ConnectError>>;
 
-    /// Looks up the peers that a domain (`/dnsaddr/<domain>`) names now, except this one. The domain is remembered, and
-    /// looked up again whenever those peers cannot be reached.
+    /// Resolves `/dnsaddr/<domain>` to peer IDs, excluding the local peer. The domain is remembered, and resolved again
+    /// whenever its peers are unreachable.
     fn peers_at(&self, domain: Multiaddr) -> BoxFuture<'_, Result<Vec<PeerId>, ConnectError>>;
 
     /// Closes all connections to a peer, drops its addresses, and refuses its connections until [`Network::allow`].
@@ -207,7 +208,7 @@ pub trait Network: Send + Sync + 'static {
     /// Undoes [`Network::forget`].
     fn allow(&self, peer: PeerId);
 
-    /// From now on, keeps the connections to these peers when idle ones are closed.
+    /// Exempts the connections to `peers` from being closed when idle.
     fn protect(&self, peers: Vec<PeerId>);
 }
 

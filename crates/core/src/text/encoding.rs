@@ -12,8 +12,8 @@ pub(super) enum Encoding {
 pub(super) struct Malformed;
 
 impl Encoding {
-    /// Appends `bytes` to `text` as UTF-8, up to the first mistake. Returns how many bytes it decoded. A character that
-    /// is incomplete at the end is left for the next call, unless this is the last one.
+    /// Decodes `bytes` and appends them to `text` as UTF-8, stopping at the first invalid sequence. Returns the number
+    /// of bytes consumed. An incomplete trailing character is left for the next call, unless `is_last` is set.
     pub(super) fn decode(self, bytes: &[u8], is_last: bool, text: &mut Vec<u8>) -> Result<usize, Malformed> {
         match self {
             Self::Utf8 => decode_utf8(bytes, is_last, text),
@@ -46,7 +46,7 @@ fn decode_utf16(
                 text.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
                 taken += 2 * letter.len_utf16();
             }
-            // The first half of a character whose second half is in the next piece.
+            // The chunk ends in the middle of a surrogate pair; wait for the next chunk.
             Err(_) if taken + 2 == 2 * pairs.len() && !is_last => break,
             Err(_) => return Err(Malformed),
         }

@@ -9,8 +9,8 @@ const CHUNK: usize = 64 * 1024;
 /// Bytes needed to recognise the encoding.
 const START: usize = 4;
 
-/// Reads a text of any supported encoding and returns it as UTF-8, as [`decode`](super::decode) does, but in constant
-/// memory. If a part of the text is not valid, everything before it is returned first, and then the error.
+/// A streaming version of [`decode`](super::decode): converts any supported encoding to UTF-8 in constant memory. On
+/// invalid input, yields the valid prefix first and then the error.
 pub struct TextReader<R> {
     input: R,
     encoding: Option<Encoding>,
@@ -31,7 +31,7 @@ impl<R: Read> TextReader<R> {
         Self { input, encoding: None, raw, filled: 0, text, given: 0, lines: 0, end: None }
     }
 
-    /// Reads once from the input and decodes what came.
+    /// Reads and decodes one chunk of input.
     fn fill(&mut self) -> io::Result<()> {
         let count = self.input.read(&mut self.raw[self.filled..])?;
         self.filled += count;

@@ -17,7 +17,7 @@ impl Read for Slow<'_> {
     }
 }
 
-/// Reads to the end, and returns the text and the error after it.
+/// Reads `input` through a `TextReader`. Returns the decoded text, and the error that ended it, if any.
 fn streamed(input: impl Read) -> (String, Option<NotText>) {
     let mut bytes = Vec::new();
     let error = TextReader::new(input).read_to_end(&mut bytes).err();
@@ -63,7 +63,7 @@ fn unsupported_encodings_are_refused() {
         assert_eq!(streamed(&bytes[..]).1, Some(expected));
         assert_eq!(streamed(Slow(&bytes)).1, Some(expected));
     }
-    // The text before the mistake is returned.
+    // The text before the invalid byte is still returned.
     assert_eq!(streamed(&b"one\ntwo\xeb"[..]).0, "one\ntwo");
 }
 

@@ -6,22 +6,22 @@ use std::time::Duration;
 /// Limits of the tracker.
 #[derive(Debug, Clone, Copy)]
 pub struct TrackerConfig {
-    /// Limit on the pin requests that run at the same time. A request begins by asking the daemon whether it has the
-    /// pin already, and that counts too.
+    /// Maximum number of concurrent pin requests, including those still checking whether the daemon already has the
+    /// pin.
     pub concurrent_pins: usize,
     /// Limit on the unpin requests that run at the same time.
     pub concurrent_unpins: usize,
     /// Limit on the checks that run at the same time. A check asks the daemon whether it still has a pin.
     pub concurrent_checks: usize,
-    /// Pauses after failures.
+    /// Back-off for retrying failed requests.
     pub backoff: Backoff,
-    /// Time for one pass, in which every pinned CID is checked once. With many pins it takes longer, because of
-    /// `checks_per_second`.
+    /// Target duration of one pass that verifies every pinned CID against the daemon. With many pins,
+    /// `checks_per_second` makes a pass take longer.
     pub check_pass: Duration,
     /// Limit on the checks that start in a second.
     pub checks_per_second: u32,
-    /// Up to this many waiting pins are looked up on the daemon one by one. For more, one listing of all the daemon's
-    /// pins is cheaper.
+    /// Maximum number of queued pins to look up on the daemon individually. Beyond this, it is cheaper to list all of
+    /// the daemon's pins once.
     pub look_up_each: u64,
 }
 

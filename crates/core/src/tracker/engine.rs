@@ -14,23 +14,22 @@ use std::{
     ops::Bound,
 };
 
-/// One in this many pins is taken from the normal lane, even if pins wait in the priority lane. Otherwise a priority
-/// lane that never empties would block the normal one.
+/// One in this many pins is taken from the normal queue first, so that a busy priority queue cannot starve it.
 const NORMAL_SHARE: u32 = 8;
 
-/// No request starts while this many pins have a running job or a result that waits for the writer. If the disk is
-/// slow, the tracker thus waits for it, instead of filling the memory with results.
+/// No new request starts while this many pins have a running job or an uncommitted result. This backpressure keeps
+/// results from piling up in memory when the disk is slow.
 const MAX_SETTLING: usize = 1024;
 
-/// While this many pins have a running job or a result that waits for the writer, no more pins are taken from a listing
-/// of the daemon's pins. The limit is higher than [`MAX_SETTLING`], because a listing yields many results at once, and
-/// the writer should always have some to work on.
+/// Reading the daemon's pin listing pauses while this many pins have a running job or an uncommitted result. Higher
+/// than [`MAX_SETTLING`], because a listing yields results in bulk and the writer should be kept busy.
 const MAX_LISTED: usize = 4 * MAX_SETTLING;
 
-/// What happened: the input of [`Tracker::handle`].
+/// An input to [`Tracker::handle`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerEvent {
-    /// A tracker row changed, and is durable if it asks for an unpin. Or the writer ignored a transition, and reports the row as it is.
+    /// The writer reports a tracker row, after changing it or ignoring a transition for it. A row that calls for an
+    /// unpin is already durable.
     Signal(TrackerSignal),
     /// A job ended.
     Finished {
@@ -40,19 +39,19 @@ pub enum TrackerEvent {
         revision: u64,
         /// How the job ended.
         result: JobResult,
-        /// A random number, by which retries are spread over time.
+        /// A random number for retry jitter.
         random: u64,
     },
-    /// Signals may have been lost: compare everything in memory with the rows again.
+    /// Row updates from the writer may have been lost, so the in-memory state must be reconciled with the store.
     Resync,
-    /// The next pins of the listing of the daemon's pins.
+    /// The next chunk of the daemon's pins, in response to [`TrackerCommand::List`].
     Listed(Vec<IpfsPin>),
     /// The listing ended.
     ListingEnded {
         /// Whether the listing was complete.
         is_whole: bool,
     },
-    /// Some time has passed: retries or checks may be due, or a new listing.
+    /// A timer tick. Starts any retries, checks or pin listing that are due.
     Tick {
         /// Number of rows in [`TrackedState::Pinned`], which are checked now and then.
         pinned: u64,
@@ -61,19 +60,19 @@ pub enum TrackerEvent {
     },
 }
 
-/// What the worker must do next: the output of [`Tracker::handle`].
+/// An instruction for the worker, produced by [`Tracker::handle`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerCommand {
     /// Start a job.
     Start(Job),
-    /// Cancel the running job of a pin; it must still report that it ended.
+    /// Cancel a pin's running job. The worker must still send [`TrackerEvent::Finished`] for the job.
     Cancel {
         /// Key of the pin.
         key: PinKey,
         /// Revision of the tracker row that the job was started for.
         revision: u64,
     },
-    /// Hand this transition to the writer. The writer answers with a signal in any case, also when it ignores the
+    /// Submit this transition to the writer, which responds with a [`TrackerEvent::Signal`] even if it ignores the
     /// transition.
     Transition(TrackerInput),
     /// List the pins of the daemon, and report them as [`TrackerEvent::Listed`].
@@ -84,7 +83,7 @@ pub enum TrackerCommand {
 struct Running {
     revision: u64,
     action: Action,
-    /// The row has a new revision since the job started, so the job's result is of no use.
+    /// Whether the row's revision changed after the job started, in which case the job's result is discarded.
     outdated: bool,
 }
 
@@ -93,7 +92,7 @@ struct Running {
 pub struct Tracker {
     config: TrackerConfig,
     running: HashMap<PinKey, Running>,
-    /// Pins with a transition that the writer has not answered yet. The writer's signal removes them from here.
+    /// Pins whose job result was sent to the writer. A pin stays here until the writer's [`TrackerSignal`] arrives.
     settling: HashSet<PinKey>,
     listing: Listing,
     priority: Lane,
@@ -102,15 +101,15 @@ pub struct Tracker {
     retries: Retries,
     /// Counts the pins taken out of the lanes, for [`NORMAL_SHARE`].
     picks: u32,
-    /// The row of `by-status` that the present pass of checks read last; `None` before a pass begins.
+    /// Cursor of the periodic check of pinned CIDs: the last `by-status` key read, or `None` at the start of a pass.
     checks: Option<Vec<u8>>,
-    /// How many checks may start now. The number grows with time.
+    /// Token bucket for rate-limiting checks: how many may start now.
     check_credit: f64,
     last_tick: Option<UnixMillis>,
 }
 
 impl Tracker {
-    /// Starts without jobs. The lanes find the rows that an earlier process left queued.
+    /// Creates an idle tracker. Pins left queued by a previous run are picked up from the store.
     pub fn new(config: TrackerConfig) -> Self {
         Self {
             running: HashMap::new(),
@@ -128,12 +127,12 @@ impl Tracker {
         }
     }
 
-    /// Handles an event, and adds to `commands` what to do next. `view` must show all committed rows, including those
-    /// that the event is about.
+    /// Handles an event and appends the resulting commands to `commands`. `view` must include all committed rows,
+    /// including any that the event refers to.
     ///
     /// # Errors
-    /// When the store fails. The event is handled and the added commands are valid, but some rows may have been missed.
-    /// Once the store can be read again, hand in [`TrackerEvent::Resync`].
+    /// When the store fails. The appended commands are still valid, but some rows may have been missed, so send
+    /// [`TrackerEvent::Resync`] once the store is readable again.
     pub fn handle(
         &mut self,
         event: TrackerEvent,
@@ -164,12 +163,13 @@ impl Tracker {
         self.running.len()
     }
 
-    /// Returns the number of pins with a running job or a result that waits for the writer.
+    /// Returns the number of pins with a running job or an uncommitted result.
     fn unsettled(&self) -> usize {
         self.running.len() + self.settling.len()
     }
 
-    /// Says whether more pins of a listing may be handed in. If not, the writer has to catch up first.
+    /// Returns whether the tracker can accept another [`TrackerEvent::Listed`]. If not, wait for the writer to catch
+    /// up.
     pub fn has_room(&self) -> bool {
         self.unsettled() < MAX_LISTED
     }
@@ -192,7 +192,7 @@ impl Tracker {
         Ok(())
     }
 
-    /// Looks for waiting pins among the daemon's `pins`. Those that are found count as pinned without a request.
+    /// Marks each queued pin that appears in the daemon's `pins` as pinned, without making a pin request.
     fn on_listed(
         &mut self,
         pins: &[IpfsPin],
@@ -218,7 +218,7 @@ impl Tracker {
         Ok(())
     }
 
-    /// Says whether a job runs for a pin, or its result is on the way to the writer.
+    /// Returns whether the pin has a running job or an uncommitted result.
     fn is_busy(&self, key: &PinKey) -> bool {
         self.running.contains_key(key) || self.settling.contains(key)
     }
@@ -234,7 +234,7 @@ impl Tracker {
         }
     }
 
-    /// Puts a pin into the lane of its row's state. Pins in other states need no request now.
+    /// Adds a pin to the queue for its state. Does nothing unless the state is one of the queued states.
     fn enqueue(&mut self, key: PinKey, row: &TrackerRow) {
         match row.state {
             TrackedState::PinQueuedPriority => {
@@ -272,8 +272,8 @@ impl Tracker {
             return Ok(());
         };
         if outdated && action == Action::Unpin {
-            // The daemon has just removed a pin that may be wanted again. A running listing may still name it, but is
-            // wrong about it.
+            // The CID may have been re-added to the pinset while it was being unpinned. A listing in progress may still
+            // report it as pinned on the daemon, so that entry must be ignored.
             self.listing.on_removed(&key);
         }
         let transition = match (action, result) {
@@ -302,8 +302,8 @@ impl Tracker {
                 commands.push(TrackerCommand::Transition(transition));
             }
             None => {
-                // If the pin was queued again while the job was running, its lane may have dropped the key. So put it
-                // in again.
+                // Keys are dropped from the queue if they come up while their job is running, so requeue the pin in
+                // case it still needs work.
                 if let Some(row) = read::tracker_row(view, &key)? {
                     self.enqueue(key, &row);
                 }
@@ -320,8 +320,7 @@ impl Tracker {
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<(), StoreError> {
         self.retries.look(now, view)?;
-        // Spread the checks evenly over a pass: each second adds `rate` checks to the credit, and each check uses one
-        // up.
+        // Spread the checks evenly over the pass with a token bucket that refills at `rate` checks per second.
         let passed = self.last_tick.map_or(0.0, |last| now.since(last).as_secs_f64());
         self.last_tick = Some(now);
         let pass = self.config.check_pass.as_secs_f64().max(1.0);
@@ -336,8 +335,8 @@ impl Tracker {
         Ok(())
     }
 
-    /// Takes the next pinned row and starts a check of it, unless it was pinned less than a pass ago. Returns false at
-    /// the end of a pass.
+    /// Starts a job to verify that the daemon still has the next pinned CID, unless the CID was pinned within the last
+    /// `check_pass`. Returns `false` once every pinned CID has been visited.
     fn check_next(
         &mut self,
         now: UnixMillis,
@@ -365,12 +364,12 @@ impl Tracker {
         self.running.values().filter(|r| r.action == action).count()
     }
 
-    /// Says whether one more job of this kind may start.
+    /// Returns whether one more job of this kind may start.
     fn may_start(&self, action: Action, limit: usize) -> bool {
         self.unsettled() < MAX_SETTLING && self.count(action) < limit
     }
 
-    /// Starts jobs until the limits are reached or nothing waits.
+    /// Starts jobs until the concurrency limits are reached or the queues are empty.
     fn fill(
         &mut self,
         now: UnixMillis,
@@ -412,8 +411,8 @@ impl Tracker {
         }
     }
 
-    /// Reads the row of a key that came out of a lane, and starts the job that it needs now. The row may have changed
-    /// since the key was queued.
+    /// Starts the job that a dequeued pin needs, if any. Rereads the pin's row, which may have changed since it was
+    /// queued.
     fn consider(
         &mut self,
         key: PinKey,
@@ -432,8 +431,8 @@ impl Tracker {
             (_, true) => Action::Unpin,
             _ => return Ok(()),
         };
-        // Due retries are taken when there is room for one more pin request, but a retry may also be an unpin. That
-        // starts only if there is room for one more unpin request. Otherwise the row stays due and is found again.
+        // Retries are dequeued when a pin slot is free, but a retry may turn out to be an unpin, which needs an unpin
+        // slot. If none is free, skip the retry: it stays due and is picked up again later.
         if is_due && (action == wanted || self.count(action) < self.config.concurrent_unpins) {
             self.start(key, &row, action, commands);
         }
@@ -453,8 +452,8 @@ impl Tracker {
 }
 
 impl Running {
-    /// Marks the job as outdated if its row has another revision now, and cancels it. An unpin is not cancelled: the
-    /// daemon might still carry it out after we hang up, and would then remove a pin that was made in the meantime.
+    /// Marks the job as outdated and cancels it if the row's revision has changed. Unpins are left to finish: the
+    /// daemon might execute a cancelled unpin late, after the CID has been pinned again.
     fn compare(&mut self, key: &PinKey, revision: Option<u64>, commands: &mut Vec<TrackerCommand>) {
         if self.outdated || revision == Some(self.revision) {
             return;

@@ -1,5 +1,5 @@
-//! The requests that run now, and those whose results the writer has not committed yet. With them, a status says what is
-//! true now, although the pin's row changes only later.
+//! Tracks IPFS requests that are running or whose results are not committed yet, so that status queries are up to date
+//! even while the stored tracker row lags behind.
 
 use super::Action;
 use crate::{PinKey, TrackerStatus, UnixMillis, pinset::TrackerRow, ports::ipfs_connector::PinProgress};
@@ -8,25 +8,25 @@ use std::{
     sync::{Arc, PoisonError, RwLock},
 };
 
-/// One request.
+/// An in-flight pin or unpin request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InFlightPin {
     /// Pin or unpin.
     pub action: Action,
     /// Revision of the tracker row that the request is made for.
     pub revision: u64,
-    /// When the request started, or when the pin was made.
+    /// When the request started or, if `is_pinned` is set, when it succeeded.
     pub since: UnixMillis,
     /// How far the request has got.
     pub progress: PinProgress,
-    /// Whether the IPFS daemon has made the pin. Whoever waits for that sees it at once. So the row can wait for the
-    /// writer's next commit, and costs no sync of its own.
+    /// Whether the IPFS daemon has finished pinning. This lets status queries report `pinned` immediately, so the
+    /// tracker row can be committed lazily, without an extra fsync.
     pub is_pinned: bool,
 }
 
 impl InFlightPin {
-    /// Returns the status that clients see while the request is in flight. Returns `None` if the request is for an older
-    /// revision of the row, whose own status counts then.
+    /// Returns the status to show clients while the request is in flight, or `None` if the status of `row` applies
+    /// instead, for example because the request is for an older revision.
     pub fn status(&self, row: &TrackerRow) -> Option<TrackerStatus> {
         let is_current = self.revision == row.revision;
         match self.action {

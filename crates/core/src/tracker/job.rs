@@ -22,7 +22,7 @@ pub struct Job {
     pub revision: u64,
     /// What to do.
     pub action: Action,
-    /// Attempts made before.
+    /// Number of previous attempts.
     pub attempts: u32,
     /// Whether the pin came from the priority lane.
     pub priority: bool,

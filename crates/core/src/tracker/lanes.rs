@@ -1,9 +1,8 @@
 //! The queues of pins that wait for a request, one [`Lane`] for each queued state.
 //!
-//! A lane holds a limited number of keys in memory, in the order in which they were queued. Keys that do not fit are
-//! not lost: their rows are in the tree `by-status`. When no key is left in memory, a *sweep* reads the next page of
-//! the lane's rows there, in key order. If a key that does not fit sorts before the position of the sweep, the sweep
-//! has missed it. The lane remembers that, and starts another sweep when this one ends.
+//! A lane buffers a bounded number of keys in memory, in FIFO order. Keys that overflow are still in the `by-status`
+//! index, and when the buffer runs empty, a *sweep* (a paged scan of that index) refills it. If an overflowing key
+//! sorts before the sweep's cursor, the lane starts another sweep once the current one ends.
 
 use crate::{
     PinKey,
@@ -12,10 +11,10 @@ use crate::{
 };
 use std::{collections::VecDeque, ops::Bound};
 
-/// Limit on the keys that a lane holds in memory. The sweep finds the others.
+/// Maximum number of keys that a lane buffers in memory. The rest are found later by scanning the `by-status` index.
 const LOOK_AHEAD: usize = 4096;
 
-/// Rows that one step of a sweep reads.
+/// Page size for scanning the `by-status` index.
 const SWEEP_PAGE: usize = 256;
 
 /// The queue of rows in one state.
@@ -23,20 +22,19 @@ const SWEEP_PAGE: usize = 256;
 pub(super) struct Lane {
     state: TrackedState,
     next: VecDeque<PinKey>,
-    /// The last row that the sweep read; `None` when `next` has every queued row.
+    /// Cursor of the `by-status` scan that refills `next`; `None` if `next` holds every queued key.
     sweep: Option<Vec<u8>>,
-    /// Whether the running sweep has missed a row: the key did not fit into `next`, and the sweep was past its row
-    /// already.
+    /// Whether another scan is needed, because a key overflowed `next` after the current scan had passed it.
     passed: bool,
 }
 
 impl Lane {
-    /// Starts with a sweep, which finds the rows that an earlier process left.
+    /// Creates a lane that starts by scanning the store for pins left queued by a previous run.
     pub(super) fn new(state: TrackedState) -> Self {
         Self { state, next: VecDeque::new(), sweep: Some(vec![state.number()]), passed: false }
     }
 
-    /// Starts a new sweep through the whole lane.
+    /// Restarts the scan of the `by-status` index from this lane's first row.
     pub(super) fn restart(&mut self) {
         self.sweep = Some(vec![self.state.number()]);
         self.passed = false;
@@ -53,8 +51,8 @@ impl Lane {
         }
     }
 
-    /// Takes the next key. Its row may have changed meanwhile, so the caller must read it. If no key is pushed in
-    /// between, repeated calls return `None` in the end, because the sweeps find each row of `view` at most twice.
+    /// Dequeues the next key. The caller must reread its row, which may have changed. Unless more keys are pushed,
+    /// repeated calls eventually return `None`, because each row in `view` is scanned at most twice.
     pub(super) fn pop(&mut self, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {
         if self.next.is_empty() {
             self.sweep_on(view)?;

@@ -4,14 +4,14 @@
 use crate::{PinKey, UnixMillis};
 use std::{collections::HashSet, time::Duration};
 
-/// One look-up costs the daemon about as much as this many lines of a listing. All pins are listed only if that is
-/// cheaper than looking up the new ones.
+/// Looking up one pin costs the daemon about as much as listing this many. Used to decide whether a full listing is
+/// cheaper than looking up each newly queued pin.
 const LINES_PER_LOOK_UP: u64 = 64;
 
 /// Pause after a failed listing.
 const RETRY: Duration = Duration::from_secs(30);
 
-/// The running listing, and what is known for the decision about the next one.
+/// Tracks the current listing of the daemon's pins, and decides when to start the next.
 #[derive(Debug)]
 pub(super) struct Listing {
     /// Up to this many waiting pins are looked up one by one.
@@ -20,14 +20,14 @@ pub(super) struct Listing {
     queued: u64,
     /// When the running listing began.
     began: Option<UnixMillis>,
-    /// Pins removed from the daemon since the running listing began; it may still name them.
+    /// CIDs unpinned since the current listing began, which the listing may still report as pinned.
     removed: HashSet<PinKey>,
     not_before: UnixMillis,
 }
 
 impl Listing {
-    /// Starts without a listing. The first listing may begin at once, because an earlier process may have left any
-    /// number of pins queued.
+    /// Creates the initial state, which allows a listing right away because a previous run may have left many pins
+    /// queued.
     pub(super) fn new(max_look_ups: u64) -> Self {
         Self {
             max_look_ups,
@@ -42,20 +42,20 @@ impl Listing {
         self.queued = self.queued.saturating_add(1);
     }
 
-    /// Signals were lost, so any number of pins may have been queued.
+    /// Records that row updates from the writer were lost, so an unknown number of pins may have been queued.
     pub(super) fn on_missed_signals(&mut self) {
         self.queued = u64::MAX;
     }
 
-    /// Records that the daemon has just removed a pin that is wanted again.
+    /// Records that `key` was just unpinned on the daemon, so that its entry in the current listing is ignored.
     pub(super) fn on_removed(&mut self, key: &PinKey) {
         if self.began.is_some() {
             self.removed.insert(key.clone());
         }
     }
 
-    /// Says whether to begin a listing now, and records that it began. `waiting` pins are queued, and the daemon has
-    /// about `pinned` pins.
+    /// Returns whether a listing should start now and, if so, marks it as started. `waiting` is the number of queued
+    /// pins, and `pinned` an estimate of the number of pins on the daemon.
     pub(super) fn begin(&mut self, waiting: u64, pinned: u64, now: UnixMillis) -> bool {
         let is_worth_it = waiting.min(self.queued) > self.max_look_ups.max(pinned / LINES_PER_LOOK_UP);
         if self.began.is_some() || now < self.not_before || !is_worth_it {
@@ -65,13 +65,13 @@ impl Listing {
         true
     }
 
-    /// Says whether the running listing is recent enough to tell if the daemon has a pin. It must have begun after
-    /// `since`, when the pin got its present state, and the daemon must not have removed the pin in the meantime.
+    /// Returns whether the current listing can be trusted for `key`: the listing began after the pin entered its
+    /// current state (`since`), and the CID has not been unpinned in the meantime.
     pub(super) fn answers(&self, key: &PinKey, since: UnixMillis) -> bool {
         self.began.is_some_and(|began| since < began) && !self.removed.contains(key)
     }
 
-    /// Records that the listing ended. If it was not whole, the next one may begin after a pause.
+    /// Records that the listing ended. An incomplete listing may be retried after [`RETRY`].
     pub(super) fn on_end(&mut self, is_whole: bool, now: UnixMillis) {
         self.began = None;
         self.removed.clear();

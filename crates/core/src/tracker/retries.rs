@@ -6,14 +6,14 @@ use crate::{
 };
 use std::ops::Bound;
 
-/// Due rows read at a time.
+/// Maximum number of due retries loaded from the store at a time.
 const DUE_PAGE: usize = 256;
 
-/// Computes the time of the next attempt, which is stored in the tracker row, and finds rows whose time has come.
+/// Schedules retries, and finds the tracker rows whose `next_attempt` is due.
 #[derive(Debug)]
 pub(super) struct Retries {
     backoff: Backoff,
-    /// Due pins; the last one has been due the longest.
+    /// Pins that are due for a retry, most overdue last.
     due: Vec<PinKey>,
 }
 
@@ -22,13 +22,12 @@ impl Retries {
         Self { backoff, due: Vec::new() }
     }
 
-    /// Returns when to try again after `failures` failed attempts; `random` is a random number, by which retries are
-    /// spread over time.
+    /// Returns when to retry after `failures` failed attempts. `random` provides the jitter.
     pub(super) fn next_attempt(&self, failures: u32, now: UnixMillis, random: u64) -> UnixMillis {
         now.plus(self.backoff.spread_after(failures, random))
     }
 
-    /// Reads the rows that are due, unless some from the last time are left.
+    /// Refills `due` from the store if it is empty.
     ///
     /// # Errors
     /// When the store fails.
@@ -42,7 +41,7 @@ impl Retries {
         Ok(())
     }
 
-    /// Takes the next row to try again. It may have changed since it was found.
+    /// Returns the next pin to retry. Its row may have changed since `due` was filled.
     pub(super) fn pop(&mut self) -> Option<PinKey> {
         self.due.pop()
     }

@@ -17,12 +17,12 @@ use cluster_core::ports::{
 use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
 use std::pin::{Pin, pin};
 
-/// How many batches of one stream are sent at once. While the daemon syncs one to its disk, it works on the others.
+/// Maximum number of batches in flight per upload, so that the daemon can process some while it syncs another to disk.
 const AT_ONCE: usize = 4;
 
 impl Kubo {
-    /// Stores a stream of blocks in batches. A batch is sent only when it is complete. Otherwise a request could wait
-    /// for whoever sends the blocks, and the daemon collects no garbage while a request runs.
+    /// Stores a stream of blocks in batches. Each batch is fully buffered before it is sent, so that a slow uploader
+    /// cannot hold a request open and thereby block the daemon's garbage collection.
     pub(super) async fn put(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<(), IpfsError> {
         let mut blocks = blocks.peekable();
         if Pin::new(&mut blocks).peek().await.is_none() {
@@ -44,7 +44,7 @@ impl Kubo {
                 record.note(batch.guard()).await?;
             }
             imports.push(self.import(batch));
-            // Take no more blocks until a batch is stored. This slows down whoever sends them.
+            // Apply backpressure: read no more blocks until one of the in-flight batches is stored.
             while imports.len() >= AT_ONCE {
                 imports.next().await.unwrap_or(Ok(()))?;
             }
@@ -54,7 +54,7 @@ impl Kubo {
             record.end(last).await?;
         }
         if let Some(root) = last {
-            // This fails if no pin is running that could use the root, which does not matter.
+            // Sending only fails if no running pin is subscribed, which is fine.
             _ = self.stored_roots.send(root);
         }
         Ok(())

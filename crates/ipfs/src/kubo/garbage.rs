@@ -16,8 +16,8 @@ use tokio::sync::SemaphorePermit;
 
 const PATH: &str = "repo/gc?stream-errors=true";
 
-/// Kubo ends a garbage collection with this message if it reported errors on the way. The caller has those errors
-/// already, so the message is ignored, as in Go IPFS Cluster.
+/// Kubo's final error message for a garbage collection that reported errors. The caller has already received the
+/// individual errors, so this summary is ignored, as in Go IPFS Cluster.
 const SUMMARY: &str = "encountered errors during gc run";
 
 impl Kubo {

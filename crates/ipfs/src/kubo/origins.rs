@@ -9,10 +9,10 @@ use std::time::Duration;
 /// How many origins of one pin are tried (reference/behaviour.md#calls-to-ipfs).
 const MAX_ORIGINS: usize = 10;
 
-/// The longest time for one connection. A daemon that can be reached answers far sooner.
+/// Timeout for connecting to one origin. A reachable daemon responds much sooner.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(15);
 
-/// The longest time for all origins of one pin.
+/// Overall timeout for connecting to a pin's origins.
 const ALL_DEADLINE: Duration = Duration::from_mins(1);
 
 impl Kubo {

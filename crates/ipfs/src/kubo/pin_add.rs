@@ -16,16 +16,15 @@ use futures_util::future::{Either, select};
 use std::{pin::pin, time::Duration};
 use tokio::{sync::broadcast, time::Instant};
 
-/// How long to wait for the end of an answer once the pin is made. If the end comes, the connection can serve the next
-/// call; otherwise it is lost.
+/// How long to spend draining the response after a successful pin. The connection can only be reused if the response
+/// ends in time.
 const SETTLE: Duration = Duration::from_secs(1);
 
 /// How long the answer to "is this CID pinned?" stays valid. After a longer wait, the daemon is asked again, because
 /// somebody else may have pinned the CID.
 const LOOK_HOLDS: Duration = Duration::from_secs(1);
 
-/// A pin without any progress may be waiting for a garbage collection. This is the time until the first check for that,
-/// and the pause between two checks.
+/// How often to check whether a pin that has made no progress is blocked by a garbage collection.
 const LOOK_FOR_GARBAGE_COLLECTION: Duration = Duration::from_secs(5);
 
 impl Kubo {
@@ -46,7 +45,7 @@ impl Kubo {
         }
         let looked = Instant::now();
         let path = pin_add_path(&request);
-        // This wait needs no limit: every pin before this one ends, or is given up when it stalls.
+        // No deadline is needed: each pin ahead in the queue either finishes or is aborted when it stalls.
         let _turn = self.enter(Lane::Pin, &path, Deadline::within(Duration::MAX)).await?;
         if looked.elapsed() > LOOK_HOLDS && self.holds(&request).await? {
             return Ok(());
@@ -58,7 +57,7 @@ impl Kubo {
         self.make_pin(&path, &request, &sink).await
     }
 
-    /// Says whether the daemon has the pin already. Waits no longer than `pin_timeout`, even if `request_timeout` is
+    /// Returns whether the daemon has the pin already. Waits no longer than `pin_timeout`, even if `request_timeout` is
     /// longer: a daemon that does not answer this query makes no progress with pins either.
     async fn holds(&self, request: &PinRequest) -> Result<bool, IpfsError> {
         let deadline =
@@ -72,7 +71,7 @@ impl Kubo {
         if request.origins.is_empty() {
             return pinning.await;
         }
-        // Once the pin is made, no more origins are connected.
+        // Stop connecting to origins as soon as pinning finishes.
         match select(pin!(pinning), pin!(self.connect_origins(&request.origins))).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), pinning)) => pinning.await,
@@ -88,7 +87,7 @@ impl Kubo {
         let is_pinned = match self.update_pin(request).await {
             Updated::Yes => true,
             Updated::NothingToStartFrom => false,
-            // An update whose answer was lost may have made the pin.
+            // The update may have succeeded with only its response lost, so check for the pin.
             Updated::Failed => self.holds(request).await?,
         };
         if is_pinned {
@@ -108,9 +107,8 @@ impl Kubo {
         }
     }
 
-    /// Calls `pin/add` and follows its progress to the end. Whenever the number of blocks or bytes grows, the time
-    /// limit starts again, so a stall is noticed exactly `pin_timeout` after the last growth. A pin that waits for a
-    /// garbage collection does not count as stalled.
+    /// Calls `pin/add` and reports its progress until it finishes. Fails if neither the block count nor the byte count
+    /// grows for `pin_timeout`, unless the pin is blocked by a garbage collection.
     async fn follow_pin(&self, path: &str, cid: &Cid, sink: &ProgressSink) -> Result<(), IpfsError> {
         let mut deadline = Deadline::progress_within(self.pin_timeout);
         let mut answer = self.rpc.open(path, deadline).await?;
@@ -125,9 +123,9 @@ impl Kubo {
                 }
                 Seen::Nothing if watch.has_begun() || Instant::now() < look_at => {}
                 Seen::Nothing => {
-                    // A daemon counts the root as soon as it begins to pin. So if it has the root's block but counts
-                    // nothing, it has not begun. Then it waits for a garbage collection, because only that can delay
-                    // the beginning.
+                    // If the daemon has the root block, it reports progress as soon as it starts pinning. So zero
+                    // progress with the root present means the pin has not started, which only a garbage collection can
+                    // cause.
                     let waits = self.holds_block(*cid).await.unwrap_or(false);
                     if waits {
                         deadline = Deadline::progress_within(self.pin_timeout);
@@ -149,7 +147,7 @@ async fn until_stored(stored: &mut broadcast::Receiver<Cid>, cid: &Cid) {
     while stored.recv().await.is_ok_and(|root| root.hash() != cid.hash()) {}
 }
 
-/// Builds the call, with the arguments that Go IPFS Cluster sends, and `fast-provide-wait`
+/// Builds the `pin/add` request path, with the same arguments as Go IPFS Cluster plus `fast-provide-wait`
 /// (reference/behaviour.md#calls-to-ipfs).
 fn pin_add_path(request: &PinRequest) -> String {
     let cid = request.cid;
@@ -163,8 +161,8 @@ fn pin_add_path(request: &PinRequest) -> String {
     format!("pin/add?arg={cid}&{depth}&progress=true&fast-provide-wait=false")
 }
 
-/// Reads the rest of an answer that has already said that the pin is made, so that the connection can serve the next
-/// call. If the daemon still reports an error, the pin has failed; any other trouble is ignored.
+/// Drains the response of a successful `pin/add` so that the connection can be reused. A late error from the daemon
+/// fails the pin; other errors are ignored.
 async fn settle(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
     let deadline = Deadline::within(SETTLE);
     loop {
@@ -176,7 +174,7 @@ async fn settle(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
     }
 }
 
-/// What one line of the answer means.
+/// The meaning of one line of a `pin/add` response.
 enum Seen {
     Nothing,
     Growth,

@@ -18,7 +18,7 @@ use cluster_core::{
 use futures_util::stream;
 use tokio::sync::SemaphorePermit;
 
-/// Kubo's message ends like this if a CID is not pinned in the requested way.
+/// Suffix of Kubo's error message for a CID that has no pin of the requested type.
 const NOT_PINNED: &str = "not pinned";
 
 impl Kubo {
@@ -57,8 +57,8 @@ impl Kubo {
         status.ok_or_else(|| answer.bad("it says nothing about the CID"))
     }
 
-    /// Streams all pins of one kind, with one line in memory at a time. The time limit starts anew whenever the reader
-    /// wants the next line, so a slow reader never runs into it.
+    /// Streams all pins of one kind, holding one line in memory at a time. The timeout restarts each time the next pin
+    /// is requested, so a slow consumer cannot trigger it.
     pub(super) fn list_pins(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
         let path = match kind {
             IpfsPinStatus::Recursive => "pin/ls?stream=true&type=recursive",

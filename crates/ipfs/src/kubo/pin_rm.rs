@@ -5,7 +5,7 @@ use crate::{answer::PinRmAnswer, lanes::Lane, rpc::Deadline};
 use cid::Cid;
 use cluster_core::ports::ipfs_connector::IpfsError;
 
-/// Kubo's message contains this if there is nothing to remove.
+/// Substring of Kubo's `pin/rm` error message for a CID that is not pinned.
 const NOT_PINNED: &str = "not pinned or pinned indirectly";
 
 impl Kubo {
@@ -16,7 +16,7 @@ impl Kubo {
         self.unpin_own(cid).await
     }
 
-    /// Removes a pin even if unpinning is disabled. The connector needs this for pins that it made for itself.
+    /// Removes a pin even if `unpin_disable` is set. Needed for the temporary pins that protect uploaded blocks.
     pub(super) async fn unpin_own(&self, cid: Cid) -> Result<(), IpfsError> {
         let path = format!("pin/rm?arg={cid}");
         let deadline = Deadline::within(self.unpin_timeout);

@@ -11,9 +11,8 @@ use cluster_core::{
     ports::ipfs_connector::{IpfsError, IpfsPinStatus, PinRequest},
 };
 
-/// An update may take this many times `pin_timeout`. The daemon reports nothing while it works, so a long update looks
-/// like a stuck one. Giving up costs little: the ordinary pin that follows finds the blocks that were fetched, and
-/// reports progress.
+/// Timeout for `pin/update`, as a multiple of `pin_timeout`. The call reports no progress, so a slow update looks like
+/// a stuck one. Timing out is cheap: the fallback `pin/add` reuses the blocks already fetched.
 const TIMEOUTS: u32 = 5;
 
 /// The result of an update.
@@ -21,7 +20,7 @@ pub(super) enum Updated {
     Yes,
     /// No update was tried: there is no recursive pin to update, or the new pin is direct.
     NothingToStartFrom,
-    /// The update failed, or its answer was lost. If the pin does not exist now, make an ordinary one.
+    /// The update failed or its response was lost. The caller should fall back to `pin/add` unless the pin now exists.
     Failed,
 }
 

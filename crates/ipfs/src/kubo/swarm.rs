@@ -17,8 +17,8 @@ impl Kubo {
         self.connect(&address, Deadline::within(self.request_timeout), self.request_timeout).await
     }
 
-    /// Asks the daemon to connect to another one. The call itself may take at most `most`. Together with the wait until
-    /// it may begin, it must end by `end`.
+    /// Asks the daemon to connect to another IPFS node. `most` is the timeout for the request itself; `end` is the
+    /// overall deadline, including the wait for a permit.
     pub(super) async fn connect(
         &self,
         address: &Multiaddr,

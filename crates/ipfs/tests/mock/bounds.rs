@@ -1,4 +1,4 @@
-//! The number of connections is limited, and stuck calls delay no others.
+//! Tests that connections are limited, and that stuck calls do not delay other calls.
 
 use super::*;
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
@@ -107,7 +107,7 @@ async fn settings_that_can_never_work_are_refused() {
     assert_eq!(refused(zero), "repogc_timeout must be longer than zero");
     let udp = KuboConfig::new("/ip4/127.0.0.1/udp/5001".parse().unwrap());
     assert!(refused(udp).contains("it has no TCP port after the host"));
-    // A limit this high is as good as none.
+    // A timeout of `Duration::MAX` must behave like no timeout.
     let forever = KuboConfig { ipfs_request_timeout: Duration::MAX, ..config(&mock) };
     Kubo::new(forever).unwrap().id().await.unwrap();
 }

@@ -29,7 +29,7 @@ async fn errors_in_the_stream_are_items_but_their_summary_is_not() {
     let mock = mock().await;
     let kubo = Kubo::new(config(&mock)).unwrap();
     let error = "{\"Key\":null,\"Error\":\"could not remove \\\"x\\\"\"}\n".to_owned();
-    // A script with an early end sends only the first half of a list, so the list holds everything twice.
+    // When scripted to end early, the mock sends only the first half of its lines, so give it every line twice.
     let half = [removed(1), error, removed(2)].concat();
     mock.set_garbage(&[&*half, &*half].concat());
     let expected = [
@@ -44,7 +44,7 @@ async fn errors_in_the_stream_are_items_but_their_summary_is_not() {
     let items: Vec<GcItem> = kubo.collect_garbage().try_collect().await.unwrap();
     assert_eq!(items, expected);
 
-    // Any other end is an error, even after reported errors.
+    // Any trailer error other than Kubo's "encountered errors" summary fails the call, even after per-block errors.
     mock.script(Endpoint::RepoGc, Script::ending(End::Trailer("context canceled".to_owned())));
     let mut items = collect_all(&kubo).await;
     let last = items.pop().unwrap().unwrap_err();
@@ -54,7 +54,7 @@ async fn errors_in_the_stream_are_items_but_their_summary_is_not() {
     );
     assert!(items.into_iter().map(Result::unwrap).eq(expected));
 
-    // The summary is an error too if no error was reported before it.
+    // Kubo's "encountered errors" summary also fails the call if no per-block error preceded it.
     mock.set_garbage(&[removed(1), removed(2)].concat());
     mock.script(
         Endpoint::RepoGc,
@@ -109,7 +109,7 @@ async fn a_long_collection_delays_nothing_and_is_the_only_one() {
     assert_eq!(kubo.pin_ls(cluster_core::ports::ipfs_connector::IpfsPinStatus::Recursive).count().await, 1);
     assert!(futures_util::poll!(second.next()).is_pending());
     assert_eq!(mock.calls(Endpoint::RepoGc), 1);
-    // Dropping a collection ends it, and the next one gets its turn.
+    // Dropping the first stream cancels its garbage collection, which lets the second one start.
     drop(first);
     second.next().await.unwrap().unwrap();
     assert_eq!(mock.calls(Endpoint::RepoGc), 2);

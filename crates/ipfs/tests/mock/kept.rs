@@ -1,4 +1,4 @@
-//! Blocks that are kept from garbage collection, and their records.
+//! Tests that uploaded blocks are protected from garbage collection and recorded on disk.
 
 use super::*;
 use cluster_core::ports::{KeptBlocks, ipfs_connector::ContentBlock, kept_blocks::KeptStream};
@@ -54,8 +54,8 @@ async fn a_batch_waits_for_a_garbage_collection_and_not_for_a_daemon_that_hangs(
     let kubo = Kubo::new(KuboConfig { ipfs_request_timeout: second, ..config(&mock) }).unwrap();
     mock.script(Endpoint::DagImport, Script::after(3 * second));
     kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap();
-    // The daemon has these blocks from the first call. So it looks as if it had begun with the batch and then hung, not
-    // as if it waited for a garbage collection.
+    // The daemon already has these blocks from the first call, so the connector treats the hang as a stalled import
+    // rather than a wait for garbage collection.
     mock.script(Endpoint::DagImport, Script::ending(End::Hang));
     let error = kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
     assert!(matches!(error, IpfsError::Timeout { .. }), "{error}");

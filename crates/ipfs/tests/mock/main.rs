@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-/// Far more time than anything here takes; only a failing test reaches it.
+/// A generous timeout that only a failing test reaches.
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// A raw CID of a block that nobody has.
@@ -56,7 +56,7 @@ fn ignore() -> ProgressSink {
     Arc::new(|_| {})
 }
 
-/// Returns a sink for progress, and the list that it fills.
+/// Returns a progress callback, and the list in which it collects the reports.
 fn collect() -> (ProgressSink, Arc<Mutex<Vec<PinProgress>>>) {
     let seen = Arc::new(Mutex::new(Vec::new()));
     let inner = seen.clone();

@@ -70,7 +70,7 @@ async fn progress_is_reported_when_it_grows_with_and_without_bytes() {
         let mock = mock().await;
         let kubo = Kubo::new(config(&mock)).unwrap();
         let mut script = Script::default().with_progress(4, Duration::from_millis(1), bytes);
-        // No blocks yet, or the same numbers twice: neither is progress.
+        // Add a report of zero blocks and a duplicate report. Neither should count as progress.
         script.progress.insert(0, Step { after: Duration::ZERO, blocks: 0, bytes: None });
         script.progress.push(*script.progress.last().unwrap());
         mock.script(Endpoint::PinAdd, script);
@@ -153,10 +153,10 @@ async fn a_break_or_an_early_end_after_progress_is_no_success() {
 #[tokio::test]
 async fn a_stall_is_noticed_exactly_one_timeout_after_the_last_progress() {
     let mock = mock().await;
-    // Much longer than a step, so that a step on a busy machine does not look like a stall.
+    // Much longer than the interval between progress reports, so that a busy machine does not cause a false stall.
     let pin_timeout = Duration::from_millis(1500);
     let kubo = Kubo::new(KuboConfig { pin_timeout, ..config(&mock) }).unwrap();
-    // The first ten steps grow in time. After them lines still arrive, but the numbers stay the same.
+    // The first ten reports show progress. After that, reports keep arriving but the counts stay the same.
     let mut script = Script::ending(End::Hang).with_progress(10, Duration::from_millis(200), None);
     let same = *script.progress.last().unwrap();
     script.progress.extend(std::iter::repeat_n(same, 1000));
@@ -168,7 +168,7 @@ async fn a_stall_is_noticed_exactly_one_timeout_after_the_last_progress() {
     let path = format!("pin/add?arg={}&recursive=true&progress=true&fast-provide-wait=false", cid(1));
     let expected = format!("the IPFS daemon at {} made no progress with {path} for 1.5s", mock.api());
     assert_eq!(error.to_string(), expected);
-    // The pin outlived its timeout, because it made progress.
+    // The pin ran for longer than `pin_timeout`, because progress resets the timer.
     assert!(latest.elapsed() >= Duration::from_millis(10 * 200) + pin_timeout);
     let silence = last.lock().unwrap().elapsed();
     assert!(silence >= pin_timeout - Duration::from_millis(20), "too early: {silence:?}");

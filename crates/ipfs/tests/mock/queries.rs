@@ -1,4 +1,4 @@
-//! Short calls and listings.
+//! Tests of simple queries and pin listings.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::{IpfsPinStatus, RepoStat};

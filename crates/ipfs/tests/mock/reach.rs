@@ -1,4 +1,4 @@
-//! How a daemon is reached: by Unix socket, by TLS, or not at all.
+//! Tests of connecting over Unix sockets and TLS, and of unreachable daemons.
 
 use super::*;
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
@@ -19,7 +19,7 @@ use tokio_rustls::{
     rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer},
 };
 
-/// Ends its task when the test ends.
+/// Handle to a proxy task in front of the mock. Aborts the task on drop.
 struct Front(AbortHandle);
 
 impl Drop for Front {
@@ -39,7 +39,7 @@ async fn pass_on(mut near: impl AsyncRead + AsyncWrite + Unpin, mock: SocketAddr
     }
 }
 
-/// Uses a daemon in every way: an object, a stream with progress, a list, an error, and a call that is dropped.
+/// Exercises each kind of call: a JSON query, a progress stream, a listing, an error response and a cancelled call.
 async fn use_it(kubo: &Kubo, mock: &MockKubo) {
     kubo.id().await.unwrap();
     mock.script(Endpoint::PinAdd, Script::default().with_progress(3, Duration::from_millis(1), Some(7)));
@@ -112,7 +112,7 @@ async fn tls_front(mock: &MockKubo) -> (u16, String, Front) {
     (port, own.cert.pem(), front)
 }
 
-/// When this test program runs as its own child, this variable holds the port of the daemon with TLS.
+/// Environment variable that passes the TLS port to the child process when the test binary re-executes itself.
 const CHILD: &str = "CLUSTER_IPFS_TEST_TLS_PORT";
 
 /// A process reads the system's trusted certificates only once. So the part of the test that trusts a new certificate
@@ -138,7 +138,7 @@ async fn a_daemon_behind_tls_is_used_when_its_certificate_is_trusted() {
     assert_eq!(mock.pinned(&cid(1)), Some(PinnedAs::Recursive));
 }
 
-/// What the child process does.
+/// The part of the TLS test that runs in the child process, which trusts the certificate.
 async fn trusting(port: &str) {
     let here = [
         "/ip4/127.0.0.1/tcp/PORT/https",
@@ -199,11 +199,12 @@ async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
     let tries = tries.load(Ordering::SeqCst);
     assert!(tries <= most, "{tries} of at most {most}");
 
-    // Once the daemon is back, all requests pass at once. At one request per second, the 50 below would take too long.
+    // Throttling must stop once the daemon is back: at one request per second, the 50 requests below would take too
+    // long.
     drop(gone);
     let port: u16 = node.rsplit('/').next().unwrap().parse().unwrap();
     let back = loop {
-        // The port is free once the previous task has ended.
+        // Binding fails until the previous listener's task has exited and freed the port.
         match MockKubo::bind(([127, 0, 0, 1], port).into()).await {
             Ok(mock) => break mock,
             Err(_) => tokio::task::yield_now().await,

@@ -37,8 +37,8 @@ async fn connecting_has_a_deadline_that_waiting_counts_towards_and_delays_no_que
     let (outcomes, peers) = tokio::join!(connects, queries);
     assert!(outcomes.iter().all(|o| matches!(o, Err(IpfsError::Timeout { .. }))), "{outcomes:?}");
     assert_eq!(peers.unwrap(), []);
-    // Two of the 32 connections serve these calls, and nearly all calls that waited for one were too late when it was
-    // free.
+    // Only two of the 32 connections are available to `swarm/connect`, so most calls time out while queued and never
+    // reach the daemon.
     assert_eq!(mock.peak_calls(Endpoint::SwarmConnect), 2);
     assert!(mock.calls(Endpoint::SwarmConnect) < 20);
 }
@@ -59,7 +59,7 @@ async fn peers_are_listed_and_those_that_cannot_be_read_left_out() {
     assert_eq!(ids().await, [A, B]);
     mock.set_peers("{}");
     assert_eq!(ids().await, Vec::<String>::new());
-    // Ten thousand peers need more bytes than an ordinary answer may have.
+    // A list of ten thousand peers exceeds the size limit for ordinary responses.
     let one = format!(r#"{{"Addr":"{}","Peer":"{A}"}}"#, "x".repeat(200));
     mock.set_peers(&format!(r#"{{"Peers":[{}]}}"#, vec![one; 10_000].join(",")));
     assert_eq!(ids().await.len(), 10_000);

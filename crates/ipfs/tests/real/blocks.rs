@@ -32,7 +32,7 @@ async fn blocks_are_stored_and_not_pinned() {
     let daemon = daemon();
     let kubo = connector(&daemon, |_| ());
     let before = stored(&daemon);
-    // More data than any buffer on the way holds. One block is larger than the daemon accepts by default.
+    // Send more data than any intermediate buffer holds, including a block above Kubo's default size limit.
     let blocks: Vec<ContentBlock> =
         (0..100).map(|n| numbered(n, 1 << 20)).chain([numbered(100, 3 << 20)]).collect();
     put(&kubo, blocks.clone()).await.unwrap();
@@ -43,7 +43,7 @@ async fn blocks_are_stored_and_not_pinned() {
         let status = kubo.pin_status(block.cid, PinDepth::RECURSIVE).await.unwrap();
         assert!(!status.satisfies(PinDepth::DIRECT));
     }
-    // Store some of them again, twice in one stream, and an empty block.
+    // Blocks that are already stored, duplicates within a stream, and an empty block are all accepted.
     put(&kubo, [&blocks[..2], &blocks[..2], &[block(Vec::new())]].concat()).await.unwrap();
     assert_eq!(stored(&daemon), before + 102);
     assert!(matches!(put(&kubo, Vec::new()).await, Err(IpfsError::NoBlocks)));

@@ -4,11 +4,11 @@ use super::*;
 use cluster_core::ports::ipfs_connector::{IpfsPinStatus, PinProgress};
 use std::sync::Mutex;
 
-/// Many small blocks, so that fetching them takes more than one report of progress (every 500 ms).
+/// Enough content, in small blocks, for the fetch to span several of Kubo's progress reports (one every 500 ms).
 const SIZE: u64 = 8 << 20;
 const BLOCK: u64 = 2_048;
 
-/// Pins once and returns what was reported meanwhile.
+/// Makes one attempt to pin `cid`. Returns the result and the progress reports.
 async fn attempt(kubo: &Kubo, cid: Cid) -> (Result<(), IpfsError>, Vec<PinProgress>) {
     let seen: Arc<Mutex<Vec<PinProgress>>> = Arc::default();
     let inner = seen.clone();
@@ -26,8 +26,7 @@ async fn numbers_grow_while_content_is_fetched() {
     let mut longest = 0;
     let mut attempts = 0;
     let last = loop {
-        // On a busy machine the daemons may lose their connection. The pin then stalls and is tried again, as a peer
-        // would do.
+        // On a busy machine the daemons may disconnect, stalling the pin. Reconnect and retry, as a cluster peer would.
         target.connect(&source).unwrap();
         let (pinned, seen) = attempt(&kubo, cid).await;
         assert!(seen.windows(2).all(|w| w[0].blocks < w[1].blocks && w[0].bytes < w[1].bytes), "{seen:?}");

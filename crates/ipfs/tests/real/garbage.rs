@@ -1,4 +1,4 @@
-//! Blocks that no pin needs.
+//! Tests of garbage collection on a real daemon.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::GcItem;

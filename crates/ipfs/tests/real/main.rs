@@ -23,7 +23,7 @@ use cluster_ipfs::{Kubo, KuboConfig};
 use cluster_testkit::kubo::{Kubo as Daemon, KuboBinary};
 use std::{fs, io::Read, path::Path, sync::Arc, time::Duration};
 
-/// Far more time than anything here takes; only a failing test reaches it.
+/// A generous timeout that only a failing test reaches.
 const LIMIT: Duration = Duration::from_secs(60);
 
 fn daemon() -> Daemon {
@@ -61,7 +61,7 @@ fn write_random(file: &Path, bytes: u64) {
 /// The empty folder, which every fresh repository pins.
 const FRESH: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
-/// Lists pins as the `ipfs` program shows them, without the one that every fresh repository has.
+/// Lists pins using the `ipfs` CLI, excluding the empty folder that every new repository pins.
 fn pins_of(daemon: &Daemon, kind: &str) -> Vec<String> {
     daemon.pins(kind).unwrap().into_iter().filter(|cid| cid != FRESH).collect()
 }

@@ -1,4 +1,4 @@
-//! Paths of all three namespaces.
+//! Tests of resolving `/ipfs`, `/ipns` and `/ipld` paths.
 
 use super::*;
 

@@ -12,20 +12,20 @@ async fn pins_are_made_changed_and_removed() {
     let status = async |depth| kubo.pin_status(cid, depth).await.unwrap();
     assert_eq!(status(PinDepth::RECURSIVE).await, Unpinned);
 
-    // A direct pin is only direct.
+    // A direct pin is not reported as recursive.
     pin(&kubo, cid, PinDepth::DIRECT).await.unwrap();
     assert_eq!(status(PinDepth::DIRECT).await, Direct);
     assert_eq!(status(PinDepth::RECURSIVE).await, Unpinned);
     assert_eq!(pins_of(&daemon, "direct"), std::slice::from_ref(&text));
     assert!(pins_of(&daemon, "recursive").is_empty());
 
-    // Direct becomes recursive.
+    // Pinning recursively upgrades the direct pin.
     pin(&kubo, cid, PinDepth::RECURSIVE).await.unwrap();
     assert_eq!(status(PinDepth::RECURSIVE).await, Recursive);
     assert_eq!(pins_of(&daemon, "recursive"), std::slice::from_ref(&text));
     assert!(pins_of(&daemon, "direct").is_empty());
 
-    // A block below a pin has no pin of its own, and cannot be unpinned.
+    // A child block is only pinned indirectly, so it is reported as unpinned and has no pin to remove.
     let below: Cid = daemon.ipfs(&["refs", &text]).unwrap().lines().next().unwrap().parse().unwrap();
     assert_eq!(kubo.pin_status(below, PinDepth::RECURSIVE).await.unwrap(), Unpinned);
     assert_eq!(kubo.pin_status(below, PinDepth::DIRECT).await.unwrap(), Unpinned);
@@ -43,7 +43,7 @@ async fn pins_are_made_changed_and_removed() {
     kubo.unpin(cid).await.unwrap();
     assert!(pins_of(&daemon, "direct").is_empty());
 
-    // The daemon knows no pins of limited depth, so it pins the whole graph.
+    // Kubo does not support depth-limited pins, so it pins the whole DAG.
     pin(&kubo, cid, PinDepth(1)).await.unwrap();
     assert_eq!(status(PinDepth(1)).await, Recursive);
 }
@@ -64,7 +64,8 @@ async fn a_recursive_pin_does_not_become_direct() {
     );
 }
 
-/// If a daemon has lost a block of a pin and is asked to pin the same CID again, it removes the pin and then fails.
+/// Repinning a CID with a missing block would make Kubo remove the existing pin and then fail, so the connector must
+/// leave the pin alone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pin_whose_graph_has_a_hole_stays_with_its_name() {
     let daemon = daemon();

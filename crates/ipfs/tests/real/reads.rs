@@ -1,4 +1,4 @@
-//! What the daemon replies to queries.
+//! Tests of read-only queries against a real daemon.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::IpfsPinStatus;

@@ -14,7 +14,7 @@ async fn content_that_nobody_has_stalls_and_its_call_is_ended() {
     assert!(text.contains(" made no progress with pin/add?arg=") && text.ends_with(" for 1.5s"), "{text}");
     let took = started.elapsed();
     assert!((1_500..2_500).contains(&took.as_millis()), "{took:?}");
-    // The daemon gave up as well.
+    // The daemon must abandon the pin request too.
     let deadline = Instant::now() + LIMIT;
     loop {
         let running = daemon.ipfs(&["diag", "cmds"]).unwrap();
@@ -77,9 +77,10 @@ async fn a_call_to_a_hanging_daemon_ends_at_its_own_deadline() {
     assert!(matches!(id, (IpfsError::Timeout { .. }, 700..)), "{id:?}");
     assert!(matches!(status, (IpfsError::Timeout { .. }, 700..)), "{status:?}");
     assert!(matches!(unpinned, (IpfsError::Timeout { .. }, 1_000..)), "{unpinned:?}");
-    // The call that timed out is the query whether the pin exists. It has the limit of an ordinary call.
+    // The pin timed out in its initial "already pinned?" query, which uses the ordinary request timeout.
     assert!(matches!(pinned, (IpfsError::Timeout { .. }, 700..)), "{pinned:?}");
-    // No call waits for another: the shorter limits end first, however busy the machine is.
+    // The calls do not block each other, so the three with shorter timeouts fail before the unpin, even on a busy
+    // machine.
     assert!(id.1.max(status.1).max(pinned.1) < unpinned.1, "{id:?} {status:?} {unpinned:?} {pinned:?}");
     let kubo = connector(&daemon, |_| {});
     kubo.id().await.unwrap();

@@ -7,7 +7,7 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
 };
 
-/// Adds a file and the same file with more at its end; both share most blocks.
+/// Adds a file and a copy with data appended, so that the two share most blocks.
 fn two_versions(daemon: &Daemon) -> (Cid, Cid) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("content");
@@ -22,8 +22,8 @@ fn two_versions(daemon: &Daemon) -> (Cid, Cid) {
     (old, add())
 }
 
-/// Pins `to` by updating `from`. Returns how often progress was reported: once at the start, and for an ordinary pin
-/// also when numbers grow.
+/// Pins `to` by updating `from`, and returns the number of progress reports. `pin/update` yields only the initial
+/// report, whereas a fallback to `pin/add` yields more.
 async fn update(kubo: &Kubo, from: Cid, to: Cid) -> Result<usize, IpfsError> {
     let reports = Arc::new(AtomicUsize::new(0));
     let counted = reports.clone();
@@ -46,7 +46,7 @@ async fn the_new_version_is_pinned_and_the_old_one_stays() {
     pin(&kubo, old, PinDepth::RECURSIVE).await.unwrap();
     assert_eq!(update(&kubo, old, new).await.unwrap(), 1);
     assert_eq!(recursive(&daemon), BTreeSet::from([old, new]));
-    // What is pinned already is left alone.
+    // Updating to a CID that is already pinned is a no-op.
     assert_eq!(update(&kubo, new, new).await.unwrap(), 0);
     assert_eq!(recursive(&daemon), BTreeSet::from([old, new]));
 }

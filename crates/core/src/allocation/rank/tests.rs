@@ -1,5 +1,4 @@
-//! Compares the order with a second implementation, which follows the text of reference/behaviour.md#allocation step by
-//! step.
+//! Checks `rank` against a naive implementation that follows reference/behaviour.md#allocation step by step.
 
 use super::*;
 use crate::metric::UnixNanos;
@@ -55,7 +54,7 @@ fn equal_space_is_no_bucket_and_ties_go_by_value_and_then_by_id() {
     // Among equal weights, values are compared as texts: "10" comes before "9".
     let odd = vec![metric(p[0], "9", 1, false), metric(p[1], "10", 1, false), metric(p[2], "8", 2, false)];
     assert_eq!(ranked(&[odd]), [p[2], p[1], p[0]]);
-    // A tag alone: groups in the order of their values, peers of a group in the order of their IDs.
+    // With a tag as the only metric, groups are sorted by tag value, and the peers within a group by ID.
     assert_eq!(ranked(&[tags(&p, &["b", "a", "b", "a"])]), [p[1], p[0], p[3], p[2]]);
 }
 
@@ -90,15 +89,15 @@ fn weights_of_the_greatest_size_add_up() {
     assert_eq!(ranked(&[heavy, light]), [p[2], p[1], p[0]]);
 }
 
-/// A partition, as the reference describes it.
+/// A group of peers with the same metric value, in the naive implementation of the ranking.
 struct Part {
     value: String,
     partitionable: bool,
     weight: i128,
     aggregated: i128,
-    /// The peers of the partition. On the last level, the next peer is taken from here.
+    /// The peers in this partition. For the last metric (`below` is `None`), peers are picked directly from this list.
     peers: Vec<PeerId>,
-    /// The partitions of these peers by the next metric; `None` on the last level.
+    /// The same peers, subdivided by the next metric; `None` if this is the last metric.
     below: Option<Round>,
 }
 

@@ -60,7 +60,7 @@ fn options_are_present_even_when_empty_and_garbage_is_an_error() {
     assert_eq!(Pin::decode_lossy(&key(C1), &[0xff]).kind, PinKind::Bad);
 }
 
-/// Every stored value captured from live peers decodes to the REST answer's values and encodes to the same bytes.
+/// Each encoded pin captured from live peers must match their REST response when decoded, and re-encode byte for byte.
 #[test]
 fn captured_values_decode_and_encode_to_the_same_bytes() {
     let text = include_str!("../../../../../tests/vectors/pins-protobuf.json");

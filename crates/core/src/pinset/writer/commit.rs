@@ -1,4 +1,4 @@
-//! The second phase of the writer: it completes the batch with the rows that change once for each batch, and writes it.
+//! The writer's commit phase: adds the per-batch rows, such as events and counters, and writes the batch.
 
 use super::{
     super::{
@@ -30,14 +30,14 @@ impl<B: Backend> Writer<B> {
     /// Writes everything staged as one durable batch, and returns the outcomes.
     ///
     /// # Errors
-    /// What failed, with the outcome of every staged input. The writer is stale then.
+    /// Returns the store's error and the outcome of every staged input. The writer must then be reloaded.
     pub fn commit(&mut self, now: UnixMillis) -> Result<Committed<B::Output>, CommitFailed> {
         self.commit_as(Synced::All, now)
     }
 
-    /// As [`Writer::commit`], but leaves out the sync if all changes can be obtained again after a crash: blocks that
-    /// other peers have, and states of the tracker. [`Committed::is_synced`] says so, and the caller syncs the store a
-    /// little later. So one sync is enough for many such batches.
+    /// Like [`Writer::commit`], but skips the fsync if the batch is recoverable after a crash, i.e. holds only other
+    /// peers' blocks and tracker updates. In that case [`Committed::is_synced`] is false, and the caller should sync
+    /// the store soon; one sync can cover many batches.
     ///
     /// # Errors
     /// As [`Writer::commit`].
@@ -45,9 +45,8 @@ impl<B: Backend> Writer<B> {
         self.commit_as(Synced::Own, now)
     }
 
-    /// As [`Writer::commit`], but without a sync: a crash may undo the batch although its outcomes were returned. There
-    /// are two uses: a store that is being built is synced as a whole before it is used, and changes from Raft's log
-    /// can be applied again.
+    /// Like [`Writer::commit`], but never syncs, so a crash may lose the batch after its outcomes were returned. Used
+    /// for populating a new store, which is synced at the end, and for changes that can be replayed from Raft's log.
     ///
     /// # Errors
     /// As [`Writer::commit`].
@@ -77,7 +76,7 @@ impl<B: Backend> Writer<B> {
         }
     }
 
-    /// Returns what the backend wants done, and whether the batch is synced.
+    /// Commits the batch. Returns the backend's post-commit work, and whether the batch was synced.
     fn try_commit(&mut self, synced: Synced, now: UnixMillis) -> Result<(Vec<B::Output>, bool), StoreError> {
         if let Some(cause) = &self.stale {
             // An input failed half-way, so the totals in memory may be wrong. They must not be stored.
@@ -127,9 +126,9 @@ impl<B: Backend> Writer<B> {
 
     /// Writes a batch, and decides when readers see it. Returns whether it is synced.
     ///
-    /// Two kinds of batches are visible only after their sync: those with changes that only this peer has, because nobody
-    /// may see what a crash can still undo; and those that lead to unpins, because an unpin may delete the only copy of
-    /// the content. The changes of any other batch can be fetched again from other peers, so it is visible at once.
+    /// A batch is synced before it becomes visible in two cases: it has changes that exist only on this peer, which a
+    /// crash would lose after readers saw them; or it triggers an unpin, which may delete the only copy of the content.
+    /// Any other batch can be refetched from other peers, so it becomes visible immediately.
     fn write(&self, batch: Batch, synced: Synced) -> Result<bool, StoreError> {
         let unpins = |signal: &TrackerSignal| signal.row.as_ref().is_some_and(|row| row.state.wants_unpin());
         let syncs_first =

@@ -22,9 +22,8 @@ use crate::{
 use std::error::Error as _;
 
 impl<B: Backend> Writer<B> {
-    /// Stages the next step of the search index that is being built. Returns the index and its state after the step, or
-    /// `None` if no index is unfinished or the store failed; nothing is staged then. Like a lazy input, the step may
-    /// wait a moment for its commit.
+    /// Stages the next step of building a search index, to be committed lazily. Returns the index and its new state.
+    /// Stages nothing and returns `None` if all indexes are complete or the store failed.
     pub fn stage_index_step(&mut self, now: UnixMillis) -> Option<(SearchIndex, IndexState)> {
         let index = self.unfinished.filter(|_| !self.is_stale())?;
         let savepoint = self.staged.savepoint();
@@ -46,14 +45,14 @@ impl<B: Backend> Writer<B> {
         }
     }
 
-    /// Evaluates one input and stages the rows that it changes. The outcome is decided now, but the next
-    /// [`Writer::commit`] returns it, under the ticket that this returns.
+    /// Evaluates an input and stages its writes. Returns a ticket that identifies the input's outcome in the result of
+    /// the next [`Writer::commit`].
     ///
-    /// If the store fails in the middle, nothing of the input stays staged, and the writer becomes stale.
+    /// If the store fails partway, the input is rolled back and the writer must be reloaded.
     pub fn stage(&mut self, input: Input<B::Input>, now: UnixMillis) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        // Where to return to if the store fails in the middle of this input.
+        // Roll back to here if the store fails partway through this input.
         let savepoint = self.staged.savepoint();
         let lengths = (self.changes.len(), self.signals.len());
         let outcome = match input {
@@ -79,7 +78,8 @@ impl<B: Backend> Writer<B> {
                 let key = transition.key().clone();
                 let outcome = self.mutation(now).0.transition(transition).and_then(|outcome| {
                     if outcome == TrackerOutcome::Ignored {
-                        // The tracker does not read outcomes, so a signal tells it what the row says now.
+                        // The tracker only sees signals, not outcomes, so send it the current row even though nothing
+                        // changed.
                         let row = self.mutation(now).0.tracker_row(&key)?;
                         self.signals.push(TrackerSignal { key, row });
                     }
@@ -120,10 +120,9 @@ impl<B: Backend> Writer<B> {
         })
     }
 
-    /// Undoes an input after a read from the store failed in the middle of it. The staged rows return to `savepoint`,
-    /// and the lists of changes and signals to their `lengths` before the input. The totals and the fingerprint cannot
-    /// be undone, because nothing records what the input added to them. So the writer becomes stale, and they are read
-    /// from the store again.
+    /// Rolls back an input that was interrupted by a store error: reverts to `savepoint`, and truncates `changes` and
+    /// `signals` to `lengths`. The counters and the fingerprint have no undo log, so the writer is marked stale to
+    /// force a reload.
     fn undo(&mut self, savepoint: Savepoint, lengths: (usize, usize), error: &StoreError) {
         self.staged.rollback(savepoint);
         self.changes.truncate(lengths.0);

@@ -25,7 +25,7 @@ impl<B: Backend> Writer<B> {
     /// 1. If its request ID was used before, the first outcome is returned and nothing changes.
     /// 2. [`plan`] applies the rules of the pinset: it rejects the operation, or says which pin results.
     /// 3. The backend records the change. The Merkle-CRDT, for instance, keeps it for the next delta.
-    /// 4. The pin's row is staged, with everything that follows from it.
+    /// 4. The pin's row is staged, along with its indexes and other derived rows.
     /// 5. The outcome is stored under the request ID.
     pub(super) fn submit(
         &mut self,
@@ -90,7 +90,7 @@ impl<B: Backend> Writer<B> {
         Ok(Ok(answer))
     }
 
-    /// Stages a pin exactly as it is, without checking the rules for new pins.
+    /// Stages an imported pin verbatim, skipping the validation that new pins go through.
     pub(super) fn import(&mut self, pin: &Pin, now: UnixMillis) -> Result<Applied, StoreError> {
         let key = pin.key();
         let value = pin.encode();

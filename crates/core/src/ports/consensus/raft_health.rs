@@ -6,7 +6,7 @@ use std::time::Duration;
 /// The state of a peer in its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RaftState {
-    /// The peer is not a member yet. It waits until a leader contacts it as a member.
+    /// The peer is not a member yet, and is waiting for a leader to add it.
     Waiting,
     /// The peer has a vote. It follows a leader, or waits for one.
     Follower,
@@ -49,7 +49,7 @@ pub enum RaftRole {
     Learner,
 }
 
-/// One member, as a peer knows it.
+/// A Raft member, as seen by the reporting peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftMember {
     /// The member.
@@ -62,20 +62,20 @@ pub struct RaftMember {
     pub heard: Option<Duration>,
 }
 
-/// The state of Raft on one peer. Log entries are numbered from 0; `None` means that there is none yet.
+/// The state of Raft on one peer. Log indexes start at 0, and are `None` if there is no such entry yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftHealth {
     /// The state of this peer.
     pub state: RaftState,
-    /// In state [`RaftState::Failed`], why this peer failed. In other states, a warning about a peer that runs twice or
-    /// belongs to another cluster; `None` when there is no such peer.
+    /// The cause of the failure in state [`RaftState::Failed`]. In other states, an optional warning that two processes
+    /// share a peer ID, or that a peer belongs to another cluster.
     pub failure: Option<String>,
     /// The leader, as far as this peer knows.
     pub leader: Option<PeerId>,
-    /// The current term: Raft's number for the time from one election to the next.
+    /// The current Raft term.
     pub term: u64,
-    /// Whether this peer answers reads. After a restart, it does so only once its pinset has every change that it
-    /// acknowledged or showed before.
+    /// Whether this peer serves reads. A restarted peer first waits until its pinset has every change that it had
+    /// acknowledged or shown to clients before the restart.
     pub is_ready: bool,
     /// The last entry of Raft's log on this peer.
     pub last: Option<u64>,

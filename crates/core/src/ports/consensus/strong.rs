@@ -1,4 +1,4 @@
-//! Errors of what only Raft can do: strongly consistent reads, and changes of the members.
+//! Errors of the Raft-only operations: strongly consistent reads and membership changes.
 
 use crate::ErrorKind;
 use libp2p_identity::PeerId;
@@ -6,7 +6,7 @@ use libp2p_identity::PeerId;
 /// Why a strongly consistent read failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BarrierError {
-    /// The consensus is not Raft, and only Raft puts all changes into the one order that such a read needs.
+    /// The cluster does not use Raft. Strongly consistent reads need Raft's total order of changes.
     #[error(
         "strongly consistent reads need the consensus \"raft\", but this cluster uses \"{backend}\": leave out the consistency option"
     )]
@@ -14,10 +14,10 @@ pub enum BarrierError {
         /// Name of the backend.
         backend: &'static str,
     },
-    /// A majority could not be queried, or this peer did not catch up, in time.
+    /// Timed out while contacting a majority, or while waiting for this peer to catch up.
     #[error("the cluster did not confirm in time that this peer is up to date: {cause}")]
     TimedOut {
-        /// What this peer waited for last.
+        /// The step that timed out.
         cause: String,
     },
     /// This peer is no longer a member of the cluster.
@@ -59,7 +59,7 @@ pub enum MembershipError {
         /// The peer.
         peer: PeerId,
     },
-    /// The peer is a member without a vote, because it lacks too much of Raft's log.
+    /// The peer was added as a learner, but is too far behind on Raft's log to become a voter.
     #[error(
         "{peer} is a member now, but without a vote: it did not catch up in time ({}); repeat the call later",
         missing(*.lag)
@@ -81,7 +81,7 @@ pub enum MembershipError {
     /// No leader with a majority answered in time. Probably nothing changed.
     #[error("the cluster did not change its members in time: {cause}; try again")]
     TimedOut {
-        /// What this peer waited for last.
+        /// The step that timed out.
         cause: String,
     },
     /// This peer is no longer a member of the cluster.

@@ -50,7 +50,7 @@ impl Batch {
         self.writes
     }
 
-    /// Says whether there is nothing to write.
+    /// Returns whether there is nothing to write.
     pub fn is_empty(&self) -> bool {
         self.writes.is_empty()
     }

@@ -13,18 +13,18 @@ pub struct Cursor {
 }
 
 impl Cursor {
-    /// Starts before the first row of `tree`.
+    /// Creates a cursor over all rows of `tree`.
     pub fn all(tree: Tree) -> Self {
         Self { tree, from: Bound::Unbounded, to: Bound::Unbounded, done: false }
     }
 
-    /// Starts before the first row whose key begins with `prefix`, and ends after the last.
+    /// Creates a cursor over the rows whose keys start with `prefix`.
     pub fn prefix(tree: Tree, prefix: &[u8]) -> Self {
         let to = prefix_end(prefix).map_or(Bound::Unbounded, Bound::Excluded);
         Self { tree, from: Bound::Included(prefix.to_vec()), to, done: false }
     }
 
-    /// Starts and ends at the given bounds.
+    /// Creates a cursor over the rows between `from` and `to`.
     pub fn range(tree: Tree, from: Bound<Vec<u8>>, to: Bound<Vec<u8>>) -> Self {
         Self { tree, from, to, done: false }
     }
@@ -36,7 +36,7 @@ impl Cursor {
         self
     }
 
-    /// Says whether the last page was read.
+    /// Returns whether the last page was read.
     pub fn is_done(&self) -> bool {
         self.done
     }

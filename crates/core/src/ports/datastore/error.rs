@@ -3,7 +3,7 @@
 use crate::ErrorKind;
 use std::path::PathBuf;
 
-/// An error of the store. Each text names the file or folder, and what to do.
+/// A storage error. The messages name the affected file or folder and suggest a remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// No space is left where the store lives.
@@ -12,7 +12,7 @@ pub enum StoreError {
         /// Folder of the store.
         path: PathBuf,
     },
-    /// A file no longer has the content that was written to it.
+    /// A file of the store is corrupt.
     #[error(
         "the store is damaged at {path} ({detail}): restore a backup, or export what can be read, run `state cleanup` and sync from other peers"
     )]
@@ -22,8 +22,8 @@ pub enum StoreError {
         /// What is wrong.
         detail: String,
     },
-    /// Raft's rows in the store no longer have the content that was written. The peer must not vote with them: entries
-    /// that it acknowledged may be missing, and neither a backup nor the readable rows can bring those back.
+    /// The stored Raft data is corrupt. The peer must not vote, because it may have lost log entries that it
+    /// acknowledged to the leader. Restoring a backup or salvaging the readable rows would not recover them.
     #[error(
         "the Raft data of this peer is damaged ({detail}), so it neither starts nor votes; nothing was changed. The other members have everything: \
          run `cluster-ctl peers rm` with this peer's ID on one of them, then `state cleanup` here, and start with --bootstrap and the address of a \
@@ -45,7 +45,7 @@ pub enum StoreError {
         /// Newest format this version knows.
         supported: u32,
     },
-    /// Another process holds the folder.
+    /// Another process has locked the store's folder.
     #[error("the store at {path} is in use by another process: stop it first")]
     Locked {
         /// Folder of the store.
@@ -56,10 +56,10 @@ pub enum StoreError {
     ReadOnly {
         /// Folder of the store.
         path: PathBuf,
-        /// What failed first.
+        /// The error of the original failed write.
         cause: String,
     },
-    /// A long snapshot is open, and this engine cannot write meanwhile.
+    /// A long-lived snapshot (export, backup) is open, and this engine cannot write until it is dropped.
     #[error("the store is being exported: try again later")]
     Busy,
     /// The store was closed.
@@ -68,11 +68,11 @@ pub enum StoreError {
     /// The operating system reported another error.
     #[error("cannot {action} {path}")]
     Io {
-        /// What was tried, as a verb.
+        /// The failed operation, as a verb that completes "cannot …".
         action: &'static str,
-        /// On which file or folder.
+        /// The affected file or folder.
         path: PathBuf,
-        /// The system's answer.
+        /// The underlying OS error.
         #[source]
         source: std::io::Error,
     },

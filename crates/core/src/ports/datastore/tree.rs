@@ -1,6 +1,6 @@
 //! The logical trees of a peer's state (reference/state.md#trees).
 
-/// A logical tree. An engine may store several of them together, which saves memory.
+/// A logical tree: an ordered key-value table. To save memory, an engine may keep several in one physical table.
 ///
 /// The comments below say what a row holds: key → value. `‖` joins the parts of a key, and `()` is an empty value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,9 +32,9 @@ pub enum Tree {
     Requests = 11,
     /// Number of a batch → the changes of pins in this batch.
     Events = 12,
-    /// Group of pins (bucket) → digests of their elements and tombstones.
+    /// Hash bucket → digests of the CRDT elements and tombstones in that bucket.
     Fingerprint = 13,
-    /// `PinKey` ‖ block → priority of the element, and its value unless `Pins` has it.
+    /// `PinKey` ‖ block → the CRDT element's priority, plus its value unless that is already stored in `Pins`.
     Elements = 14,
     /// `PinKey` ‖ block → ().
     Tombstones = 15,
@@ -44,9 +44,9 @@ pub enum Tree {
     Merged = 17,
     /// Block → its bytes.
     Blocks = 18,
-    /// Missing blocks, and the walks that fetch them. A walk goes from a head down to earlier blocks.
+    /// DAG blocks still to be fetched, and the unfinished walks (traversals from a head) that need them.
     Frontier = 19,
-    /// `PinKey` → accepted operation that no delta carries yet.
+    /// `PinKey` → local operation not yet packed into a CRDT delta.
     Pending = 20,
     /// Raft: index → log entry.
     RaftLog = 21,

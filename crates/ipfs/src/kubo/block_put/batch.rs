@@ -8,19 +8,18 @@ use futures_util::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
 use std::collections::VecDeque;
 
-/// A batch is sent once it has this many bytes: small enough that a few of them need little memory, and large enough that
-/// the cost of a request hardly counts.
+/// Target batch size in bytes: small enough to keep a few batches in memory, large enough to amortize the request
+/// overhead.
 const BYTES: usize = 8 << 20;
-/// A batch is also sent once it has this many blocks, however small they are. The reason is the guard (see
-/// [`Batch::guarded`]): it links to all of them and must fit into a block.
+/// Maximum number of blocks per batch. The guard block ([`Batch::guarded`]) links to all of them, and must stay within
+/// the block size limit.
 const BLOCKS: usize = 16_384;
-/// Blocks of at least this many bytes are sent without a copy. Smaller ones are copied together into pieces of about
-/// this size.
+/// Blocks of at least this many bytes are sent without copying. Smaller blocks are coalesced into buffers of about this
+/// size.
 const PIECE: usize = 64 << 10;
 
-/// The codec of plain bytes. All blocks of content are sent under it, so that the daemon also accepts those whose real
-/// codec it does not know, and follows no links in them. It finds them under their real CIDs too, because it stores
-/// blocks by their hashes alone.
+/// The `raw` multicodec. All content blocks are uploaded as raw, so that the daemon neither rejects unknown codecs nor
+/// follows links. Their real CIDs still work, because the blockstore is keyed by multihash.
 const RAW: u64 = 0x55;
 const DAG_CBOR: u64 = 0x71;
 const SHA2_256: u64 = 0x12;
@@ -44,7 +43,7 @@ pub(super) async fn next_batch(
         && let Some(ContentBlock { cid, data }) = blocks.next().await
     {
         *last = Some(cid);
-        // A CID that contains its own content needs no block.
+        // An identity CID inlines its content, so there is no block to store.
         if cid_format::inlined(&cid).is_none() {
             batch.push(Block { cid: Cid::new_v1(RAW, *cid.hash()), data });
         }
@@ -58,9 +57,9 @@ impl Batch {
         self.blocks.push_back(block);
     }
 
-    /// Adds a guard: a block that links to all others, so that pinning it keeps them from garbage collection. Each
-    /// guard is unique, because each is unpinned separately. It comes first, so that its presence shows whether the
-    /// daemon has begun with the batch.
+    /// Adds a *guard* block that links to every block in the batch, so that pinning it protects them from garbage
+    /// collection. Guards are unique, so that each can be unpinned independently. The guard is sent first: its presence
+    /// on the daemon shows that the import has started.
     pub(super) fn guarded(mut self) -> Result<Self, IpfsError> {
         let links: Vec<Cid> = self.blocks.iter().map(|block| block.cid).collect();
         let unique = format!("{:032x}", rand::random::<u128>());
@@ -74,7 +73,7 @@ impl Batch {
         Ok(self)
     }
 
-    /// Returns the guard, or the first block of a batch without one.
+    /// Returns the CID of the guard block ([`Batch::guarded`]), or of the first block if there is no guard.
     pub(super) fn guard(&self) -> Cid {
         self.guard.or(self.blocks.front().map(|block| block.cid)).unwrap_or_default()
     }
@@ -83,7 +82,7 @@ impl Batch {
         self.guard.is_some()
     }
 
-    /// Returns the number of blocks and their bytes, without the guard.
+    /// Returns the block count and total size in bytes, excluding the guard block.
     pub(super) fn size(&self) -> (u64, u64) {
         (self.blocks.len() as u64 - u64::from(self.is_guarded()), self.bytes)
     }

@@ -26,11 +26,10 @@ use tokio::time::{Instant, timeout};
 const HAS_BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Kubo {
-    /// Has the daemon store a batch and pin its guard.
+    /// Imports a batch into the daemon, and pins the guard block that protects it from garbage collection.
     pub(super) async fn import(&self, batch: Batch) -> Result<(), IpfsError> {
         let path = format!("dag/import?allow-big-block=true&pin-roots={}&stats=true", batch.is_guarded());
-        // The imports before this one may be waiting for a garbage collection. So wait as long as a collection may
-        // take.
+        // The imports holding the permits may be blocked by a garbage collection, so wait up to `repogc_timeout`.
         let _turn = self.enter(Lane::Blocks, &path, Deadline::within(self.repogc_timeout)).await?;
         let (first, (blocks, bytes)) = (batch.guard(), batch.size());
         let sent = Arc::new(AtomicU64::new(0));
@@ -46,8 +45,8 @@ impl Kubo {
             if sent.load(Ordering::Relaxed) > before {
                 continue;
             }
-            // There was no progress. If the daemon has not even begun with the batch, it may be collecting garbage, so
-            // wait. If it has begun, wait only once more.
+            // The import made no progress. If the daemon lacks even the first block, a garbage collection may be
+            // blocking it, so keep waiting. Otherwise allow just one more timeout period.
             match self.holds_block(first).await {
                 Ok(begun) if !has_begun && Instant::now() < give_up => has_begun = begun,
                 _ => return Err(self.rpc.too_late(&path, Deadline::within(self.request_timeout))),
@@ -73,7 +72,7 @@ impl Kubo {
             sent.fetch_add(1, Ordering::Relaxed);
             Ok::<_, Infallible>(piece)
         });
-        // The caller watches for progress and sets the time limit.
+        // No deadline here: the caller aborts the import if it stalls.
         let unlimited = Deadline::within(Duration::MAX);
         let content_type = format!("multipart/form-data; boundary={boundary}");
         let body = reqwest::Body::wrap_stream(pieces);
@@ -99,7 +98,7 @@ impl Kubo {
         }
     }
 
-    /// Says whether the daemon has a block, without fetching it.
+    /// Returns whether the daemon has a block, without fetching it.
     pub(in crate::kubo) async fn holds_block(&self, cid: Cid) -> Result<bool, IpfsError> {
         let path = format!("block/stat?arg={cid}&offline=true");
         let deadline = Deadline::within(self.request_timeout.min(HAS_BLOCK_DEADLINE));

@@ -1,6 +1,6 @@
-//! A record, on this peer's disk, of the guards that the daemon pins. A guard is a block that keeps others from garbage
-//! collection (see `Batch::guarded`). It is recorded before it is sent to the daemon. So every guard is found again
-//! after a crash, and no other pin is ever taken for a guard and removed.
+//! An on-disk record of the *guards* pinned on the daemon: blocks that protect an upload from garbage collection (see
+//! `Batch::guarded`). Each guard is recorded before it is sent, so cleanup after a crash finds every guard and never
+//! removes an unrelated pin.
 
 use cid::Cid;
 use cluster_core::{
@@ -18,14 +18,14 @@ use std::{
     time::UNIX_EPOCH,
 };
 
-/// Start of the last line in the record of a finished stream.
+/// Prefix of the final line in a finished upload's record file.
 const ENDED: &str = "ended ";
 
-/// A folder with one file for each stream of blocks: a line for each guard, and one for the end.
+/// A folder with one record file per upload. Each file lists the upload's guard CIDs, one per line, then an end marker.
 #[derive(Debug, Clone)]
 pub(crate) struct Records {
     folder: PathBuf,
-    /// Streams that have not ended.
+    /// IDs of the uploads still in progress.
     running: Arc<Mutex<BTreeSet<String>>>,
 }
 
@@ -58,14 +58,14 @@ impl Records {
         .await
     }
 
-    /// Lists the guards of a stream.
+    /// Returns the CIDs of the guard blocks that protect upload `id` from garbage collection.
     pub(super) async fn guards(&self, id: &str) -> Result<Vec<Cid>, IpfsError> {
         let path = self.folder.join(id);
         on_disk(move || Ok(fs::read_to_string(path)?.lines().filter_map(|line| line.parse().ok()).collect()))
             .await
     }
 
-    /// Deletes the record of a stream whose guards are unpinned.
+    /// Deletes an upload's record file. Call this after unpinning the guard blocks that it lists.
     pub(super) async fn remove(&self, id: &str) -> Result<(), IpfsError> {
         let path = self.folder.join(id);
         on_disk(move || fs::remove_file(path)).await
@@ -76,8 +76,8 @@ impl Records {
     }
 }
 
-/// The record of a stream that is still running. If it is dropped without [`Record::end`], the time of the last guard
-/// counts as the end of the stream.
+/// The record file of an upload in progress. If it is dropped without [`Record::end`], the file's modification time
+/// counts as the upload's end time.
 #[derive(Debug)]
 pub(super) struct Record {
     records: Records,
@@ -86,7 +86,7 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// Records a guard. Once this returns, the record survives a power cut.
+    /// Appends a guard block's CID to the record file, and syncs it to disk.
     pub(super) async fn note(&mut self, guard: Cid) -> Result<(), IpfsError> {
         let is_new = std::mem::replace(&mut self.is_new, false);
         self.append(format!("{guard}\n"), is_new).await
@@ -126,7 +126,7 @@ fn open(path: &Path, is_new: bool) -> io::Result<File> {
     OpenOptions::new().append(true).create_new(is_new).mode(PRIVATE).open(path)
 }
 
-/// Reads when a stream ended. If its record does not say so, the stream ended when the record was last written.
+/// Reads an upload's end time from its record file, falling back to the file's modification time.
 fn read_end(path: &Path, id: String) -> io::Result<KeptStream> {
     let text = fs::read_to_string(path)?;
     let end = text.lines().last().and_then(|line| line.strip_prefix(ENDED)?.split_once(' '));
