@@ -1,4 +1,5 @@
-//! Measures how many pins a second the pinset's writer can store on the disk, without HTTP. A peer cannot be faster.
+//! Measures how many pins per second the pinset's writer can store on disk, without HTTP. This is an upper bound on a
+//! peer's throughput.
 //!
 //! `cargo run --release -p cluster-consensus --example ceiling -- [PINS] [GROUP]` stores PINS pins in groups of GROUP.
 //! Each group is one flushed batch with all indexes, tracker rows, events and the rows of the Merkle-CRDT.

@@ -30,8 +30,8 @@ pub const CASES: &[&str] = &[
     "a read after a barrier sees what was acknowledged, where there are barriers",
 ];
 
-/// Runs every case, each on a new, empty backend. The default replication factors of the backends must be −1 (pin
-/// everywhere), as most cases offer no peers to choose from.
+/// Runs every test case on its own empty backend. The backends' default replication factors must be −1 (pin
+/// everywhere), because most cases provide no candidate peers to allocate a pin to.
 ///
 /// # Errors
 /// The first case that fails.

@@ -1,4 +1,4 @@
-//! The port `Consensus` for the Merkle-CRDT.
+//! The Merkle-CRDT implementation of `Consensus`.
 
 use crate::crdt::{Causes, CrdtInput, read_health};
 use cluster_core::{
@@ -13,8 +13,8 @@ use cluster_core::{
 use cluster_runtime::Pinset;
 use std::sync::Arc;
 
-/// Maximum number of old blocks that one call of `republish` links to, and of removals that it repeats, together. This
-/// makes about 250 kB of links, or 1 MB of removals.
+/// Maximum combined number of block links and tombstones in one `republish` call. This amounts to about 250 kB of links
+/// or 1 MB of tombstones.
 const MAX_REPUBLISHED: usize = 5000;
 
 /// Submits changes to the pinset's writer. There is no list of members: every peer whose metrics arrive is a member
@@ -34,7 +34,7 @@ impl std::fmt::Debug for CrdtConsensus {
 }
 
 impl CrdtConsensus {
-    /// Creates the port. `pinset` is the running writer of `store`.
+    /// Creates the `Consensus` implementation. `pinset` must be the handle of the thread that writes to `store`.
     pub fn new(
         trust: Arc<TrustSet>,
         members: Arc<dyn PeerSet>,

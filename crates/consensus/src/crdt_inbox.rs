@@ -19,8 +19,8 @@ use tokio::sync::mpsc;
 /// peers announce their heads again, and the other messages come again when connections change.
 const QUEUE: usize = 1024;
 
-/// Maximum number of heads in a message to a single peer. The peer learns of the other heads by gossip, or from the
-/// next block that this peer writes: it links to all heads, and the other peer fetches them.
+/// Maximum number of heads sent directly to a peer in one message. The recipient learns of any others by gossip, or
+/// through the links of the next block that this peer writes.
 const MAX_HEADS: usize = 1000;
 
 #[derive(Debug)]
@@ -43,9 +43,9 @@ pub struct CrdtInbox {
 
 #[derive(Debug, Default)]
 struct Counts {
-    /// Messages that found the queue full.
+    /// Number of messages dropped because the queue was full.
     messages: AtomicU64,
-    /// Broadcasts of heads that cannot be read.
+    /// Number of head announcements that could not be decoded.
     unreadable: AtomicU64,
     /// Heads that the engine dropped.
     heads: AtomicU64,
@@ -97,7 +97,7 @@ impl CrdtInbox {
             Ok(Broadcast { heads }) => heads,
             Err(error) => {
                 let count = self.counts.unreadable.fetch_add(1, Ordering::Relaxed) + 1;
-                // Log only some of them, or a faulty peer fills the log.
+                // Log only at powers of two, so that a faulty peer cannot flood the log.
                 if count.is_power_of_two() {
                     tracing::warn!(
                         target: "crdt", %author, %error, count,
@@ -110,8 +110,8 @@ impl CrdtInbox {
         if self.send(CrdtMessage::Heads { author, heads }) { Verdict::Accept } else { Verdict::Ignore }
     }
 
-    /// Tells the worker to exchange heads with a trusted peer of ipfs-cluster-rs, now and after announcements.
-    /// Untrusted peers are not called, but may call this peer.
+    /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and
+    /// after announcing new heads. An untrusted peer can still start an exchange itself.
     pub fn on_peer_of_this_suite(&self, peer: PeerId) {
         if (self.trusted)(&peer) {
             self.send(CrdtMessage::PeerConnected(peer));
@@ -123,7 +123,7 @@ impl CrdtInbox {
         self.send(CrdtMessage::PeerDisconnected(peer));
     }
 
-    /// Tells the worker whether a peer is connected that can take only a few deltas a second.
+    /// Tells the worker whether any connected peer is slow (can process only a few deltas per second).
     pub fn on_slow_peers(&self, connected: bool) {
         self.send(CrdtMessage::SlowPeers(connected));
     }
@@ -138,7 +138,7 @@ impl CrdtInbox {
 
     fn send(&self, message: CrdtMessage) -> bool {
         let sent = self.queue.try_send(message);
-        // A closed queue does not count: the worker has stopped.
+        // Count a drop only if the queue is full. A closed queue just means that the worker has stopped.
         if let Err(mpsc::error::TrySendError::Full(_)) = &sent {
             self.counts.messages.fetch_add(1, Ordering::Relaxed);
         }
@@ -153,14 +153,14 @@ pub(crate) fn heads_payload(store: &dyn Datastore) -> Result<Vec<u8>, StoreError
     Ok(Broadcast { heads }.encode())
 }
 
-/// Puts the cluster's name before heads that are sent to a single peer. Peers of several clusters can call each other
-/// if the clusters share a secret, so the name shows which cluster the heads belong to. Broadcasts need no name: each
-/// cluster has a topic of its own.
+/// Prefixes `heads` with the cluster name, for sending directly to a peer. The name is needed because peers of
+/// different clusters can call each other if they share a secret. Broadcasts omit it, since each cluster has its own
+/// topic.
 pub(crate) fn to_cluster(name: &str, heads: &[u8]) -> Vec<u8> {
     [name.as_bytes(), &[0], heads].concat()
 }
 
-/// Removes the cluster's name again; `None` when it is the name of another cluster.
+/// Strips the prefix added by [`to_cluster`]; `None` if the payload is for another cluster.
 pub(crate) fn of_cluster<'a>(name: &str, payload: &'a [u8]) -> Option<&'a [u8]> {
     payload.strip_prefix(name.as_bytes())?.strip_prefix(&[0])
 }

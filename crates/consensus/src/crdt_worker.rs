@@ -27,13 +27,13 @@ use tokio_util::sync::CancellationToken;
 /// Pause before inputs are offered to the writer again after its queue was full.
 const OFFER_AGAIN: Duration = Duration::from_millis(10);
 
-/// Time between a broadcast of heads and the exchange of heads with single peers of ipfs-cluster-rs.
+/// Delay between broadcasting heads by gossip and also sending them directly to ipfs-cluster-rs peers.
 const EXCHANGE_DELAY: Duration = Duration::from_secs(1);
 
-/// How often the progress of walks is logged.
+/// How often to log progress while fetching the DAG.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What the worker needs.
+/// The parts needed to start a [`CrdtWorker`].
 pub struct CrdtParts {
     /// The writer of the pinset.
     pub pinset: Pinset<CrdtInput>,
@@ -43,7 +43,7 @@ pub struct CrdtParts {
     pub blocks: Arc<dyn Blocks>,
     /// Broadcasts heads; `None` for a follower, which writes nothing and so has no heads of its own to announce.
     pub gossip: Option<Arc<dyn Gossip>>,
-    /// Calls peers of ipfs-cluster-rs.
+    /// Calls ipfs-cluster-rs peers.
     pub rpc: Arc<dyn Rpc>,
     /// The ID of this peer.
     pub local: PeerId,
@@ -61,16 +61,17 @@ pub struct CrdtWorker {
     parts: CrdtParts,
     cluster_name: Arc<str>,
     fetch_limit: Duration,
-    /// Inputs for the writer, in order. They stay few, as the engine limits what is not committed yet.
+    /// Inputs waiting to be sent to the pinset's writer. The queue stays short, because the engine limits the amount of
+    /// uncommitted work.
     outbox: VecDeque<CrdtInput>,
-    /// Running requests to other peers. The engine limits the number of fetches, and [`Exchanges`] that of calls.
+    /// In-flight requests to other peers. The engine limits the block fetches, and [`Exchanges`] the head exchanges.
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
     exchanges: Exchanges,
-    /// When to exchange heads with single peers after an announcement.
+    /// When to start the next round of direct head exchanges with other peers.
     next_round: Option<Instant>,
-    /// Whether the store failed last time, so that the error is logged once only.
+    /// Whether the previous store access failed. Used to avoid logging the same failure repeatedly.
     was_failing: bool,
-    /// Whether walks were open when progress was last logged.
+    /// Whether blocks were still being fetched when progress was last logged.
     was_walking: bool,
 }
 
@@ -79,7 +80,7 @@ impl CrdtWorker {
     /// cancelled, the worker hands the remaining inputs to the writer, has it pack the pending operations, and ends.
     ///
     /// # Errors
-    /// When the system refuses a thread.
+    /// When the thread cannot be spawned.
     pub fn start(
         engine: CrdtEngine,
         parts: CrdtParts,
@@ -128,7 +129,8 @@ impl CrdtWorker {
                     }
                     if news.missed {
                         self.handle(EngineInput::CommitFailed);
-                        // Other peers have the merged blocks that the failure may have undone.
+                        // A failed commit may have lost merged blocks. Exchange heads now, to fetch those blocks from
+                        // other peers again.
                         self.exchanges.announced();
                         self.next_round = Some(Instant::now());
                     }
@@ -154,7 +156,7 @@ impl CrdtWorker {
         }
     }
 
-    /// Logs the progress of open walks, and once when all have ended.
+    /// Logs progress while the DAG is being fetched, and a final message when the fetch completes.
     fn log_progress(&mut self) {
         let read = self.parts.store.snapshot().and_then(|view| read_progress(&*view));
         // If the store cannot be read, `handle` logs the error.
@@ -205,10 +207,10 @@ impl CrdtWorker {
         }
     }
 
-    /// Sends our heads to the peers of ipfs-cluster-rs that are due. They reply with theirs.
+    /// Sends our heads to each peer that is due for an exchange. The peer replies with its own heads.
     fn exchange(&mut self) {
         while let Some(peer) = self.exchanges.next() {
-            // If the store cannot be read, there is nothing to send. The peer's heads still come when it calls us.
+            // Skip the exchange if our heads cannot be read. We still get the peer's heads when it calls us.
             let Ok(heads) = heads_payload(&*self.parts.store) else {
                 return self.exchanges.ended(&peer, false);
             };
@@ -267,8 +269,8 @@ impl CrdtWorker {
                         tracing::trace!(target: "crdt", heads = heads.len(), "announcing heads");
                         gossip.publish_heads(Broadcast { heads }.encode());
                         if let Some(head) = alone {
-                            // Send the block itself as well: it arrives before the gossip and saves peers of
-                            // ipfs-cluster-rs a request.
+                            // Send the block itself as well: it arrives before the gossip and saves ipfs-cluster-rs
+                            // peers a request.
                             self.parts.blocks.offer(head);
                         }
                         self.exchanges.announced();

@@ -1,4 +1,4 @@
-//! Targets of the fuzzer: they decode bytes from other peers. A panic here is a bug.
+//! Fuzz targets for the decoders of data from other peers. Any panic is a bug.
 
 use crate::{
     crdt::{Block, BlockId, Broadcast, Delta},
@@ -46,7 +46,7 @@ pub fn delta(bytes: &[u8]) {
     }
 }
 
-/// Decodes keys, values and block names as merging does, and checks that keys and names encode to the same text again.
+/// Decodes a delta's keys, values and block IDs as a merge would, and checks that the keys and IDs round-trip.
 fn look_at(delta: &Delta) {
     for element in &delta.elements {
         if let Ok(key) = PinKey::from_datastore_key(&element.key) {

@@ -9,7 +9,7 @@
 //! * [`Proposal`] is the change that an entry carries.
 //! * [`RaftNode`] is a running member. It calls other members through [`RaftCalls`](cluster_core::ports::RaftCalls).
 //!
-//! In this module, *the log* is Raft's log, not the lines for people.
+//! In this module, *the log* means Raft's log, not diagnostic output.
 
 mod apply_group;
 mod backend;
@@ -79,5 +79,5 @@ pub use waiters::Waiters;
 use cluster_core::Backoff;
 use std::time::Duration;
 
-/// Pauses between attempts while the store is busy with an export.
+/// Back-off for retrying writes while an export blocks the store.
 const BUSY: Backoff = Backoff { first: Duration::from_millis(5), max: Duration::from_millis(200) };

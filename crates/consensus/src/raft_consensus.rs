@@ -1,4 +1,4 @@
-//! The port `Consensus` for Raft.
+//! The Raft implementation of `Consensus`.
 
 use crate::raft::RaftNode;
 use cluster_core::{
@@ -17,7 +17,7 @@ pub struct RaftConsensus {
 }
 
 impl RaftConsensus {
-    /// Creates the port for a running member.
+    /// Wraps a running Raft node.
     pub fn new(node: Arc<RaftNode>) -> Self {
         Self { node }
     }
@@ -36,8 +36,8 @@ impl Consensus for RaftConsensus {
         let node = self.node.clone();
         Box::pin(async move {
             let mut submission = Box::pin(node.submit(operation));
-            // The first poll sends the change, so that the callers' order is kept. The rest runs in a task of its own,
-            // and goes on if the caller gives up.
+            // Poll once here to send the change, so that changes are sent in submission order. Then finish in a spawned
+            // task, which keeps running if the caller drops this future.
             match futures_util::poll!(submission.as_mut()) {
                 Poll::Ready(answer) => answer,
                 Poll::Pending => cluster_runtime::spawn(submission)

@@ -1,4 +1,4 @@
-//! The ports of a Raft member: changing the members, and answering the requests of other members.
+//! Implements the `core` traits for changing Raft membership and for answering other members' requests.
 
 use crate::{raft::RaftNode, raft_consensus::RaftConsensus};
 use cluster_core::{
@@ -12,8 +12,8 @@ use cluster_core::{
 };
 use std::time::Duration;
 
-/// How long a change of the members may take. A new peer may need longer to receive a large pinset. The peer goes on
-/// receiving after the timeout, and a later request makes it a voter.
+/// Timeout for a membership change. A new peer may need longer to receive a large pinset; the transfer then continues,
+/// and a later request promotes the peer to voter.
 const CHANGE_LIMIT: Duration = Duration::from_secs(30);
 
 impl Members for RaftConsensus {

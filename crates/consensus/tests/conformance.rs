@@ -1,4 +1,4 @@
-//! The suite of the `Consensus` port, for the Merkle-CRDT with immediate and with deferred packing.
+//! Runs the `Consensus` conformance suite against the Merkle-CRDT, with immediate and with deferred packing.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_consensus::{
@@ -19,7 +19,7 @@ use cluster_datastore::{FailMode, MemoryStore};
 use cluster_runtime::{Pinset, WorkerThread, start_pinset};
 use std::{sync::Arc, time::Duration};
 
-/// The Merkle-CRDT behind the writer's real thread.
+/// A harness that runs the Merkle-CRDT backend on a real pinset writer thread.
 struct Crdt {
     local: PeerId,
     packing: Packing,
@@ -98,7 +98,8 @@ impl Harness for Crdt {
 
     fn wait_until_writable(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            // Removing a pin that does not exist changes nothing. Once writes work, it is refused by the rules.
+            // Probe by removing a nonexistent pin. This changes nothing, and yields a normal rejection once the store
+            // is writable again.
             let probe = PinKey::from_bytes(&[1, 0x55, 0, 1, 255]).unwrap();
             let consensus = self.consensus();
             let working = async {
@@ -128,7 +129,7 @@ async fn the_merkle_crdt_keeps_every_case_while_it_defers_deltas() {
 /// Checks that the suite finds a backend that loses data.
 #[tokio::test]
 async fn a_backend_that_forgets_is_caught() {
-    /// Answers before anything is written, and offers a barrier that waits for nothing.
+    /// A deliberately broken backend: it loses all data in a power cut, and its read barrier does not wait.
     struct Liar(Crdt);
 
     impl Harness for Liar {

@@ -66,7 +66,7 @@ async fn changes_are_refused_while_the_store_is_exported_and_go_on_afterwards() 
         let refused = consensus.submit(pin(number)).await.unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::Busy, "{refused}");
         assert!(refused.to_string().contains("exported"), "{refused}");
-        // Longer than the first pause of a recovery.
+        // Sleep past the writer's first attempt to recover the store.
         tokio::time::sleep(Duration::from_millis(60)).await;
     }
     assert_eq!(effects.0.load(Ordering::SeqCst), 0, "nothing recovers before the export ends");

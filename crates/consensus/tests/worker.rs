@@ -1,4 +1,4 @@
-//! The worker of the Merkle-CRDT with the real thread of the pinset's writer: when pending operations become a delta.
+//! Tests when the CRDT worker packs pending operations into a delta, using a real pinset writer thread.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_consensus::{

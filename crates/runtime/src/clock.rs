@@ -19,8 +19,8 @@ pub fn now() -> UnixMillis {
     UnixMillis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Reads a clock that starts at the wall clock's time and never jumps. Use this clock for intervals: a timer based on
-/// the wall clock would wait too long if that clock is set back. Never store or send its times.
+/// Reads a monotonic clock that starts at the wall-clock time. Use it for intervals, since a wall-clock timer fires
+/// late if the clock is set back. Never persist its readings or send them to other peers.
 pub fn steady_now() -> UnixMillis {
     #[cfg(feature = "simulation")]
     if let Some(now) = crate::simulation::steady_now() {

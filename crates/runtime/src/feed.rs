@@ -1,5 +1,4 @@
-//! A bounded queue from the pinset's writer to a worker that follows its commits. The writer never waits for the
-//! worker.
+//! A bounded queue that notifies a worker of commits by the pinset's writer. Sending never blocks.
 
 use std::{
     sync::{
@@ -14,8 +13,8 @@ use tokio::{sync::mpsc, time::Instant};
 /// rows again.
 const QUEUE: usize = 256;
 
-/// Shortest time between two deliveries to a reader. Waking a thread costs as much as the work for one commit, so under
-/// load the reader gets several commits together. After a quiet time the next commit is delivered without delay.
+/// Minimum interval between deliveries to the reader. Waking a thread costs as much as processing a commit, so commits
+/// are batched under load. After an idle period, the next commit is delivered immediately.
 const PACE: Duration = Duration::from_millis(2);
 
 /// The writer's end of the queue.
@@ -33,12 +32,12 @@ pub struct Feed<T> {
     next_delivery: Instant,
 }
 
-/// What one delivery brings to the reader.
+/// A batch of items returned by [`Feed::next`].
 #[derive(Debug, PartialEq, Eq)]
 pub struct News<T> {
     /// The items pushed, in order.
     pub items: Vec<T>,
-    /// Whether the reader missed something. If so, it must read the store's rows again after handling `items`.
+    /// Whether updates were lost. If so, the reader must reload its state from the store after handling `items`.
     pub missed: bool,
 }
 
@@ -51,14 +50,14 @@ pub fn feed<T>() -> (FeedSender<T>, Feed<T>) {
 }
 
 impl<T> FeedSender<T> {
-    /// Queues an item. If the queue is full, the item is dropped, and the reader is told.
+    /// Queues an item. If the queue is full, drops the item and sets [`News::missed`] in the next delivery.
     pub fn push(&self, item: T) {
         if self.queue.try_send(Some(item)).is_err() {
             self.ask_to_reread();
         }
     }
 
-    /// Tells the reader to read the store's rows again.
+    /// Tells the reader to reload its state from the store, by setting [`News::missed`].
     pub fn ask_to_reread(&self) {
         self.missed.store(true, Ordering::Release);
         // Wake a waiting reader. If the queue is full, the reader is awake already.

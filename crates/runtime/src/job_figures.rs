@@ -15,7 +15,7 @@ pub struct JobFigures {
     pub name: &'static str,
     /// How many tasks of the job are running.
     pub running: u64,
-    /// How many rounds the job has completed; 0 for a job without rounds.
+    /// Number of iterations that a periodic job has completed; 0 for other jobs.
     pub rounds: u64,
     /// How long the completed rounds took in total.
     pub busy: Duration,
@@ -28,7 +28,7 @@ pub(crate) struct Figures {
     busy_micros: AtomicU64,
 }
 
-/// While this value exists, its task counts as running.
+/// A guard that counts a task as running until it is dropped.
 pub(crate) struct Running(Arc<Figures>);
 
 impl Drop for Running {

@@ -1,5 +1,5 @@
-//! What the synchronous state machines of `core` need in order to run, such as the thread of the pinset's writer,
-//! background tasks and clocks.
+//! Runtime support for the synchronous state machines in `core`: the pinset's writer thread, background tasks and
+//! clocks.
 
 mod clock;
 mod feed;

@@ -1,4 +1,4 @@
-//! Writes files so that a reader finds the whole new file or none of it, also after a power cut.
+//! Atomic file writes: readers never see a partly written file, even after a power cut.
 
 use std::{
     fs::{DirBuilder, File, Permissions},
@@ -38,7 +38,7 @@ impl NewFile {
         self.file.as_file_mut()
     }
 
-    /// Gives the file its final name and replaces an existing file. Once this returns, the file survives a power cut.
+    /// Renames the file to its final path, replacing any existing file. The file is durable once this returns.
     ///
     /// # Errors
     /// When the disk fails. An existing file is replaced only after the content of the new one is durable.

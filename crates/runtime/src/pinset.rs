@@ -20,10 +20,10 @@ use worker::{Watched, Worker};
 /// refused with [`SubmitError::Busy`].
 const QUEUE: usize = 8192;
 
-/// How long a submission waits for a place in the full queue.
+/// How long a submission waits for a free slot when the queue is full.
 const SUBMIT_WAIT: Duration = Duration::from_secs(5);
 
-/// The cause that a submitter gets if the queue stayed full for [`SUBMIT_WAIT`].
+/// The error message returned when the queue stays full for [`SUBMIT_WAIT`].
 const QUEUE_FULL: &str = "too many changes are waiting to be written: try again later";
 
 /// A handle on the writer: cheap to clone, usable from any task.
@@ -41,14 +41,14 @@ impl<I> Clone for Pinset<I> {
 }
 
 impl<I: Send + 'static> Pinset<I> {
-    /// Returns a channel with the number of the last batch written. Every batch changes it, so readers can wait for the
-    /// next one.
+    /// Returns a channel with the sequence number of the last batch written, so that callers can wait for the next
+    /// batch.
     pub fn batches(&self) -> watch::Receiver<u64> {
         self.batches.clone()
     }
 
-    /// Returns a counter of store failures. When the store is opened again after a failure, changes that readers have
-    /// already seen may be gone, because they were not flushed. The counter rises before that.
+    /// Returns a channel with the number of store failures. Reopening a failed store can lose unflushed changes that
+    /// readers have already seen, so the counter is incremented before the store is reopened.
     pub fn failures(&self) -> watch::Receiver<u64> {
         self.failures.clone()
     }
@@ -102,7 +102,7 @@ impl<I: Send + 'static> Pinset<I> {
         }
     }
 
-    /// Submits an input for the consensus backend without waiting for a place in the queue.
+    /// Submits an input to the consensus backend without waiting for queue capacity.
     ///
     /// # Errors
     /// If the queue is full, the input is returned, and the caller must submit it again later. If the writer has
@@ -114,16 +114,15 @@ impl<I: Send + 'static> Pinset<I> {
         }
     }
 
-    /// Submits an input for the consensus backend, and waits for a place in the queue.
+    /// Submits an input to the consensus backend, waiting if the queue is full.
     pub async fn backend(&self, input: I) {
         // If the writer has stopped, the input is dropped.
         let _ = self.queue.send(Command::Backend(input)).await;
     }
 
-    /// Carries out a group of inputs in one batch and returns their outcomes in the same order. When this returns, the
-    /// batch is visible to readers. It survives a power cut only after the next flush, which follows within 20 ms. So
-    /// use this only for changes that can be made again if a power cut loses them. Only a group that leads to unpins is
-    /// flushed at once.
+    /// Applies a group of inputs in one batch and returns their outcomes in order. On return, the batch is visible to
+    /// readers but not durable until the next flush, within 20 ms, so use this only for changes that can be replayed
+    /// after a power cut. As an exception, a group that causes unpins is flushed immediately.
     ///
     /// # Errors
     /// When the store fails or refuses writes.
@@ -145,7 +144,7 @@ impl<I: Send + 'static> Pinset<I> {
 /// all [`Pinset`] handles are dropped.
 ///
 /// # Errors
-/// When the system refuses a thread.
+/// When the thread cannot be spawned.
 pub fn start_pinset<B>(
     writer: Writer<B>,
     effects: Arc<dyn Effects<B::Output>>,

@@ -19,13 +19,13 @@ pub enum TaskGone {
 }
 
 impl TaskGone {
-    /// Says whether the task panicked.
+    /// Returns whether the task panicked.
     pub fn is_panic(&self) -> bool {
         matches!(self, Self::Tokio(error) if error.is_panic())
     }
 }
 
-/// The handle of a task. Awaiting it gives the task's result; dropping it lets the task run on.
+/// A handle to a spawned task. Awaiting it yields the task's result; dropping it detaches the task.
 #[derive(Debug)]
 pub struct Spawned<T>(Running<T>);
 

@@ -15,7 +15,7 @@ impl StopSignal {
     /// Installs the handlers. From now on these signals no longer end the process by themselves.
     ///
     /// # Errors
-    /// When the system refuses a signal handler.
+    /// When a signal handler cannot be installed.
     pub fn listen() -> std::io::Result<Self> {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,

@@ -1,12 +1,12 @@
-//! Background jobs in groups. Each job has a name, and says whether the peer can go on after it ended. A group stops
-//! all its jobs together and keeps statistics about each.
+//! Groups of named background jobs. A group stops its jobs together, keeps statistics on each, and reports when a job
+//! that the peer depends on has exited.
 
 use crate::job_figures::{Figures, JobFigures};
 use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// What follows if a task ends before its group is stopped.
+/// The action to take if a task exits before its [`Tasks`] group is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OnEnd {
     /// Nothing: the task is expected to end by itself.
@@ -15,16 +15,17 @@ pub enum OnEnd {
     Stop,
 }
 
-/// Work that is done in rounds, with pauses between them.
+/// A periodic background job. Each iteration is called a round.
 pub trait Rounds: Send + 'static {
     /// Does one round, and returns how long to wait before the next.
     ///
     /// # Cancel safety
-    /// When the group stops, a round is dropped at the point where it waits.
+    /// When the [`Tasks`] group stops, the future is dropped at its current `.await`.
     fn round(&mut self) -> impl Future<Output = Duration> + Send;
 }
 
-/// Returns how long to wait after a round: at least `shortest`, and so long that rounds take at most 1/20 of the time.
+/// Returns the pause after a job iteration that started at `began`: 20 times its duration, but at least `shortest`.
+/// This keeps the job busy for at most 5 % of the time.
 pub fn pause_after(began: std::time::Instant, shortest: Duration) -> Duration {
     (began.elapsed() * 20).max(shortest)
 }
@@ -79,7 +80,7 @@ impl Tasks {
         });
     }
 
-    /// Starts a task. When the group stops, the task is dropped at the point where it waits.
+    /// Spawns a task that is cancelled at its current `.await` when the group stops.
     pub fn run_until_stop(
         &self,
         name: &'static str,
@@ -125,7 +126,7 @@ impl Tasks {
         self.lock_figures().iter().map(|(name, figures)| figures.read(name)).collect()
     }
 
-    /// Tells every task to stop and waits for them, at most `limit`. Returns false if some still run.
+    /// Tells all tasks to stop, and waits up to `limit` for them to exit. Returns false on timeout.
     pub async fn stop(&self, limit: Duration) -> bool {
         self.stop.cancel();
         self.tracker.close();

@@ -1,4 +1,4 @@
-//! Gives a worker that reads or writes the store its own thread, with a Tokio runtime for its timers and requests.
+//! Runs a worker that blocks on the store in a dedicated thread, with its own Tokio runtime.
 
 use std::{future::Future, io, thread::JoinHandle};
 use tokio_util::sync::CancellationToken;
@@ -15,7 +15,7 @@ impl WorkerThread {
     /// Starts a thread named `name` that runs the future returned by `worker`.
     ///
     /// # Errors
-    /// When the system refuses a thread.
+    /// When the thread cannot be spawned.
     pub fn start<M, F>(name: &'static str, worker: M) -> io::Result<Self>
     where
         M: FnOnce() -> F + Send + 'static,
@@ -31,7 +31,7 @@ impl WorkerThread {
     /// Like [`WorkerThread::start`], for a worker that also uses the network. Waking such a worker costs a little more.
     ///
     /// # Errors
-    /// When the system refuses a thread.
+    /// When the thread cannot be spawned.
     pub fn start_with_io<M, F>(name: &'static str, worker: M) -> io::Result<Self>
     where
         M: FnOnce() -> F + Send + 'static,
@@ -50,8 +50,8 @@ impl WorkerThread {
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
             // The guard cancels `ended` when this thread ends, also after a panic.
             let _guard = guard;
-            // Run the worker as a spawned task. Waking the future of `block_on` itself would need a system call, even
-            // from this thread.
+            // Spawn the worker instead of passing it to `block_on` directly: waking a `block_on` future costs a system
+            // call, even from the same thread.
             if let Err(error) = runtime.block_on(runtime.spawn(worker()))
                 && error.is_panic()
             {
@@ -86,7 +86,7 @@ impl WorkerThread {
     /// Waits until the worker has ended. Returns false if it panicked.
     pub async fn wait(self) -> bool {
         self.ended.cancelled().await;
-        // The token is cancelled a moment before the thread itself ends.
+        // `join` can still block briefly, because `ended` is cancelled just before the thread exits.
         crate::blocking(|| self.join()).await.unwrap_or(false)
     }
 }

@@ -1,4 +1,4 @@
-//! Cases of operations that succeed.
+//! Test cases in which operations succeed.
 
 use super::{
     case::{Case, Violation},
@@ -75,8 +75,8 @@ pub(super) async fn update(case: &Case, harness: &mut impl Harness) -> Result<()
     let source = case.ok(consensus.submit(add(source)).await)?.pin;
     let operation = |number, name: &str, from: &PinKey| {
         let mut wish = pin(number, name);
-        // This must have no effect: an update takes only name and expiry from this pin, and everything else from the
-        // source.
+        // This metadata must be ignored: `PinUpdate` takes only the name and expiry from the new pin, and copies the
+        // other options from the pin `from`.
         wish.options.metadata.insert("colour".to_owned(), "red".to_owned());
         Operation::new(OperationKind::PinUpdate { pin: Box::new(wish), from: from.cid() })
     };

@@ -1,4 +1,4 @@
-//! Cases about decisions that depend on the order of operations.
+//! Test cases in which an operation's outcome depends on the operations before it.
 
 use super::{
     case::{Case, Violation},
@@ -39,7 +39,8 @@ pub(super) async fn preconditions(case: &Case, harness: &mut impl Harness) -> Re
 pub(super) async fn idempotency(case: &Case, harness: &mut impl Harness) -> Result<(), Violation> {
     let consensus = harness.consensus();
     let first = case.ok(consensus.submit(with_id(add(pin(1, "one")), "id")).await)?;
-    // The pin changes in between. The repetition must not undo that, and must return the first answer.
+    // Change the pin before retrying the first request. The retry must return the original result and must not undo
+    // this change.
     let other = case.ok(consensus.submit(add(pin(1, "two"))).await)?;
     let again = case.ok(consensus.submit(with_id(add(pin(1, "one")), "id")).await)?;
     case.ensure(again.repeated, "a repeated request is not marked as repeated")?;
@@ -52,7 +53,7 @@ pub(super) async fn idempotency(case: &Case, harness: &mut impl Harness) -> Resu
         let answer = consensus.submit(with_id(different, "id")).await;
         case.rejected(answer, &Rejection::RequestMismatch)?;
     }
-    // A refused request is not remembered: it may succeed later under its id.
+    // The ID of a rejected request is not recorded, so a retry with the same ID can succeed.
     let refused = consensus.submit(with_id(remove(3), "refused")).await;
     case.rejected(refused, &Rejection::NotPinned)?;
     case.ok(consensus.submit(add(pin(3, ""))).await)?;

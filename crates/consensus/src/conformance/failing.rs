@@ -1,4 +1,4 @@
-//! Cases of submissions whose outcome the caller does not learn.
+//! Test cases in which a caller submits a change but never learns whether it was applied.
 
 use super::{
     case::{Case, Violation},
@@ -8,7 +8,8 @@ use super::{
 use cluster_core::ports::consensus::{Operation, Precondition, RequestId, SubmitError};
 use std::task::{Context, Waker};
 
-/// After an unknown outcome, repeating the request with the same ID leaves the change applied exactly once.
+/// If a caller cannot tell whether its request was applied and retries with the same request ID, the change is applied
+/// exactly once.
 pub(super) async fn unknown<H: Harness>(case: &Case, make: &mut impl FnMut() -> H) -> Result<(), Violation> {
     for survives in [false, true] {
         let mut harness = make();
@@ -26,7 +27,7 @@ pub(super) async fn unknown<H: Harness>(case: &Case, make: &mut impl FnMut() -> 
         harness.wait_until_writable().await;
         let shown = harness.read(&pin(1, "").key()).is_some();
         case.ensure(shown == survives, "the change survived although it should be lost, or the reverse")?;
-        // If the first attempt was applied, the pin exists. The repetition must still not fail on `IfAbsent`.
+        // The retry must not fail its `IfAbsent` precondition, even if the first attempt already created the pin.
         let again = case.ok(harness.consensus().submit(operation).await)?;
         case.ensure(again.repeated == survives, "the answer is wrong about whether this is a repetition")?;
         case.ensure(harness.read(&again.pin.key()).is_some(), "the pin is missing after the repetition")?;
@@ -35,18 +36,18 @@ pub(super) async fn unknown<H: Harness>(case: &Case, make: &mut impl FnMut() -> 
     Ok(())
 }
 
-/// Dropping the future of a submission neither loses it nor applies it in part.
+/// Dropping the future returned by `submit` neither cancels the operation nor leaves it partly applied.
 pub(super) async fn dropped(case: &Case, harness: &mut impl Harness) -> Result<(), Violation> {
     let consensus = harness.consensus();
     {
         let mut submission = consensus.submit(add(pin(1, "dropped")));
-        // One poll hands the operation over. After that, the future is dropped.
+        // Poll once to pass the operation to the backend, then drop the future.
         let _ = submission.as_mut().poll(&mut Context::from_waker(Waker::noop()));
     }
-    // Operations are applied in order: when this one is done, the dropped one must be done too.
+    // Operations are applied in order, so once pin 2 is added, the dropped submission must have been applied too.
     case.ok(consensus.submit(add(pin(2, "after"))).await)?;
     case.ensure(harness.read(&pin(1, "").key()).is_some(), "a submission was undone by dropping its future")?;
-    // The operation of a future that is never polled need not be applied, but must not hold up later ones.
+    // A submission that is never polled need not be applied, but it must not block later submissions.
     drop(consensus.submit(add(pin(3, "unpolled"))));
     case.ok(consensus.submit(add(pin(4, "after"))).await)?;
     case.ensure(harness.read(&pin(4, "").key()).is_some(), "a later submission is lost")

@@ -1,4 +1,4 @@
-//! What the suite needs from a backend in addition to the port.
+//! The test hooks that a backend must provide in addition to the `Consensus` trait.
 
 use cluster_core::{
     Pin, PinKey,
@@ -20,7 +20,8 @@ pub trait Harness: Send {
     /// Cuts the power of all replicas and restarts them. Returns when they accept operations.
     fn power_cut(&mut self) -> BoxFuture<'_, ()>;
 
-    /// Makes the outcome of the next submission unknown. `survives` decides whether the operation is applied.
+    /// Injects a fault so that the next submission reports an unknown outcome. The operation is applied only if
+    /// `survives` is true.
     fn break_next(&mut self, survives: bool);
 
     /// Waits until the backend accepts operations again after [`Harness::break_next`].

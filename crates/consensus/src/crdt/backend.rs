@@ -1,4 +1,4 @@
-//! The part of the pinset's writer that belongs to the Merkle-CRDT.
+//! The Merkle-CRDT backend of the pinset's writer.
 
 use super::{
     BlockId, Causes, Mark,
@@ -33,47 +33,46 @@ pub enum Packing {
     Deferred,
 }
 
-/// What the worker hands to the backend.
+/// A command from the CRDT worker to [`CrdtBackend`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CrdtInput {
-    /// Fetch what is missing below merged blocks.
+    /// Repair the DAG by fetching the listed blocks.
     FetchMissing {
         /// Merged blocks whose bytes are gone or damaged.
         lost: Vec<BlockId>,
         /// Blocks that merged blocks link to, but that are neither merged nor being fetched.
         holes: Vec<BlockId>,
     },
-    /// Delete the [`Mark`] that an operator set, because it has taken effect.
+    /// Delete the operator's dirty or clean [`Mark`], which has now been acted on.
     ClearMark,
-    /// A block arrived: one that an open walk waits for, or a new head, which starts a walk.
+    /// Merge a fetched block: either a block that was recorded as missing, or a new head of another peer.
     Block {
-        /// The block's name.
+        /// The block's ID.
         id: BlockId,
-        /// The block's bytes, which hash to the name.
+        /// The encoded block, which hashes to `id`.
         bytes: Vec<u8>,
     },
     /// Put the pending operations into a delta.
     Pack,
-    /// Write a delta that links to these blocks again and repeats these removals. The delta changes nothing on this
-    /// peer, but lets Go peers repair their pinsets. A Go peer may have skipped a block: it fetches such a block only
-    /// when a new one links to it. A Go peer may have kept a removed pin: it checks the pin again only when the removal
-    /// is repeated.
+    /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
+    /// repairs the pinsets of Go peers: a Go peer fetches a block it skipped only when a new block links to it, and
+    /// rechecks a pin it failed to remove only when the removal is repeated.
     Republish(Causes),
     /// Change when operations are packed. After a change to [`Packing::Immediate`], pending ones are packed at once.
     SetPacking(Packing),
-    /// No more blocks arrive, although this peer has not yet fetched the whole DAG for the first time. Pack the pending
-    /// operations without waiting for the rest.
+    /// The initial fetch of the DAG has stalled. Pack the pending operations without waiting for it to finish.
     WalkStalled,
 }
 
-/// What the worker is to do once the batch is committed. Blocks that this peer wrote are durable then.
+/// An instruction or notification for the CRDT worker. It is delivered after the batch is committed, so any blocks that
+/// this peer created in the batch are already durable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CrdtOutput {
     /// Announce a new head.
     Announce(BlockId),
     /// Fetch these blocks.
     Fetch(Vec<BlockId>),
-    /// Operations are pending, or the last pending ones have just been packed.
+    /// Reports the number of pending operations. Also sent once when that number drops to zero.
     Waiting {
         /// How many operations wait for a delta.
         operations: u64,
@@ -92,15 +91,14 @@ pub struct CrdtBackend {
     configured: Packing,
     pub(super) walk_stalled: bool,
     pub(super) pack_now: bool,
-    /// Whether there are [`OpenRemovalRow`]s. Such a removal also applies to elements in blocks that are still to be
-    /// fetched.
+    /// Whether the store has any [`OpenRemovalRow`]s: removals that must also be applied to blocks not fetched yet.
     pub(super) open_removals: bool,
-    /// Blocks that the next delta links to again, and removals that it repeats.
+    /// Old blocks to link to and removals to repeat in the next delta; see [`CrdtInput::Republish`].
     pub(super) republish: Causes,
     /// Operations that the current batch accepted. They are packed before the batch is written.
     pub(super) open: BTreeMap<PinKey, PendingRow>,
-    /// Whether the last [`CrdtOutput::Waiting`] reported pending operations. If so, the worker must also hear when none
-    /// are left.
+    /// Whether the last [`CrdtOutput::Waiting`] had a non-zero count, in which case another must be sent when the count
+    /// drops to zero.
     reported_waiting: bool,
     /// Number of rows in [`Tree::Pending`].
     pub(super) pending_rows: u64,
@@ -109,11 +107,11 @@ pub struct CrdtBackend {
     pub(super) next_walk: u64,
     pub(super) max_priority: u64,
     pub(super) outputs: Vec<CrdtOutput>,
-    /// Whether the batch that [`Backend::seal`] completed last holds a block that this peer wrote. Such a batch must
-    /// not be visible before it is durable.
+    /// Whether the batch last passed to [`Backend::seal`] contains a block created by this peer. Such a batch must be
+    /// durable before readers can see it.
     pub(super) packed: bool,
-    /// Whether a walk ended in this batch. If so, the batch is written without delay, because readers and events wait
-    /// for it.
+    /// Whether this batch completes a walk (the fetch of a head and its ancestors). Such a batch is written
+    /// immediately, so that reads and event streams are not delayed.
     pub(super) urgent: bool,
 }
 
@@ -145,9 +143,8 @@ impl CrdtBackend {
         self.configured == Packing::Deferred || self.is_held()
     }
 
-    /// Returns whether operations wait until this peer has fetched the DAG for the first time. Before that, this peer
-    /// does not know the greatest priority, which a new delta must exceed. Nor does it know all elements that a removal
-    /// must cover.
+    /// Returns whether packing is on hold until the initial fetch of the DAG completes. Until then, this peer knows
+    /// neither the highest priority, which a new delta must exceed, nor all the elements that a removal must tombstone.
     pub(super) fn is_held(&self) -> bool {
         !self.walk_stalled && self.walks.values().any(|walk| walk.first)
     }
@@ -162,7 +159,7 @@ impl CrdtBackend {
         self.head_heights.values().copied().max().unwrap_or(0)
     }
 
-    /// Returns how many heads of other peers are being fetched with the blocks below them.
+    /// Returns the number of walks in progress. Each walk fetches another peer's head and its missing ancestors.
     pub fn open_walks(&self) -> usize {
         self.walks.len()
     }

@@ -7,15 +7,14 @@ use prost::{
     encoding::{decode_varint, encode_varint},
 };
 
-/// Largest delta that this peer writes, in bytes. What does not fit goes into another delta.
+/// Maximum size in bytes of a delta written by this peer. Operations that do not fit go into another delta.
 pub const MAX_DELTA: usize = 1024 * 1024;
 
-/// Greatest priority that is accepted. Each new delta needs a greater priority than all before it. If a peer could
-/// forge one near the maximum of `u64`, none would be left for later deltas. Honest peers count up by one and never
-/// reach this limit.
+/// Maximum priority accepted in a delta. Each new delta needs a higher priority than all earlier deltas, so a forged
+/// priority near `u64::MAX` would block further writes. Honest peers increment by one and never reach this limit.
 pub const MAX_PRIORITY: u64 = 1 << 62;
 
-/// Largest block that is accepted, in bytes. The messages that carry blocks cannot be larger either.
+/// Maximum accepted block size in bytes. The network messages that carry blocks have the same limit.
 pub const MAX_BLOCK: usize = 4 * 1024 * 1024;
 
 /// A pin that a block adds.
@@ -24,7 +23,7 @@ pub struct Element {
     /// Key of the pin (`/` and base32).
     #[prost(string, tag = "1")]
     pub key: String,
-    /// Stored form of the pin.
+    /// The encoded pin.
     #[prost(bytes = "vec", tag = "3")]
     pub value: Vec<u8>,
 }
@@ -35,7 +34,7 @@ pub struct Tombstone {
     /// Key of the pin (`/` and base32).
     #[prost(string, tag = "1")]
     pub key: String,
-    /// Name of the block that added the element (`/` and base32 multihash).
+    /// ID of the block that added the element (`/` and base32 multihash).
     #[prost(string, tag = "2")]
     pub id: String,
 }
@@ -68,7 +67,7 @@ pub struct Block {
     pub delta: Delta,
 }
 
-/// Why bytes are not a block of the DAG.
+/// An error from decoding a DAG block.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BlockError {
     /// The block is too large.

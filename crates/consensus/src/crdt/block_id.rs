@@ -1,4 +1,4 @@
-//! The name of a DAG block.
+//! The ID of a DAG block.
 
 use cid::Cid;
 use multihash::Multihash;
@@ -8,7 +8,7 @@ use multihash::Multihash;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BlockId(pub [u8; 32]);
 
-/// A CID or text does not name a block of the DAG.
+/// The error returned when a CID or string is not a valid block ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the block ID is not the CID of a dag-pb block with a sha2-256 hash")]
 pub struct BlockIdError;
@@ -17,12 +17,12 @@ const DAG_PB: u64 = 0x70;
 const SHA2_256: u64 = 0x12;
 
 impl BlockId {
-    /// Names a block by its bytes.
+    /// Computes a block's ID by hashing its bytes.
     pub fn of(bytes: &[u8]) -> Self {
         Self(<sha2::Sha256 as sha2::Digest>::digest(bytes).into())
     }
 
-    /// Reads a name from the 32 bytes that the keys of rows hold; `None` for any other length.
+    /// Reads a block ID as it is stored in row keys; `None` unless `bytes` is 32 bytes long.
     pub fn from_slice(bytes: &[u8]) -> Option<Self> {
         bytes.try_into().ok().map(Self)
     }
@@ -39,7 +39,7 @@ impl BlockId {
         Self::from_slice(hash.digest()).ok_or(BlockIdError)
     }
 
-    /// Returns the name as a CID, the form that people and other peers see.
+    /// Returns the ID as a CID, the form shown to users and sent to other peers.
     pub fn cid(&self) -> Cid {
         // Never fails, as 32 bytes fit into a 64-byte multihash.
         Multihash::<64>::wrap(SHA2_256, &self.0).map(|hash| Cid::new_v1(DAG_PB, hash)).unwrap_or_default()
@@ -56,7 +56,7 @@ impl BlockId {
     /// Reads a binary CID.
     ///
     /// # Errors
-    /// When it does not name a block of the DAG.
+    /// When `bytes` is not a dag-pb CIDv1 with a sha2-256 hash.
     pub fn from_cid_bytes(bytes: &[u8]) -> Result<Self, BlockIdError> {
         match bytes.strip_prefix(&[0x01, DAG_PB as u8, SHA2_256 as u8, 32]) {
             Some(digest) => Self::from_slice(digest).ok_or(BlockIdError),
@@ -64,8 +64,8 @@ impl BlockId {
         }
     }
 
-    /// Returns the text by which a tombstone names this block: a slash and the base32 multihash. Go peers ignore a name
-    /// without the slash, and keep showing the removed pin.
+    /// Formats the ID as tombstones store it: a slash followed by the base32 multihash. Without the slash, Go peers
+    /// would ignore the tombstone and keep the removed pin.
     pub fn to_datastore_key(&self) -> String {
         let mut multihash = [0; 34];
         multihash[..2].copy_from_slice(&[SHA2_256 as u8, 32]);
@@ -76,7 +76,7 @@ impl BlockId {
     /// Reads the ID that a tombstone carries.
     ///
     /// # Errors
-    /// When the text is malformed. Such a tombstone removes nothing, also on Go peers.
+    /// When `text` is malformed. Both this peer and Go peers ignore a tombstone with a malformed ID.
     pub fn from_datastore_key(text: &str) -> Result<Self, BlockIdError> {
         let encoded = text.strip_prefix('/').ok_or(BlockIdError)?;
         let bytes = data_encoding::BASE32_NOPAD.decode(encoded.as_bytes()).map_err(|_| BlockIdError)?;
@@ -103,7 +103,7 @@ impl std::fmt::Display for BlockId {
 mod tests {
     use super::*;
 
-    /// Go peers compare the texts, so with any other spelling a tombstone removes nothing there.
+    /// Go peers compare block IDs as strings, so they ignore a tombstone whose ID is not canonically encoded.
     #[test]
     fn a_tombstone_id_has_one_spelling_only() {
         let id = BlockId([0xa7; 32]);
@@ -112,7 +112,7 @@ mod tests {
         assert!(text.starts_with("/CIQ"), "{text}");
         assert!(text[1..].bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'2'..=b'7')), "{text}");
         assert_eq!(BlockId::from_datastore_key(&text), Ok(id));
-        // 34 bytes leave the last three bits of the last letter unused; they are zero.
+        // In the base32 encoding of 34 bytes, the last character ends in three padding bits, which must be zero.
         let (rest, last) = text.split_at(55);
         assert_eq!(last, "Y");
         for other in [

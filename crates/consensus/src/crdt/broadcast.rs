@@ -20,17 +20,17 @@ struct BroadcastMessage {
 /// The heads that a peer announces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Broadcast {
-    /// The announced heads. Heads of a DAG with a name are left out, as they belong to another pinset.
+    /// The announced heads, excluding any with a non-empty `dag_name`, which belong to another pinset.
     pub heads: Vec<BlockId>,
 }
 
-/// Why a payload is not a broadcast of heads.
+/// An error from decoding a [`Broadcast`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BroadcastError {
     /// The bytes are not a protobuf of heads.
     #[error("the message is not a list of heads")]
     Protobuf(#[from] prost::DecodeError),
-    /// A head does not name a block of the DAG. The whole list is refused then, as Go peers do.
+    /// A head is not a valid block ID. Like Go peers, this peer then rejects the whole message.
     #[error("an announced head is not a dag-pb CID with a sha2-256 hash")]
     Head,
 }

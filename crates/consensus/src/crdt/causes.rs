@@ -1,5 +1,4 @@
-//! Finds what to publish again so that Go peers can repair given pins: the blocks that added them, and the removals of
-//! their earlier elements.
+//! Finds the blocks and tombstones to republish when a Go peer has missed changes to some pins.
 
 use super::{BlockId, rows::ElementRow};
 use cluster_core::{
@@ -8,12 +7,12 @@ use cluster_core::{
 };
 use std::collections::BTreeSet;
 
-/// Maximum number of live elements, and of tombstones, that are read for one key. Adding a pin again removes none of
-/// its earlier elements, so there can be more; those are left out.
+/// Maximum number of live elements read per pin; the same limit applies to tombstones. Re-adding a pin keeps its
+/// earlier elements, so a pin can exceed the limit. The excess is ignored.
 const MAX_ELEMENTS: usize = 1024;
 
-/// The causes of the current state of some pins: the blocks that added them, and the removals of their earlier
-/// elements.
+/// The history needed to reproduce the current state of some pins: the blocks that added them and the tombstones for
+/// their earlier versions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Causes {
     /// The blocks that added the current values of the pins.
@@ -23,8 +22,8 @@ pub struct Causes {
 }
 
 impl Causes {
-    /// Finds the causes of `pins`. Skips the remaining pins once there are `limit` causes or more. A pin whose add is
-    /// still pending has no cause yet.
+    /// Collects the blocks and tombstones for `pins`, skipping the remaining pins once at least `limit` are collected.
+    /// An add that is not yet packed into a block contributes nothing.
     ///
     /// # Errors
     /// When the store fails.
@@ -39,7 +38,7 @@ impl Causes {
                 rows.retain(|(key, _)| ElementRow::pin_of(key).as_ref() == Some(pin));
                 Ok(rows)
             };
-            // Only the winning element has no value of its own: the pin's row holds the value.
+            // The winning element is the one with `value: None`, because its value is stored in `Tree::Pins` instead.
             let wins = |row: &[u8]| ElementRow::decode(row).is_some_and(|row| row.value.is_none());
             let live = rows_of(Tree::Elements)?;
             let winners = live.iter().filter(|(_, row)| wins(row));

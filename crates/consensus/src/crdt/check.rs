@@ -1,7 +1,6 @@
 //! Checks the rows of the Merkle-CRDT against each other and against the blocks.
 //!
-//! The check works out by itself which element of a key becomes the pin. It does not call the merging code for that, so
-//! it finds mistakes in that code as well.
+//! The check computes each key's winning element independently of the merge code, so it also catches merge bugs.
 
 mod graph;
 mod published;
@@ -13,7 +12,7 @@ use cluster_core::{
 };
 use std::collections::BTreeMap;
 
-/// Rows read at a time.
+/// Number of rows read at a time.
 const PAGE: usize = 1024;
 
 /// Checks the rows of the Merkle-CRDT. Nothing may write to the store meanwhile. The memory needed depends on the

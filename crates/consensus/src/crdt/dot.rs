@@ -4,20 +4,20 @@ use super::{Block, BlockId, rows::decode_height};
 use cluster_core::ports::datastore::{Cursor, Snapshot, StoreError, Tree};
 use std::fmt::Write;
 
-/// Blocks read at a time. Few, as each may take megabytes.
+/// Number of blocks read at a time. Few, as each may take megabytes.
 const BLOCKS: usize = 16;
 
-/// Heads read at a time.
+/// Number of heads read at a time.
 const HEADS: usize = 1024;
 
-/// A block's label shows this many letters from the end of its name.
+/// Number of trailing characters of a block's CID shown in its label.
 const SHORT: usize = 4;
 
-/// Draws the heads and every stored block, and passes the drawing to `print` piece by piece. Blocks come in the order
-/// of their rows, not from the heads down: that would need a list of all blocks drawn so far.
+/// Renders the heads and all stored blocks, streaming the output to `print`. Blocks appear in key order, because
+/// traversing from the heads would require keeping a set of all visited blocks.
 ///
 /// # Errors
-/// When the store fails, and whatever `print` fails with.
+/// When the store or `print` fails.
 pub fn draw<E: From<StoreError>>(
     view: &dyn Snapshot,
     mut print: impl FnMut(&str) -> Result<(), E>,

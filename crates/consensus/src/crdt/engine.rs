@@ -11,7 +11,7 @@
 //! 2. The block arrives and waits in `arrived` until the writer has room; the blocks that it links to are requested at
 //!    once. [`EngineOutput::Stage`] hands it to the writer.
 //! 3. The writer merges it and reports in [`EngineInput::Committed`] which blocks are missing below it.
-//! 4. `wants` requests those, some at a time. There can be too many to hold in memory, so their names are rows of the
+//! 4. `wants` requests those, some at a time. There can be too many to hold in memory, so their IDs are rows of the
 //!    store: the *frontier* ([`Tree::Frontier`]).
 
 mod announcer;
@@ -43,8 +43,7 @@ use rebroadcast::Rebroadcast;
 use std::{collections::VecDeque, time::Duration};
 use wants::Wants;
 
-/// Maximum number of bytes of blocks that are handed to the writer and not committed yet. Further blocks wait in
-/// `arrived`.
+/// Maximum total size of the uncommitted blocks handed to the pinset's writer. Further blocks wait in `arrived`.
 const STAGE_BYTES: usize = 1024 * 1024;
 
 /// While the blocks in `arrived` have more bytes than this, the engine requests no further blocks.
@@ -56,8 +55,7 @@ const MAX_HEADS: usize = 1024;
 /// An event that the worker reports.
 #[derive(Debug)]
 pub enum EngineInput {
-    /// The process starts. The store may hold pending operations and open walks (unfinished fetches) of an earlier
-    /// process.
+    /// The peer is starting. The store may hold pending operations and unfinished fetches from before the restart.
     Start {
         /// A random number, so that peers that start together do not broadcast together.
         random: u64,
@@ -69,7 +67,7 @@ pub enum EngineInput {
         /// The announced heads, known to this peer or not.
         heads: Vec<BlockId>,
     },
-    /// Whether a slow peer is connected: one that can take only a few deltas a second.
+    /// Whether any connected peer is slow, meaning that it can process only a few deltas per second.
     SlowPeers(bool),
     /// A peer sent a block.
     BlockReceived {
@@ -82,7 +80,8 @@ pub enum EngineInput {
     FetchFailed(BlockId),
     /// The writer committed a batch durably. These are the outputs of its backend.
     Committed(Vec<CrdtOutput>),
-    /// A batch failed, or the worker missed its outputs. The blocks handed to the writer may be stored or lost.
+    /// A commit failed, or its outputs never reached the worker. The blocks handed to the pinset's writer may or may
+    /// not have been stored.
     CommitFailed,
     /// The [`deadline`](CrdtEngine::deadline) has come.
     Tick {
@@ -91,7 +90,7 @@ pub enum EngineInput {
     },
 }
 
-/// What the worker is to do.
+/// An action for the CRDT worker to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EngineOutput {
     /// Hand this input to the writer.
@@ -128,8 +127,8 @@ pub struct CrdtEngine {
     arrived_bytes: usize,
     /// Blocks handed to the writer and not committed yet, with their sizes.
     staged: VecDeque<(BlockId, usize)>,
-    /// When the writer last finished a block, or when this peer began to fetch missing blocks. Shows whether the first
-    /// fetch of the DAG has stalled.
+    /// When the pinset's writer last finished processing a block, or when fetching began. Used to detect that the
+    /// initial fetch of the DAG has stalled.
     last_progress: UnixMillis,
 }
 
@@ -157,7 +156,7 @@ impl CrdtEngine {
         if self.config.batching.is_some() { Packing::Deferred } else { Packing::Immediate }
     }
 
-    /// Returns when [`EngineInput::Tick`] must come at the latest.
+    /// Returns the time by which the worker must send the next [`EngineInput::Tick`].
     pub fn deadline(&self) -> UnixMillis {
         let times = [
             Some(self.rebroadcast.deadline()),
@@ -180,7 +179,7 @@ impl CrdtEngine {
         self.heard.dropped()
     }
 
-    /// Handles an input and returns what to do.
+    /// Handles an input and returns the actions to perform.
     ///
     /// # Errors
     /// When the store fails. Do not repeat the input: the engine may have handled it in part.
@@ -214,7 +213,7 @@ impl CrdtEngine {
                 for (head, author) in self.wants.on_commit_failed() {
                     self.heard.add(author, head);
                 }
-                // Count the pending operations again: a batch whose outputs were missed may have changed their number.
+                // Reread the number of pending operations, since the batch may have been committed after all.
                 self.packer.on_start(now, view)?;
             }
             EngineInput::Tick { random } => {
@@ -297,8 +296,8 @@ impl CrdtEngine {
         let from = self.wants.on_arrived(id, author);
         self.arrived_bytes += bytes.len();
         self.arrived.push_back((id, bytes));
-        // Request the linked blocks now, not after the commit. Otherwise a chain would wait for a commit at every
-        // block.
+        // Prefetch the linked blocks before this block is committed. Otherwise, fetching a chain would wait for one
+        // commit per block.
         for link in block.map(|block| block.links).unwrap_or_default() {
             if self.may_fill()
                 && !self.heard.contains(&link)
@@ -339,8 +338,8 @@ impl CrdtEngine {
         self.packer.on_committed(announced.is_some(), waiting, least, now);
     }
 
-    /// Hands arrived blocks to the writer while all that it has not committed yet fit into [`STAGE_BYTES`]. A larger
-    /// block goes alone.
+    /// Hands received blocks to the pinset's writer, keeping the uncommitted total within [`STAGE_BYTES`]. A block
+    /// larger than that limit is handed over on its own.
     fn stage_blocks(&mut self, outputs: &mut Vec<EngineOutput>) {
         let mut with_writer: usize = self.staged.iter().map(|(_, size)| size).sum();
         while let Some((_, bytes)) = self.arrived.front()

@@ -16,24 +16,24 @@ use cluster_core::{
     },
 };
 
-/// Rows read at a time.
+/// Number of rows read at a time.
 const PAGE: usize = 1024;
 
-/// How far this peer is with fetching missing blocks.
+/// This peer's progress in fetching missing blocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct WalkProgress {
     /// Number of open walks. Each fetches one head of another peer and the blocks below it.
     pub walks: u64,
     /// Number of merged blocks.
     pub merged: u64,
-    /// Blocks that are known to be missing. There may be more below them.
+    /// Number of blocks known to be missing. Their ancestors may be missing too, but are not counted.
     pub missing: u64,
-    /// The greatest priority of a merged block. Priorities grow from block to block, so the whole DAG has about this
-    /// many blocks, or more.
+    /// The highest priority of any merged block. A block's priority is its height, so this is a rough lower bound on
+    /// the number of blocks in the DAG.
     pub priority: u64,
 }
 
-/// Reads how far this peer is with fetching missing blocks.
+/// Reads this peer's progress in fetching missing blocks.
 ///
 /// # Errors
 /// When the store fails.

@@ -9,7 +9,7 @@ use cluster_core::{
 const VERSION: u8 = 1;
 const KEY: &[u8] = b"crdt/mark";
 
-/// What an operator said about the DAG. It is stored until it has taken effect.
+/// A flag that an operator sets to force or skip the startup scan for missing blocks. It is deleted once acted on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
     /// Blocks may be missing. The next start scans for them, even if `repair_interval` turns scans off. Scans repeat,

@@ -27,7 +27,7 @@ struct Found {
     priority: u64,
 }
 
-/// What one delta does to one key.
+/// A delta's changes to a single pin.
 #[derive(Default)]
 struct KeyChange<'a> {
     tombstones: Vec<BlockId>,
@@ -35,8 +35,8 @@ struct KeyChange<'a> {
 }
 
 impl CrdtBackend {
-    /// Merges a fetched block unless it is merged already, stores its bytes, and records which of the blocks that it
-    /// links to are missing.
+    /// Stores and merges a fetched block, unless it is already merged. Linked blocks that this peer lacks are recorded
+    /// as missing.
     pub(super) fn take_block(
         &mut self,
         mutation: &mut Mutation<'_>,
@@ -47,7 +47,7 @@ impl CrdtBackend {
         if mutation.staged.has(Tree::Merged, &id.0)? {
             return Ok(());
         }
-        // The engine has checked that the bytes are a block. If they are not after all, they are ignored.
+        // Decoding should not fail, because the engine has already validated the block.
         let Ok(block) = Block::decode(&bytes) else { return Ok(()) };
         let Some(walk) = self.step_walk(mutation.staged, id, &block.links)? else { return Ok(()) };
         let priority = block.delta.priority;
@@ -55,7 +55,7 @@ impl CrdtBackend {
         mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
         mutation.counters.add(Counter::Merged, 1);
         self.put_max_priority(mutation.staged, priority);
-        // Skip the delta of a named DAG, as it belongs to another pinset. The block itself is still part of this DAG.
+        // A delta with a `dag_name` belongs to another pinset, so skip it. Its block still remains part of this DAG.
         if block.delta.dag_name.is_empty() {
             self.merge_delta(mutation, id, walk, &block.delta)?;
         }
@@ -71,7 +71,7 @@ impl CrdtBackend {
     ) -> Result<(), StoreError> {
         let mut changes: BTreeMap<PinKey, KeyChange<'_>> = BTreeMap::new();
         for tombstone in &delta.tombstones {
-            // A tombstone with a malformed key or block name removes nothing, also on Go peers.
+            // Like Go peers, ignore a tombstone with a malformed key or block ID.
             let names =
                 (PinKey::from_datastore_key(&tombstone.key), BlockId::from_datastore_key(&tombstone.id));
             if let (Ok(key), Ok(block)) = names {
@@ -80,7 +80,8 @@ impl CrdtBackend {
         }
         for element in &delta.elements {
             if let Ok(key) = PinKey::from_datastore_key(&element.key) {
-                // If a delta repeats a key, the greatest value wins, in whatever order they come.
+                // If a delta has several elements for one key, the bytewise greatest value wins, regardless of their
+                // order.
                 let greatest = &mut changes.entry(key).or_default().element;
                 *greatest = (*greatest).max(Some(&element.value));
             }
@@ -91,9 +92,8 @@ impl CrdtBackend {
         Ok(())
     }
 
-    /// Extends a removal to an element that was found only now, while this peer fetches the DAG for the first time.
-    /// When the peer accepted the removal, it knew a head above the element, and a removal covers everything below the
-    /// known heads.
+    /// Applies an earlier unpin to an element just found by the initial fetch of the DAG. An unpin covers all ancestors
+    /// of the heads known when it was accepted, including ancestors that had not been fetched yet.
     fn extend_removal(
         &mut self,
         staged: &mut Staged,
@@ -145,8 +145,8 @@ impl CrdtBackend {
             (None, None) => Vec::new(),
             _ => elements(mutation.staged, key)?,
         };
-        // The pin's row holds the value of the winning element, whose own row has none. While an add is pending, the
-        // pin's row holds the new value, and every element has its own.
+        // The winning element has `value: None`, because its value is stored in `Tree::Pins`. While an add is pending,
+        // `Tree::Pins` holds the pending value instead, and no element has `value: None`.
         let winner = live.iter().position(|(_, row)| row.value.is_none());
         if let (Some(winner), Some(before)) = (winner, &before) {
             live[winner].1.value = Some(before.value().to_vec());
@@ -193,7 +193,7 @@ impl CrdtBackend {
         }
         let best = register.winner().map(|(value, block)| (value.to_vec(), block));
 
-        // Each value is stored once: the winner's in the pin's row, all others in the row of their element.
+        // Store each value only once: the winning element's in `Tree::Pins`, the others in `Tree::Elements`.
         let best_block = best.as_ref().map(|(_, block)| *block);
         for (block, row) in &mut live {
             let is_best = Some(*block) == best_block;

@@ -15,11 +15,11 @@ use std::collections::BTreeSet;
 /// Maximum number of pending rows read for one delta.
 const PENDING_PAGE: usize = 4096;
 
-/// Upper limit for the bytes that an element takes in a delta besides its key and value, or a tombstone besides its key
-/// and block name. It is large enough to cover the priority of the delta, too.
+/// Upper bound on the encoding overhead of one element or tombstone in a delta, in bytes. Includes room for the delta's
+/// `priority` field.
 const ENTRY_OVERHEAD: usize = 24;
 
-/// A delta in preparation, and what is needed to update the store when it is written.
+/// A delta under construction, plus the data needed to update the store when it is written.
 #[derive(Default)]
 struct Draft {
     delta: Delta,
@@ -28,7 +28,7 @@ struct Draft {
     added: Vec<PinKey>,
     /// Removed elements: the pin, and the block that had added it.
     removed: Vec<(PinKey, BlockId)>,
-    /// Blocks to link to besides the heads, because they are published again.
+    /// Old blocks being republished. The new block links to them in addition to the heads.
     links: BTreeSet<BlockId>,
 }
 
@@ -53,7 +53,7 @@ impl Draft {
         self.removed.push((key.clone(), block));
     }
 
-    /// Adds a tombstone to the delta only. [`Draft::remove`] also has the rows in the store updated.
+    /// Adds a tombstone to the delta. Unlike [`Draft::remove`], this leaves the store's rows unchanged.
     fn repeat_removal(&mut self, key: &PinKey, block: BlockId) {
         let tombstone = Tombstone { key: key.to_datastore_key(), id: block.to_datastore_key() };
         self.size += tombstone.key.len() + tombstone.id.len() + ENTRY_OVERHEAD;
@@ -61,7 +61,7 @@ impl Draft {
     }
 }
 
-/// Upper limit for the bytes of a removal in a delta.
+/// Returns an upper bound on the encoded size of a tombstone for `key`.
 fn removal_size(key: &PinKey) -> usize {
     2 * key.as_bytes().len() + 2 * 34 + ENTRY_OVERHEAD
 }
@@ -90,8 +90,8 @@ impl CrdtBackend {
                 }
             }
         }
-        // Publish again only once the DAG has been fetched for the first time: a new delta needs a priority above all
-        // others, and those are unknown until then.
+        // Republish only after the initial fetch of the DAG: a new delta must exceed the highest priority in the DAG,
+        // which is unknown until then.
         if !self.is_held() {
             let Causes { blocks, removed } = std::mem::take(&mut self.republish);
             for (key, block) in removed {
@@ -104,7 +104,7 @@ impl CrdtBackend {
         Ok(())
     }
 
-    /// Writes the draft and starts another one if `more` bytes do not fit.
+    /// If `draft` has no room for `more` additional bytes, writes it as a block and returns an empty draft.
     fn make_room(&mut self, mutation: &mut Mutation<'_>, draft: Draft, more: usize) -> Draft {
         if draft.fits(more) {
             return draft;

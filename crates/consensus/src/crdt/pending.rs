@@ -19,7 +19,7 @@ pub(super) fn elements(staged: &Staged, key: &PinKey) -> Result<Vec<(BlockId, El
     Ok(rows.into_iter().filter_map(decode).collect())
 }
 
-/// Moves a value from the pin's row back into the row of its element, before another value takes its place.
+/// Saves a pin's current value in the winning element's row, before the value in `Tree::Pins` is overwritten.
 pub(super) fn park_value(
     staged: &mut Staged,
     key: &PinKey,
@@ -103,7 +103,7 @@ impl CrdtBackend {
         };
         if value.is_some() {
             match (&waiting, previous) {
-                // The old value was never published, so no element needs it.
+                // Nothing to save: there is no previous value, or it was never published in a block.
                 (Some(PendingRow::Add { .. }), _) | (_, None) => {}
                 (Some(PendingRow::Remove { .. }) | None, Some(previous)) => {
                     let mut elements = elements(mutation.staged, key)?;
@@ -123,8 +123,8 @@ impl CrdtBackend {
             observed.pop();
         }
         let row = (!observed.is_empty()).then(|| {
-            // The roots of open walks were announced before this removal. So it also covers what these walks find
-            // later.
+            // Include the heads whose ancestors are still being fetched. They were announced before this removal, so it
+            // must also cover the elements found below them later.
             let roots = self.walks.values().filter_map(|walk| walk.root);
             let mut heads: Vec<BlockId> = self.heads().into_iter().chain(roots).collect();
             heads.sort_unstable();

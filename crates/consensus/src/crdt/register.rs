@@ -13,13 +13,13 @@ use std::convert::Infallible;
 pub struct Entry {
     /// Priority of the block.
     pub priority: u64,
-    /// Stored form of the pin.
+    /// The encoded pin.
     pub value: Vec<u8>,
     /// Block that added the element.
     pub block: BlockId,
 }
 
-/// Keeps the greatest entry offered.
+/// Tracks the winning (greatest) [`Entry`] among those passed to [`Register::offer`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Register(Option<Entry>);
 

@@ -8,12 +8,12 @@ use cluster_core::{
 
 const VERSION: u8 = 1;
 
-/// A live element: the pin that one block added under one key.
+/// A live CRDT element: a version of a pin that a block added and no tombstone has removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ElementRow {
     /// The priority of the block that added the element.
     pub priority: u64,
-    /// The stored form of the pin; `None` while this element wins, as the pin's row then holds the value.
+    /// The encoded pin; `None` for a key's winning element, whose value is stored in `Tree::Pins` instead.
     pub value: Option<Vec<u8>>,
 }
 
@@ -23,12 +23,12 @@ impl ElementRow {
         [key.as_bytes(), &block.0].concat()
     }
 
-    /// Returns the block that a row's key names.
+    /// Extracts the block ID from a row key.
     pub fn block_of(row_key: &[u8]) -> Option<BlockId> {
         BlockId::from_slice(row_key.get(row_key.len().checked_sub(32)?..)?)
     }
 
-    /// Returns the pin's key that a row's key begins with.
+    /// Extracts the pin key from a row key.
     pub fn pin_of(row_key: &[u8]) -> Option<PinKey> {
         PinKey::from_bytes(row_key.get(..row_key.len().checked_sub(32)?)?).ok()
     }
@@ -60,8 +60,8 @@ impl ElementRow {
 pub struct MergedRow {
     /// The block's priority.
     pub priority: u64,
-    /// The number of the walk that fetched the block; 0 for a block that this peer wrote. While that walk is open,
-    /// blocks below this one may be missing.
+    /// The ID of the walk ([`WalkRow`]) that fetched the block; 0 if this peer wrote it. Until that walk finishes, the
+    /// block's ancestors may be missing.
     pub walk: u64,
 }
 
@@ -81,7 +81,7 @@ impl MergedRow {
 /// An accepted operation that is not yet in a delta.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PendingRow {
-    /// An add. The pin's row holds its value.
+    /// An add. The new pin itself is stored in `Tree::Pins`.
     Add {
         /// When the operation was accepted.
         since: UnixMillis,
@@ -90,7 +90,7 @@ pub enum PendingRow {
     Remove {
         /// When the operation was accepted.
         since: UnixMillis,
-        /// The blocks of the removed elements: all that were known when the removal was accepted.
+        /// The blocks known to have added this pin when the removal was accepted. Their elements get tombstones.
         observed: Vec<BlockId>,
         /// The heads known when the removal was accepted. If this peer was still fetching the DAG for the first time,
         /// the removal also covers what is found below these heads later.
@@ -138,21 +138,22 @@ impl PendingRow {
 pub struct WalkRow {
     /// The block that the walk started from.
     pub root: Option<BlockId>,
-    /// Number of blocks that the walk still has to fetch, as far as they are known.
+    /// Number of known blocks that this walk has yet to fetch.
     pub missing: u64,
-    /// Walks that have to end before this one, or together with it.
+    /// The IDs of other walks that are fetching blocks this walk needs. This walk cannot finish before they do.
     pub waits_for: Vec<u64>,
-    /// Heads, and roots of other walks, that the walk's blocks link to. Once the walk ends, these blocks are no longer
-    /// heads.
+    /// Current heads and roots of other walks that turned out to be ancestors of `root`. They are removed from the set
+    /// of heads when this walk finishes.
     pub covers: Vec<BlockId>,
-    /// Whether this is a first walk: it started while this peer had no heads, to fetch the pinset of the cluster.
+    /// Whether this walk is part of the initial fetch of the DAG, meaning that it started before this peer had any
+    /// heads.
     pub first: bool,
     /// Whether merged blocks link to the root. If so, the root never becomes a head.
     pub has_followers: bool,
 }
 
-/// A removal that was packed while a first walk ([`WalkRow::first`]) was open. Elements of the pin that the walk finds
-/// later are removed as well.
+/// An unpin that was packed into a delta during the initial fetch of the DAG ([`WalkRow::first`]). It also applies to
+/// elements of the pin that the fetch finds later.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenRemovalRow {
     /// The heads known when the removal was accepted.
@@ -160,7 +161,7 @@ pub struct OpenRemovalRow {
 }
 
 impl OpenRemovalRow {
-    /// What the keys of these rows begin with.
+    /// The key prefix of these rows.
     pub const PREFIX: &[u8] = b"u";
 
     /// Returns the key of the row.
@@ -182,10 +183,10 @@ impl OpenRemovalRow {
 }
 
 impl WalkRow {
-    /// What the keys of walks begin with.
+    /// The key prefix of walk rows.
     pub const PREFIX: &[u8] = b"w";
 
-    /// What the keys of missing blocks begin with.
+    /// The key prefix of missing-block rows.
     pub const MISSING_PREFIX: &[u8] = b"m";
 
     /// Returns the key of the row.

@@ -4,9 +4,9 @@
 //! ours only when its walk ends. A walk starts at a block that has arrived, its *root*, and follows the links down to
 //! blocks that are merged already.
 //!
-//! Each walk has a row that counts the blocks it misses, and each missing block has a row that names its walk. Both are
-//! written in the same batch as the merged blocks. A crash therefore leaves a walk that can go on, never a missing
-//! block without a record.
+//! Each walk has a row that counts its missing blocks, and each missing block has a row with the ID of its walk. Both
+//! are written in the same batch as the merged blocks, so after a crash every missing block is on record and the walk
+//! can resume.
 //!
 //! Walks may meet. When walk A reaches a block of walk B, it leaves the block to B and waits until B ends
 //! (`waits_for`). [`CrdtBackend::end_walks`] decides which walks are complete.
@@ -26,8 +26,8 @@ use cluster_core::{
 use std::collections::BTreeSet;
 
 impl CrdtBackend {
-    /// Starts a walk whose first missing block is `root`. Returns false when too many walks are open. With
-    /// `has_followers`, merged blocks link to the root, so it does not become a head.
+    /// Starts a walk that fetches `root` and its missing ancestors. Returns false if too many walks are in progress.
+    /// Set `has_followers` if merged blocks already link to `root`, so that it does not become a head.
     fn start_walk(&mut self, staged: &mut Staged, root: BlockId, has_followers: bool) -> bool {
         if self.walks.len() >= MAX_OPEN_WALKS {
             return false;
@@ -41,9 +41,9 @@ impl CrdtBackend {
         true
     }
 
-    /// Starts walks that fetch missing blocks: the `lost` ones, which are merged but whose bytes are gone, and the
-    /// `holes`, which merged blocks link to. A lost block counts as not merged until it arrives again. Until then it is
-    /// not a head either, because no peer could fetch it from us.
+    /// Starts walks to repair the DAG. `lost` are merged blocks whose bytes are gone; `holes` are blocks that are
+    /// linked to but were never merged. Until a lost block is fetched again, it counts as neither merged nor a head,
+    /// because this peer cannot serve it.
     pub(super) fn fetch_missing(
         &mut self,
         mutation: &mut Mutation<'_>,
@@ -77,9 +77,9 @@ impl CrdtBackend {
         Ok(())
     }
 
-    /// Records that a block arrived, and returns the walk that fetched it. That walk now misses the blocks in `links`,
-    /// except those that are merged or that another walk misses. A block that no walk misses is a new head and starts a
-    /// walk of its own. Returns `None` if too many walks are open for that.
+    /// Records that a block arrived, and returns the ID of the walk that fetched it. The block's `links` are added to
+    /// that walk, unless they are already merged or belong to another walk. A block that no walk was waiting for is a
+    /// new head and starts its own walk; returns `None` if too many are in progress.
     pub(super) fn step_walk(
         &mut self,
         staged: &mut Staged,
@@ -131,7 +131,7 @@ impl CrdtBackend {
         Ok(Some(walk))
     }
 
-    /// Makes `walk` wait for `other`, if that one is still open.
+    /// Makes `walk` wait for the walk `other`, unless `other` has already finished.
     fn wait_for(&self, row: &mut WalkRow, walk: u64, other: u64) {
         if other != walk && self.walks.contains_key(&other) && !row.waits_for.contains(&other) {
             row.waits_for.push(other);
@@ -140,10 +140,10 @@ impl CrdtBackend {
 
     /// Ends every complete walk and makes its root a head.
     ///
-    /// A walk is complete when it misses no block itself and every walk that it waits for is complete. Two walks may
-    /// wait for each other, as each can reach blocks of the other. Ending them one by one would then never finish. So
-    /// this function first lists all walks that miss nothing. Then it strikes out each walk that waits for a walk not
-    /// on the list, until no more are struck out. Walks that only wait for each other remain and end together.
+    /// A walk is complete when it has no missing blocks and all walks in its `waits_for` are complete. These
+    /// dependencies can form cycles, so walks cannot be finished one at a time. Instead, start with the set of walks
+    /// that have no missing blocks, and repeatedly remove any walk that waits for one outside the set. The remaining
+    /// walks finish together.
     pub(super) fn end_walks(&mut self, staged: &mut Staged) -> Result<(), StoreError> {
         let mut ending: BTreeSet<u64> = self
             .walks
@@ -175,14 +175,14 @@ impl CrdtBackend {
             self.head_heights.insert(root, height);
             staged.put(Tree::Heads, root.0.to_vec(), encode_height(height));
         }
-        // Remove the covered heads only after all roots are added: one of the new roots may lie below another.
+        // Remove superseded heads only after adding all new heads, since one new head may be an ancestor of another.
         for head in covered {
             if self.head_heights.remove(&head).is_some() {
                 staged.delete(Tree::Heads, head.0.to_vec());
             }
         }
-        // Once no first walk is open, no more elements can turn up that an earlier removal covers. So the open removals
-        // are no longer needed.
+        // Once the initial fetch of the DAG is complete, no more elements can turn up for earlier unpins to remove, so
+        // the `OpenRemovalRow`s can be deleted.
         if !self.walks.values().any(|walk| walk.first) {
             self.walk_stalled = false;
             if std::mem::take(&mut self.open_removals) {
@@ -194,15 +194,15 @@ impl CrdtBackend {
         Ok(())
     }
 
-    /// Returns whether a removal covers what `walk` finds. It does if this is a first walk that started from one of the
-    /// `heads` known when the removal was accepted. The pinset was still incomplete then.
+    /// Returns whether an earlier unpin applies to the elements that `walk` finds. `heads` are the heads known when the
+    /// unpin was accepted; `walk` must start at one of them and be part of the initial fetch of the DAG.
     pub(super) fn finds_below(&self, walk: u64, heads: &[BlockId]) -> bool {
         let root = self.walks.get(&walk).filter(|walk| walk.first).and_then(|walk| walk.root);
         root.is_some_and(|root| heads.contains(&root))
     }
 }
 
-/// Ends a walk while one block is still missing, but only if a test has switched on this defect.
+/// A deliberate bug that tests can enable: treats a walk as finished while one block is still missing.
 fn ends_early(row: &WalkRow) -> bool {
     active(Defect::EndWalkEarly) && row.missing < 2
 }

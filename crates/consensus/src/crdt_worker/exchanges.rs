@@ -1,4 +1,4 @@
-//! Decides when to exchange heads directly with peers of ipfs-cluster-rs, and with which.
+//! Decides when to exchange heads directly with ipfs-cluster-rs peers, and with which.
 //!
 //! Gossip alone is not reliable: it loses messages, and peers that forward nothing can take the place of honest ones
 //! among a peer's gossip neighbours. So soon after each announcement, this peer also sends its heads directly to
@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, btree_map::Entry};
 /// Maximum number of simultaneous calls.
 const CALLS: usize = 8;
 
-/// Maximum number of simultaneous calls to peers that did not answer the last call or were never called. So peers that
-/// do not answer cannot use up all [`CALLS`].
+/// Maximum number of concurrent calls to peers that are new or did not answer their last call. This keeps unresponsive
+/// peers from occupying all [`CALLS`] slots.
 const CALLS_TO_UNPROVEN: usize = 4;
 
 /// Maximum number of peers that are called. Further ones get our heads by gossip only.
@@ -20,7 +20,7 @@ const MAX_PEERS: usize = 1024;
 /// Maximum number of peers called in one round. A round begins soon after heads were announced.
 const PEERS_PER_ROUND: usize = 32;
 
-/// The connected peers of ipfs-cluster-rs that this peer trusts.
+/// The connected ipfs-cluster-rs peers that this peer trusts.
 #[derive(Debug, Default)]
 pub(super) struct Exchanges {
     peers: BTreeMap<PeerId, Partner>,
@@ -35,12 +35,12 @@ struct Partner {
     under_way: bool,
     /// Whether the peer answered the last call.
     answers: bool,
-    /// The number of the last call to this peer. The peer with the lowest number has waited longest.
+    /// Sequence number of the last call to this peer. The peer with the lowest number was called least recently.
     called: u64,
 }
 
 impl Exchanges {
-    /// Adds a peer that connected. It is called soon.
+    /// Adds a newly connected peer and schedules an exchange with it.
     pub(super) fn on_connected(&mut self, peer: PeerId) {
         let full = self.peers.len() >= MAX_PEERS;
         match self.peers.entry(peer) {
@@ -61,8 +61,8 @@ impl Exchanges {
         self.has_news = true;
     }
 
-    /// If heads were announced, makes the next [`PEERS_PER_ROUND`] peers due: first those that answered their last
-    /// call, then those that have waited longest.
+    /// If heads were announced since the last round, schedules exchanges with up to [`PEERS_PER_ROUND`] peers. Prefers
+    /// peers that answered their last call, then the least recently called.
     pub(super) fn begin_round(&mut self) {
         if !std::mem::take(&mut self.has_news) {
             return;

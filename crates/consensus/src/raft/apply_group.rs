@@ -1,4 +1,4 @@
-//! Entries of the log that the pinset applies in one batch.
+//! A group of log entries that are applied to the pinset in one batch.
 
 use super::{
     backend::RaftInput,
@@ -20,11 +20,11 @@ use openraft::EntryPayload;
 /// Maximum number of entries in one batch.
 const ENTRIES: usize = 1024;
 
-/// Bytes of proposals after which a batch is full.
+/// A batch is full once its proposals total this many bytes.
 const BYTES: usize = 1024 * 1024;
 
-/// The stored outcomes of old requests are deleted once in this many entries. Each time, at least as many can be
-/// deleted as were added since the last time, so they do not pile up.
+/// Interval, in log entries, at which the stored results of old requests are pruned. Each pass can delete at least as
+/// many results as one interval adds, so they do not pile up.
 const FORGET_EVERY: u64 = 64;
 
 /// The next entries of the log, as inputs for the writer of the pinset.
@@ -35,7 +35,7 @@ const FORGET_EVERY: u64 = 64;
 #[derive(Debug)]
 pub(super) struct ApplyGroup {
     inputs: Group<RaftInput>,
-    /// The place of each proposal among the inputs, and its nonce.
+    /// For each proposal, its index in `inputs` and its nonce.
     proposals: Vec<(usize, u64)>,
     applied: AppliedRow,
     entries: usize,
@@ -100,11 +100,12 @@ impl ApplyGroup {
     }
 
     fn add_proposal(&mut self, Proposal { ordered, at, nonce, .. }: Proposal) {
-        // Raft's clock, by which old outcomes of requests are deleted, is the greatest time of any entry so far. So it
-        // never goes back, even if a new leader's clock is behind.
+        // `clock` decides when stored request results expire. Take the maximum so that it never goes backwards, even if
+        // a new leader's clock is behind.
         self.applied.clock = self.applied.clock.max(at);
         self.proposals.push((self.inputs.len(), nonce));
-        // Date the pin by the proposal's own time. Raft's clock may be far ahead because of one wrong clock.
+        // Timestamp the pin with the proposal's time rather than `applied.clock`, which one peer with a wrong clock may
+        // have pushed far into the future.
         let at = if active(Defect::DateWhereApplied) { cluster_runtime::now() } else { at };
         self.inputs.push((Input::Ordered(Box::new(ordered)), at));
     }
@@ -114,8 +115,8 @@ impl ApplyGroup {
         self.inputs.push((input, clock));
     }
 
-    /// Completes the group. Returns its inputs, the places and nonces of its proposals, and the row that is stored
-    /// together with them: how far the log is then applied.
+    /// Returns the inputs for the pinset's writer, each proposal's input index and nonce, and the [`AppliedRow`] that
+    /// will be stored once the group is applied.
     pub(super) fn finish(mut self) -> (Group<RaftInput>, Vec<(usize, u64)>, AppliedRow) {
         self.push(Input::Backend(RaftInput::Applied(self.applied.clone())));
         (self.inputs, self.proposals, self.applied)

@@ -1,4 +1,4 @@
-//! The part of the pinset's writer that belongs to Raft: it records how far the log is applied, and installs snapshots.
+//! The Raft backend of the pinset's writer. It records the last applied log entry and installs snapshots.
 
 use super::{
     position::LogPosition,
@@ -18,24 +18,24 @@ use cluster_core::{
 };
 use std::{io, path::PathBuf};
 
-/// What the state machine hands to the backend, in the same batch as the changes of pins that belong to it.
+/// A command from the state machine to [`RaftBackend`]. It is committed in the same batch as the related pin changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RaftInput {
-    /// Fail unless this is the last applied entry, as the next inputs come from the entries directly after it.
+    /// Fail unless the last applied entry is at this position. Guards against applying entries after a gap.
     After(Option<LogPosition>),
-    /// Delete the oldest outcomes of requests, if there are too many or they are too old by Raft's clock
-    /// ([`AppliedRow::clock`]).
+    /// Prune the results stored for deduplicating requests: delete the oldest if there are too many, or if they have
+    /// expired according to [`AppliedRow::clock`].
     ForgetRequests,
-    /// Store how far the log is applied, including the entries earlier in this batch.
+    /// Record the last applied log entry, counting the entries in this batch.
     Applied(AppliedRow),
     /// Begin to install a snapshot whose chunks have all arrived. From now on the pinset is partly old and partly new,
     /// so the installation must be completed, even after a restart.
     BeginInstalling(AppliedRow),
-    /// Replace the rows in the range of a chunk by those of the chunk.
+    /// Replace the rows in the chunk's key range with the chunk's rows.
     Install(Box<Chunk>),
     /// End the installation, as all chunks are installed.
     Installed,
-    /// Write a row again unchanged, to find out whether the store takes writes.
+    /// Write a row again unchanged, to find out whether the store accepts writes.
     Probe,
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Caller {
     pub(super) runs: Runs,
 }
 
-/// The last peer that turned out to belong to another cluster, and the text that says why and what to do.
+/// The peer most recently found to belong to another cluster, with an explanation for the operator.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Strangers(Arc<Mutex<Option<(PeerId, String)>>>);
 
@@ -50,7 +50,7 @@ impl Strangers {
         known.take_if(|(stranger, _)| stranger == peer);
     }
 
-    /// Returns the last peer of another cluster and what to do about it, as one text for the operator.
+    /// Returns a message for the operator about the peer most recently found to belong to another cluster.
     pub(super) fn complaint(&self) -> Option<String> {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.as_ref().map(|(peer, complaint)| format!("{peer}: {complaint}"))
@@ -92,8 +92,8 @@ impl Caller {
         if let Some(cause) = self.runs.out_of_service() {
             return Err(RaftCallError::NotSent { cause });
         }
-        // If two processes run with the identity of the called peer, send a notice of that instead of the request.
-        // Either of them may get it.
+        // If two processes share the ID `peer`, send `Request::Twins` instead of `request`, to warn whichever process
+        // receives the call.
         let twins = self.runs.twins_of(&peer).map(|(one, other)| Request::Twins(one, other));
         let request = twins.as_ref().unwrap_or(request);
         let mut request = request.encode();

@@ -25,7 +25,7 @@ pub(super) struct Client {
     pub(super) target: NodeId,
 }
 
-/// openraft's error for a request without a usable answer.
+/// The error reported to openraft when a request gets no usable answer.
 pub(super) type CallError = RPCError<TypeConfig>;
 
 impl Client {
@@ -33,8 +33,8 @@ impl Client {
         self.caller.call(self.target.peer(), &request, limit).await.map_err(call_error)
     }
 
-    /// Returns whether the other member may be waiting for the outcome of a change or read that it requested. It learns
-    /// the outcome only with the next commit index.
+    /// Returns whether the target member recently requested a change or read, and so may be blocked until it receives
+    /// the next commit index.
     pub(super) fn is_peer_waiting(&self, now: Instant) -> bool {
         self.caller.waiting_members.may_wait(&self.target.peer(), now)
     }

@@ -1,4 +1,4 @@
-//! The clocks of the other members. With them, a peer notices that its own clock is far ahead.
+//! Tracks the other members' clocks, so that this peer can detect when its own is far ahead.
 
 use cluster_core::{PeerId, UnixMillis};
 use std::{
@@ -7,8 +7,8 @@ use std::{
     time::Duration,
 };
 
-/// How far a clock may be ahead of most others. Raft's clock takes the greatest time of any entry and never goes back,
-/// so one entry from far in the future would delete the outcomes of requests too early.
+/// How far a member's clock may run ahead of the median. Stored request results expire relative to the latest timestamp
+/// in the log, so a single entry from the far future would expire them early.
 pub(super) const MAX_AHEAD: Duration = Duration::from_secs(60);
 
 /// By how many milliseconds each member's clock was ahead of this peer's clock, according to the member's last message.
@@ -16,14 +16,14 @@ pub(super) const MAX_AHEAD: Duration = Duration::from_secs(60);
 pub(super) struct Clocks(Arc<Mutex<HashMap<PeerId, i64>>>);
 
 impl Clocks {
-    /// Records the time that another member's clock shows.
+    /// Records that `peer`'s clock read `shows` when the local clock read `now`.
     pub(super) fn note(&self, peer: PeerId, shows: UnixMillis, now: UnixMillis) {
         let ahead = i64::try_from(i128::from(shows.0) - i128::from(now.0)).unwrap_or(i64::MAX);
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, ahead);
     }
 
-    /// Returns the time for a new proposal: that of this peer's clock, or the median of all members' clocks if this
-    /// peer's is more than [`MAX_AHEAD`] ahead of it. Members that sent nothing yet do not count.
+    /// Returns the timestamp for a new proposal. This is `now`, unless `now` is more than [`MAX_AHEAD`] ahead of the
+    /// median of the members' clocks, in which case it is the median. Members not heard from yet are ignored.
     pub(super) fn fair(&self, now: UnixMillis, members: &[PeerId], local: PeerId) -> UnixMillis {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut ahead: Vec<i64> = members
@@ -31,8 +31,7 @@ impl Clocks {
             .filter_map(|peer| if *peer == local { Some(0) } else { known.get(peer).copied() })
             .collect();
         ahead.sort_unstable();
-        // Of an even number, take the earlier of the two in the middle: it does less harm if pins expire a little late
-        // than too early.
+        // With an even number of clocks, use the lower median: it is safer for pins to expire late than early.
         let Some(middle) = ahead.get(ahead.len().saturating_sub(1) / 2).copied() else { return now };
         let behind = u64::try_from(middle.saturating_neg()).unwrap_or_default();
         if u128::from(behind) > MAX_AHEAD.as_millis() {

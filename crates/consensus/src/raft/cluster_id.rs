@@ -1,4 +1,4 @@
-//! The identity of a cluster. With it, peers notice when the store of one of them belongs to another cluster.
+//! Cluster IDs, which let peers detect that a peer's store belongs to another cluster.
 
 use super::chance;
 use cluster_core::pinset::{RowReader, RowWriter};
@@ -16,7 +16,7 @@ pub struct ClusterId {
     recovery: [u8; 8],
 }
 
-/// Explains why a peer of the cluster `theirs` does not belong to `ours`, and what to do; `None` when it does.
+/// Returns a message for the operator if a peer's cluster ID (`theirs`) differs from `ours`; otherwise `None`.
 pub(super) fn complaint(ours: ClusterId, theirs: ClusterId) -> Option<String> {
     if ours.id != theirs.id {
         return Some(format!(
@@ -41,7 +41,7 @@ impl ClusterId {
         Self { id: chance::bytes(), recovery: [0; 8] }
     }
 
-    /// Returns the ID after a recovery.
+    /// Returns a new ID for this cluster, for use after recovering from a lost majority.
     pub(super) fn recovered(self) -> Self {
         Self { recovery: chance::bytes(), ..self }
     }
@@ -83,7 +83,7 @@ impl ClusterId {
         entry.strip_prefix(&[FOUNDING]).and_then(Self::from_bytes)
     }
 
-    /// Returns whether two IDs are of one cluster, before or after a recovery.
+    /// Returns whether both IDs identify the same original cluster, ignoring any recoveries from a lost majority.
     pub(super) fn is_of_one_foundation(self, other: Self) -> bool {
         self.id == other.id
     }
@@ -99,16 +99,16 @@ impl std::fmt::Display for ClusterId {
     }
 }
 
-/// The cluster that this peer belongs to. Shared by all parts of a member.
+/// A shared handle to the ID of this peer's cluster.
 #[derive(Debug, Clone, Default)]
 pub struct Identity(Arc<Mutex<Known>>);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Known {
-    /// The ID that this peer got from a leader when it joined, or from a recovery. It takes precedence, as the log may
-    /// still hold the ID from before a recovery.
+    /// The ID received from the leader on joining, or generated when recovering from a lost majority. It overrides
+    /// `founded`, which may predate a recovery.
     adopted: Option<ClusterId>,
-    /// The ID that an entry of the log gives the cluster; `None` until this peer has applied that entry.
+    /// The ID that the first leader wrote to the log; `None` until this peer has applied that entry.
     founded: Option<ClusterId>,
 }
 

@@ -21,7 +21,7 @@ const BLANK: u8 = 0;
 const NORMAL: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
-/// Maximum number of members that are decoded, and also of sets of voters, as there are several during a change.
+/// Maximum number of members in a decoded membership. Also limits the number of voter sets in a joint configuration.
 const MAX_MEMBERS: u64 = 10_000;
 
 pub(super) fn position(id: &LogId) -> LogPosition {
@@ -51,7 +51,7 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
     }
 }
 
-/// Decodes an entry. Its bytes do not hold the index.
+/// Decodes an entry. The caller supplies `index`, which is not part of the encoding.
 pub(super) fn read_entry(index: u64, row: &[u8]) -> Option<Entry> {
     let mut reader = RowReader::new(row, VERSION)?;
     let term = reader.int()?;

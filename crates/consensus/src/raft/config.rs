@@ -1,4 +1,4 @@
-//! Settings of a member.
+//! Settings of this peer's Raft node.
 
 use cluster_core::{PeerId, ReplicationFactors};
 use openraft::SnapshotPolicy;
@@ -7,12 +7,12 @@ use std::time::Duration;
 /// openraft counts a member as up to date if it lacks at most this many entries.
 const LAG: u64 = 1000;
 
-/// Settings of one member.
+/// Settings of this peer's Raft node.
 #[derive(Debug, Clone)]
 pub struct RaftConfig {
     /// The ID of this peer.
     pub local: PeerId,
-    /// Replication factors for pins that are submitted on this peer without factors.
+    /// Default replication factors for pins submitted to this peer.
     pub replication: ReplicationFactors,
     /// Time between two heartbeats of a leader. Shorter than `election`, and at most a third of `election_max`.
     pub heartbeat: Duration,
@@ -27,11 +27,11 @@ pub struct RaftConfig {
     pub leader_wait: Duration,
     /// How long a submission waits for its outcome, including the wait for a leader.
     pub submit_wait: Duration,
-    /// How long a read with strong consistency waits until this peer's pinset is up to date.
+    /// How long a strongly consistent read waits until this peer's pinset is up to date.
     pub barrier_wait: Duration,
     /// Number of entries after which openraft takes another snapshot.
     pub snapshot_threshold: u64,
-    /// Entries that stay in the log after a snapshot, for members that were away for a short time.
+    /// Number of log entries kept after a snapshot, so that briefly offline members can catch up from the log.
     pub trailing_logs: u64,
 }
 
@@ -39,7 +39,7 @@ impl RaftConfig {
     /// Returns the settings for openraft.
     ///
     /// # Errors
-    /// When the times contradict each other.
+    /// When the heartbeat and election timeouts are inconsistent.
     pub(super) fn openraft(&self) -> Result<openraft::Config, openraft::ConfigError> {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX / 4);
         openraft::Config {
@@ -55,8 +55,8 @@ impl RaftConfig {
             // If a member lost entries that it had acknowledged, send them again. A member that lost everything has no
             // vote until it has caught up (`node/entering.rs`).
             allow_log_reversion: Some(true),
-            // After a restart, a leader must be elected anew. Otherwise it would answer reads by its stored commit
-            // index, which may be too old because it is stored without a flush.
+            // Require a new election after a leader restarts. Otherwise it would serve reads based on its stored commit
+            // index, which is written without a flush and may be stale.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         }

@@ -1,7 +1,7 @@
-//! The row of an entry: the same bytes that peers send each other, then a checksum that also covers the index.
+//! The stored form of a log entry: its wire encoding, followed by a checksum of that encoding and the entry's index.
 //!
-//! The store's engine has checksums of its own. This one finds what they cannot: a row that was damaged before it was
-//! written, or that is stored under the wrong key.
+//! This checksum catches two faults that the storage engine's own checksums cannot: a row corrupted before it was
+//! written, and a row stored under the wrong key.
 
 use super::{
     codec::{read_entry, write_entry},

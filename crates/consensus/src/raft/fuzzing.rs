@@ -1,5 +1,4 @@
-//! Targets of the fuzzer. They decode messages of other members, and rows that come from a snapshot or an older
-//! version.
+//! Fuzz targets for decoding Raft messages, and rows received in a snapshot or written by an older version.
 
 use super::{
     codec::{membership_row, read_entry, read_vote, stored_membership, write_entry, write_vote},
@@ -9,7 +8,7 @@ use super::{
     snapshot::{Chunk, sealed},
 };
 
-/// Index for decoding entries, as their rows do not hold it.
+/// An arbitrary log index to pass to the entry decoder, since encoded entries do not include theirs.
 const INDEX: u64 = 7;
 
 pub(crate) fn request(bytes: &[u8]) {
@@ -45,7 +44,7 @@ pub(crate) fn chunk(bytes: &[u8]) {
     }
 }
 
-/// Reads rows of the log and of the state.
+/// Decodes `bytes` as rows of the `RaftLog` and `RaftState` trees.
 pub(crate) fn rows(bytes: &[u8]) {
     if let Some(row) = AppliedRow::decode(bytes) {
         if let Some(members) = stored_membership(&row.membership) {

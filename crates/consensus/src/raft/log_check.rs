@@ -13,27 +13,26 @@ use super::{
 use cluster_core::ports::datastore::{Snapshot, StoreError, Tree};
 use std::ops::Bound;
 
-/// Rows read at a time; each may be a megabyte.
+/// Number of rows read at a time; each may be a megabyte.
 const PAGE: usize = 64;
 
-/// The state of a log whose rows are all sound.
+/// A summary of a stored log that passed [`check_log`].
 #[derive(Debug)]
 pub(super) struct CheckedLog {
     pub(super) vote: Option<Vote>,
     pub(super) purged: Option<LogPosition>,
     pub(super) committed: Option<LogPosition>,
-    /// Index of the first row. Its entry may be purged already, with the row still to be deleted.
+    /// Index of the first stored entry, which may be purged but not yet deleted.
     pub(super) first_row: Option<u64>,
     /// The entries that are not purged: the index of the first, and the position of the last.
     pub(super) entries: Option<(u64, LogPosition)>,
 }
 
-/// Reads the whole log and calls `each` for every entry that is not purged. Blocks the calling thread during disk
-/// access.
+/// Reads the whole log and calls `each` for every entry that is not purged. Blocks on disk I/O.
 ///
 /// # Errors
-/// [`StoreError::DamagedRaft`] with the name of the row when an entry or the vote is damaged or missing. Entries that
-/// were never flushed may be lost without an error: the row `end`, which says where the log ends, is lost with them.
+/// [`StoreError::DamagedRaft`], naming the row, if an entry or the vote is damaged or missing. Losing unflushed entries
+/// is not an error, because the matching update of the end-of-log marker (the `end` row) is lost too.
 pub(super) fn check_log(view: &dyn Snapshot, mut each: impl FnMut(&Entry)) -> Result<CheckedLog, StoreError> {
     let row = |key| view.get(Tree::RaftState, key);
     let vote = read_row(row(VOTE)?, "vote", codec::read_vote)?;

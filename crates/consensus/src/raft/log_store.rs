@@ -31,7 +31,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 /// Maximum number of commands that wait for the log's thread. When the queue is full, openraft waits.
 const QUEUE: usize = 4096;
 
-/// Rows read from the store at a time; each may be a megabyte.
+/// Number of rows read from the store at a time; each may be a megabyte.
 const PAGE: usize = 64;
 
 /// `limited_get_log_entries` stops after this many bytes of entries. openraft then asks for the rest.
@@ -49,7 +49,7 @@ struct Shared {
     queue: mpsc::Sender<LogCommand>,
     unwritten: UnwrittenCommit,
     memory: Mutex<Memory>,
-    /// Number of the last flushed append; `None` once an append has failed.
+    /// Sequence number of the last flushed append; `None` once an append has failed.
     flushed: watch::Sender<Option<u64>>,
 }
 
@@ -81,25 +81,25 @@ pub enum OpenLogError {
     /// The store fails, or its log is damaged.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The system refuses a thread.
+    /// The log thread cannot be spawned.
     #[error("cannot start the thread that writes Raft's log")]
     Thread(#[source] io::Error),
 }
 
 impl RaftLogStore {
     /// Opens the log of a store and starts the thread that writes it. Reads the whole log first, to make sure that no
-    /// entry is damaged or missing. Blocks the calling thread during disk access.
+    /// entry is damaged or missing. Blocks on disk I/O.
     ///
     /// # Errors
-    /// When the store cannot be read, its log is damaged, or the system refuses a thread.
+    /// When the store cannot be read, its log is damaged, or the thread cannot be spawned.
     pub fn open(store: Arc<dyn Datastore>) -> Result<(Self, WorkerThread), OpenLogError> {
         let view = store.snapshot()?;
         let log = check_log(&*view, |_| ())?;
         drop(view);
         let CheckedLog { vote, purged, committed, first_row, entries } = log;
         let tail = LogTail::new(purged, entries);
-        // A purge first writes the row `purged` and deletes the entries later. Delete those that the last process left
-        // over.
+        // A purge updates the `purged` marker first and deletes the entries later. Finish any deletion that the restart
+        // interrupted.
         let purge_end = purged.map_or(0, |purged| purged.index + 1);
         let purging = first_row.unwrap_or(purge_end).min(purge_end)..purge_end;
         let (queue, commands) = mpsc::channel(QUEUE);
@@ -162,7 +162,7 @@ impl RaftLogStore {
     async fn run(&self, command: impl FnOnce(Done) -> LogCommand) -> Result<(), io::Error> {
         let (reply, answer) = oneshot::channel();
         let done: Done = Box::new(move |result| {
-            // This fails if the caller no longer waits, which does no harm.
+            // Ignore the error: the caller may have stopped waiting.
             let _ = reply.send(result);
         });
         self.send(command(done)).await?;
@@ -179,7 +179,8 @@ impl RaftLogStore {
         read.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
-    /// Reads entries from the store and then from memory, about `bytes` at most, but at least one.
+    /// Reads the entries in `range` from the store and memory. Stops at roughly `bytes` bytes, but reads at least one
+    /// entry.
     async fn read(&self, range: Range<u64>, bytes: usize) -> Result<Vec<Entry>, io::Error> {
         let (found, wanted, mut entries) = loop {
             let found = self.memory().tail.find(range.clone());
@@ -223,7 +224,7 @@ fn read_entries(store: &dyn Datastore, range: Range<u64>, limit: usize) -> Resul
         let from = entry_key(next);
         let page = view.page(Tree::RaftLog, Bound::Included(&from), Bound::Excluded(&to), PAGE)?;
         for (key, row) in &page {
-            // Fail on a gap: the caller would take it for the end of the log.
+            // Fail on a gap, which the caller would otherwise mistake for the end of the log.
             let entry = entry_index(key).filter(|index| *index == next);
             let entry = entry.and_then(|index| entry_row::read_row(index, row));
             entries.push(entry.ok_or_else(|| broken(format!("entry {next} cannot be read")))?);
@@ -265,9 +266,8 @@ impl RaftLogReader<TypeConfig> for RaftLogStore {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start..end, READ_BYTES).await?;
-        // The entry at `start` may be purged: when a heartbeat shows that the other peer lost its disk, openraft goes
-        // back to earlier entries. Return nothing then. openraft takes that as "no new entries", and `Pipeline` ends
-        // the stream.
+        // When a follower loses its disk, openraft rewinds and may ask for entries that are already purged. Return an
+        // empty list in that case: openraft treats it as "no new entries", and `Pipeline` ends the replication stream.
         Ok(if entries.first().is_some_and(|first| first.log_id.index > start) { Vec::new() } else { entries })
     }
 }
@@ -303,8 +303,7 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
         let memory = self.memory();
-        // A power cut may have lost the last entries, as they were not flushed, and kept a commit index beyond the end
-        // of the log. Ignore that index.
+        // Ignore a commit index beyond the end of the log. That can happen when a power cut loses unflushed entries.
         let last = memory.tail.last();
         Ok(memory.committed.filter(|committed| Some(*committed) <= last).map(codec::log_id))
     }

@@ -11,7 +11,7 @@ const TAIL_BYTES: usize = 4 * 1024 * 1024;
 struct Item<E> {
     entry: E,
     bytes: usize,
-    /// Number of the append that added the entry.
+    /// Sequence number of the [`LogTail::append`] call that added the entry.
     append: u64,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct LogTail<E> {
     flushed: u64,
 }
 
-/// Where the entries of a range are.
+/// A range of log entries, split into the part that must be read from the store and the part in memory.
 #[derive(Debug)]
 pub(super) struct Found<E> {
     /// Indexes that have to be read from the store. They come before the entries in memory.
@@ -64,7 +64,7 @@ impl<E: Clone> LogTail<E> {
         self.last
     }
 
-    /// Adds entries at the end; returns the number of the append, for [`LogTail::flushed`].
+    /// Appends entries, and returns a sequence number to pass to [`LogTail::flushed`] once they are durable.
     pub(super) fn append(&mut self, entries: impl IntoIterator<Item = (LogPosition, E, usize)>) -> u64 {
         self.appends += 1;
         for (position, entry, bytes) in entries {
@@ -79,7 +79,7 @@ impl<E: Clone> LogTail<E> {
         self.appends
     }
 
-    /// Records that an append and all before it are flushed. Their entries may leave memory now, as the store has them.
+    /// Marks all appends up to sequence number `append` as flushed, so that their entries can be evicted from memory.
     pub(super) fn flushed(&mut self, append: u64) {
         self.flushed = self.flushed.max(append);
         while self.bytes > TAIL_BYTES

@@ -1,4 +1,4 @@
-//! The thread that writes the log. All commands that wait at the same time share one batch and one flush.
+//! The thread that writes Raft's log. Queued commands are combined into one batch and one flush.
 
 use super::{
     BUSY,
@@ -17,17 +17,17 @@ use std::{
 };
 use tokio::sync::mpsc;
 
-/// Commands taken from the queue at a time.
+/// Number of commands taken from the queue at a time.
 const GROUP: usize = 1024;
 
 /// Bytes after which a batch is written, even if more commands wait.
 const BATCH_BYTES: usize = 4 * 1024 * 1024;
 
-/// Maximum number of rows that one batch deletes, so that appended entries need not wait long for it.
+/// Maximum number of rows deleted per batch, so that deletions do not hold up appends.
 const DELETED_ROWS: u64 = 1024;
 
-/// Reports the result of a command, once its batch is written. Where [`LogCommand`] says so, it waits for the flush,
-/// too.
+/// A callback that receives a command's result once its batch is written, and flushed if the [`LogCommand`] requires
+/// it.
 pub(super) type Done = Box<dyn FnOnce(Result<(), io::Error>) + Send>;
 
 /// A command for the log's thread. Commands take effect in their order.
@@ -40,15 +40,16 @@ pub(super) enum LogCommand {
     },
     /// Write the row of a vote, and flush it.
     Vote(Vec<u8>, Done),
-    /// Delete the last entries. Needs no flush: the entries that replace them are flushed, and the deletion with them.
+    /// Delete these entries from the end of the log. No flush is needed: flushing their replacements makes the deletion
+    /// durable too.
     Truncate(Range<u64>, Done),
-    /// Delete the entries up to this position, which have the indexes in this range. The command is done once the row
-    /// `purged` is written; the rows of the entries are deleted later.
+    /// Purge the log up to the given position; the range holds the indexes to delete. Completes once the `purged`
+    /// marker is written. The entries themselves are deleted later.
     Purge(LogPosition, Range<u64>, Done),
 }
 
-/// The latest commit index, if the store does not have it yet. The log's thread writes it together with its next batch,
-/// and writes no batch for it alone. Cheap to clone.
+/// The latest commit index, if not yet stored. It is piggybacked on the log thread's next batch and never triggers a
+/// write by itself. Cheap to clone.
 #[derive(Clone, Default)]
 pub(super) struct UnwrittenCommit(Arc<Mutex<Option<LogPosition>>>);
 
@@ -57,7 +58,7 @@ impl UnwrittenCommit {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = committed;
     }
 
-    /// Takes the commit index, unless the log ends before it.
+    /// Takes the commit index, unless it lies beyond the end of the log.
     fn take(&self, end: u64) -> Option<LogPosition> {
         let mut committed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         committed.take_if(|committed| committed.index < end)
@@ -120,8 +121,8 @@ impl LogWorker {
             }
             self.write();
         }
-        // Store the latest commit index as well. With it, the next start can apply committed entries before it knows a
-        // leader.
+        // Also store the latest commit index, so that after a restart this peer can apply committed entries without
+        // waiting for a leader.
         if self.failed.is_none()
             && let Some(committed) = self.committed.take(self.end)
         {
@@ -201,7 +202,7 @@ impl LogWorker {
         self.end = self.end.min(range.start);
         while range.end > range.start + DELETED_ROWS {
             let cut = range.end - DELETED_ROWS;
-            // The first of these batches also writes the entries that were appended before.
+            // On the first iteration, this also commits any appends already in `forming`.
             cut_off(&mut forming.batch, cut..range.end);
             self.commit(std::mem::take(forming));
             range.end = cut;
@@ -222,12 +223,12 @@ impl LogWorker {
         }
     }
 
-    /// Writes a batch. While the store is exported, it refuses writes. Wait until the export ends, as for a slow disk:
-    /// an error would stop Raft, and a leader would lose its role.
+    /// Writes a batch, retrying while an export blocks the store. Returning an error instead would stop Raft and make a
+    /// leader step down.
     fn try_commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError> {
         let mut pause = BUSY.first;
         loop {
-            // An export can take minutes. A peer that stops does not wait for it.
+            // An export can take minutes, so stop retrying if the peer is shutting down.
             match self.store.commit(batch.clone(), durability) {
                 Err(StoreError::Busy) if !self.commands.is_closed() => {}
                 done => return done,

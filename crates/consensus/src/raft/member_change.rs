@@ -1,4 +1,4 @@
-//! Changes of the members, and what the leader does about them.
+//! Membership changes, and how the leader handles them.
 
 use super::{NodeId, codec::RaftMembership, type_config::TypeConfig};
 use cluster_core::{
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Members = ChangeMembers<NodeIdOf<TypeConfig>, NodeOf<TypeConfig>>;
 
-/// A change of the members. It does nothing if the members are as requested already.
+/// An idempotent change to the cluster's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum MemberChange {
     /// Add a peer as a learner: it receives the log, but does not vote.
@@ -34,20 +34,20 @@ pub(super) enum ChangeRefused {
     NotVoter(PeerId),
 }
 
-/// What a leader does about a change.
+/// The leader's decision on a requested [`MemberChange`].
 #[derive(Debug)]
 pub(super) enum Decision {
-    /// Nothing: the members are as requested.
+    /// Do nothing: the change is already in effect.
     Nothing,
     /// Refuse the change.
     Refuse(ChangeRefused),
-    /// Hand the leadership over first, as the change concerns the leader itself.
+    /// Transfer leadership first, because the change would demote or remove the leader itself.
     HandOver,
     /// Write this change to the log.
     Write(Members, VotersThatGo),
 }
 
-/// What becomes of a voter that loses its vote.
+/// Whether a peer removed from the set of voters stays in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum VotersThatGo {
     /// The voter stays a member, as a learner.
@@ -87,7 +87,7 @@ impl MemberChange {
         })
     }
 
-    /// Decides what the leader does. `members` must be settled: no other change is under way.
+    /// Decides how the leader handles this change. No other membership change may be in progress.
     pub(super) fn decide(self, members: &RaftMembership, leader: PeerId) -> Decision {
         let peer = self.peer();
         let node = NodeId::from(peer);

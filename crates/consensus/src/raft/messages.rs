@@ -27,16 +27,14 @@ const MAX_ENTRIES: u64 = 100_000;
 /// Maximum number of chunks of a snapshot that one request offers.
 pub(super) const MAX_OFFERED: usize = 64;
 
-/// A request of one member to another. Each comment says what the receiver is to do. Variants without a comment carry
-/// openraft's own requests.
+/// A request from one member to another. Undocumented variants wrap openraft's own requests.
 #[derive(Debug)]
 pub(super) enum Request {
     Append(AppendEntriesRequest<TypeConfig>),
     Vote(VoteRequest<TypeConfig>),
     PreVote(VoteRequest<TypeConfig>),
     TransferLeader(TransferLeaderRequest<TypeConfig>),
-    /// Answer which of these chunks of a snapshot the receiver lacks. `last` is the last log entry that the snapshot
-    /// covers.
+    /// Ask which of these snapshot chunks the receiver lacks. `last` is the last log entry that the snapshot covers.
     Offer {
         last: LogPosition,
         parts: Vec<ChunkName>,
@@ -52,21 +50,22 @@ pub(super) enum Request {
     },
     /// Put a proposal into the log.
     Propose(Vec<u8>),
-    /// Answer the read index: a read with strong consistency has to wait until the log is applied up to it.
+    /// Ask the leader for the read index: the log index that must be applied before a strongly consistent read.
     ReadIndex,
-    /// Change the members.
+    /// Change the membership.
     Change(MemberChange),
-    /// Answer how many entries a member lacks.
+    /// Ask the leader how many entries the given member is behind.
     Lag(PeerId),
-    /// Hand the leadership over to this member.
+    /// Transfer leadership to this member.
     HandOver(PeerId),
-    /// Notice: this entry of the log removed the receiver from the cluster.
+    /// Tell the receiver that the log entry at this position removed it from the cluster.
     Removed(LogPosition),
-    /// Answer which cluster the receiver belongs to.
+    /// Ask which cluster the receiver belongs to.
     Greet,
-    /// Notice: these two processes run with the identity of the receiver.
+    /// Warn the receiver that these two processes are both running with its peer ID.
     Twins(RunId, RunId),
-    /// The sender's store is empty. If the sender is a voter, take its vote away: it has forgotten how it voted.
+    /// Tell the leader that the sender's store is empty. If the sender is a voter, it must be demoted to learner,
+    /// because it has lost the record of its votes.
     Newcomer,
 }
 
@@ -75,31 +74,31 @@ pub(super) enum Request {
 pub(super) enum Answer {
     Append(AppendEntriesResponse<TypeConfig>),
     Vote(VoteResponse<TypeConfig>),
-    /// Whether the receiver takes the leadership over.
+    /// Whether the receiver takes over as leader.
     Transfer(bool),
     /// The chunk is stored.
     ChunkTaken,
     /// Which of the offered chunks are missing.
     Missing(Vec<bool>),
-    /// The receiver's vote. If it is higher than that of the sender, the snapshot was refused; otherwise it is
-    /// installed.
+    /// The answer to [`Request::Install`], with the follower's current vote. The snapshot was installed unless this
+    /// vote is higher than the leader's.
     Installed(Vote),
     /// The proposal is in the log and committed.
     Committed,
-    /// This peer does not lead, and the request had no effect. The named peer may lead.
+    /// The called peer is not the leader, and the request had no effect. Holds the likely leader, if known.
     NotLeader(Option<PeerId>),
     /// The request failed. It may have had some effect.
     Failed(String),
     /// The answer to [`Request::ReadIndex`]: a read has to wait until the log is applied up to this index.
     ReadIndex(u64),
-    /// The members are as requested. The log entry with this index lists them.
+    /// The requested membership is in effect, as of the log entry with this index.
     Changed(u64),
     /// Whether a member votes, and how many entries it lacks; `None` when that is unknown.
     Lag {
         is_voter: bool,
         lag: Option<u64>,
     },
-    /// The change of the members is refused.
+    /// The membership change is refused.
     Refused(ChangeRefused),
     /// The request succeeded.
     Done,
@@ -114,12 +113,12 @@ pub(super) enum Answer {
     Greeting(Option<ClusterId>),
     /// These two processes run with the identity of the caller, so the request was ignored.
     Twins(RunId, RunId),
-    /// The caller is not a voter now, and may join the cluster.
+    /// The answer to [`Request::Newcomer`]: the caller is not (or no longer) a voter, so it can safely join.
     Welcome,
 }
 
 impl Answer {
-    /// Returns the answer if `leader` accepted the request, and otherwise why it did not.
+    /// Returns `self` if `leader` accepted the request, or an error message if it did not.
     pub(super) fn accepted_by(self, leader: &PeerId) -> Result<Self, String> {
         match self {
             Self::NotLeader(_) => Err(format!("{leader} does not lead any more")),
@@ -162,8 +161,8 @@ fn flag(row: &mut RowReader<'_>) -> Option<bool> {
 }
 
 impl Request {
-    /// Returns the lane on which the request is sent. Requests on one lane arrive in order. So a request that must not
-    /// overtake entries of the log is sent on their lane.
+    /// Returns the lane (stream) on which to send the request. Order is preserved only within a lane, so requests that
+    /// must not overtake log entries use the same lane as the entries.
     pub(super) fn lane(&self) -> RaftLane {
         match self {
             Self::Vote(_)

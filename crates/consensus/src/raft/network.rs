@@ -72,8 +72,7 @@ impl Client {
         Ok(sent)
     }
 
-    /// Sends a snapshot chunk by chunk, and has it installed. Each chunk is sent only after the other peer has stored
-    /// the one before it.
+    /// Sends a snapshot one chunk at a time, waiting until each is stored, and then asks the receiver to install it.
     async fn send_snapshot(
         &self,
         vote: Vote,
@@ -109,8 +108,7 @@ impl Client {
             group.iter().for_each(|(name, _)| digest.add(name.sum));
             sent += self.send_missing(applied.last, group).await?;
         }
-        // Drop the view before the long wait for the installation: as long as the view exists, old rows stay on the
-        // disk.
+        // Drop `source` before the long wait for the installation: its view of the store keeps obsolete rows on disk.
         drop(source);
         let to = self.target.peer();
         tracing::info!(
@@ -130,7 +128,7 @@ type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 /// Chunks are read and offered in groups. A group is complete once it has this many bytes.
 const GROUP_BYTES: usize = 1024 * 1024;
 
-/// Reads and encodes the next chunks; none at the end. Blocks the calling thread during disk access.
+/// Reads and encodes the next chunks; none at the end. Blocks on disk I/O.
 fn next_group(source: &mut ChunkSource) -> Result<Vec<(ChunkName, Vec<u8>)>, StoreError> {
     let mut group = Vec::new();
     let mut bytes = 0;
@@ -169,8 +167,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
-        // openraft allows only the time between two heartbeats for an answer. Allow more: the other peer writes the
-        // entries to its disk, and it may be far away.
+        // openraft's timeout is only one heartbeat interval. Extend it to allow for network latency and the follower's
+        // disk write.
         let pipeline = Pipeline::new(self, input, option.hard_ttl() * 3);
         let answers = stream::unfold(Some(pipeline), |pipeline| async {
             let mut pipeline = pipeline?;
@@ -224,8 +222,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
         let expected = request.last_log_id().copied();
         match self.call(Request::TransferLeader(request), option.hard_ttl()).await? {
             Answer::Transfer(true) => Ok(Ok(())),
-            // openraft requires a reason, but the answer has none. Any reason will do: openraft only needs to know that
-            // this peer goes on leading.
+            // The other peer declined without a reason, but openraft requires one. Use an arbitrary error: openraft
+            // only needs to know that the transfer failed.
             Answer::Transfer(false) => Ok(Err(TransferLeaderError::LogNotFlushed { expected, actual: None })),
             answer => Err(refused(answer)),
         }

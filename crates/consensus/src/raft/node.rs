@@ -2,7 +2,7 @@
 //!
 //! `running` runs openraft over the store of this peer, and `supervisor` restarts it after a failure. Requests of other
 //! members arrive at `incoming`. The other modules handle one task each: submitting changes (`submitting`), reads with
-//! strong consistency (`reading`), changes of the members (`changing`, and `leading` on the leader), entering a cluster
+//! strong consistency (`reading`), membership changes (`changing`, and `leading` on the leader), entering a cluster
 //! with an empty store (`entering`), and two processes with the same identity (`twins`).
 
 mod changing;
@@ -58,13 +58,13 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long another peer may take to answer which cluster it belongs to.
+/// Timeout for asking another peer which cluster it belongs to.
 const GREET_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Pause before repeating a request that no leader accepted.
 const SHORT_PAUSE: Duration = Duration::from_millis(20);
 
-/// Why a member cannot start.
+/// An error from starting the Raft node.
 #[derive(Debug, thiserror::Error)]
 pub enum StartRaftError {
     /// The settings contradict each other.
@@ -76,13 +76,13 @@ pub enum StartRaftError {
     /// The pinset cannot be opened.
     #[error(transparent)]
     StateMachine(#[from] StateMachineError),
-    /// openraft refuses what the store holds, or has stopped.
+    /// openraft rejected the stored state, or has stopped.
     #[error("cannot start Raft: {0}")]
     Raft(#[from] Fatal<TypeConfig>),
-    /// The given peers cannot be the first members.
+    /// The list of initial members is invalid.
     #[error("cannot create a Raft cluster from the initial members (consensus.raft.init_peerset)")]
     Initialize(#[source] Box<InitializeError<TypeConfig>>),
-    /// Raft has failed and restarts.
+    /// Raft has failed and is restarting.
     #[error("Raft is not running: {cause}")]
     Down {
         /// Why Raft failed.
@@ -94,12 +94,12 @@ pub enum StartRaftError {
 #[derive(Clone)]
 enum Current {
     Up(Arc<Instance>),
-    /// openraft failed for this reason, and restarts.
+    /// openraft failed for the given reason and is restarting.
     Down(Arc<str>),
     Stopped,
 }
 
-/// A running member. After a failure of its store or of openraft, it restarts by itself from what the store holds.
+/// This peer's Raft node. If the store or openraft fails, the node restarts automatically from its stored state.
 pub struct RaftNode {
     config: RaftConfig,
     settings: Arc<openraft::Config>,
@@ -119,9 +119,9 @@ pub struct RaftNode {
     first_members: OnceLock<Vec<PeerId>>,
     /// Locked while this peer creates a cluster or enters an existing one. It must never do both at the same time.
     beginning: tokio::sync::Mutex<()>,
-    /// Notified when the store fails to write a row that belongs to neither the log nor the pinset.
+    /// Notified when a direct write to the store fails, meaning one not made by the log thread or the pinset's writer.
     store_failed: Notify,
-    /// The leader that last sent something while this peer belonged to no cluster, and that leader's cluster.
+    /// The last leader to contact this peer before it joined a cluster, and that leader's cluster ID.
     met: watch::Sender<Option<(PeerId, ClusterId)>>,
     tasks: Mutex<Vec<Spawned<()>>>,
 }
@@ -133,9 +133,9 @@ impl std::fmt::Debug for RaftNode {
 }
 
 impl RaftNode {
-    /// Creates a cluster with these first members. Call it on each of them, with the same peers; before that, a peer
-    /// is not a voter. It does nothing on a peer that belongs to a cluster already. If another of these peers already
-    /// belongs to a cluster, no new one is created: that cluster has to add this peer.
+    /// Creates a cluster with `members` as its initial voters. Each of them must call this with the same list before it
+    /// can vote. Does nothing if this peer already belongs to a cluster. If another listed peer already does, no
+    /// cluster is created, and the existing cluster has to add this peer.
     ///
     /// # Errors
     /// When this peer is not among `members`, or Raft has stopped.
@@ -148,8 +148,8 @@ impl RaftNode {
         self.begin(&instance, self.first_members.get_or_init(|| members.to_vec())).await
     }
 
-    /// If the store is empty, waits up to `limit` for a leader that lists this peer as a member. So a member that lost
-    /// its disk finds its cluster again, even if nobody told it to join.
+    /// If the store is empty, waits up to `limit` for a leader that lists this peer as a member. This lets a member
+    /// that lost its disk rejoin its cluster without being told to.
     pub async fn wait_for_own_cluster(&self, limit: Duration) {
         let Some(instance) = self.instance() else { return };
         if instance.raft.is_initialized().await.unwrap_or(true) {
@@ -195,21 +195,21 @@ impl RaftNode {
         futures_util::future::join_all(greetings).await.into_iter().flatten().next()
     }
 
-    /// Stops Raft, and waits until the thread that writes the log has ended. Submissions under way end with an unknown
-    /// outcome. Afterwards Raft no longer holds a handle that keeps the pinset's writer running.
+    /// Stops Raft and waits for the log thread to exit. In-flight submissions fail with an unknown outcome. Also
+    /// releases Raft's handle to the pinset's writer, so that the writer can exit.
     pub async fn stop(&self) {
         self.stop.cancel();
         let tasks = std::mem::take(&mut *self.tasks.lock().unwrap_or_else(PoisonError::into_inner));
         for task in tasks {
-            // A task that panicked has ended too, and the panic is logged.
+            // Ignore the error: it means that the task panicked, which has already been logged.
             let _ = task.await;
         }
         self.waiters.give_up("the peer is stopping");
     }
 
-    /// Returns a channel that tells whether this peer may answer reads from its own store. An answer must include
-    /// everything that this peer acknowledged or showed before. So after a start or a failure of the store, the peer
-    /// first has to find a leader and apply what is committed by then.
+    /// Returns a channel that tells whether this peer may serve reads from its own store. A restart or store failure
+    /// can lose changes that clients have already seen, so the value is then false until this peer has found a leader
+    /// and applied all entries committed so far.
     pub fn ready(&self) -> watch::Receiver<bool> {
         self.ready.subscribe()
     }
@@ -219,7 +219,7 @@ impl RaftNode {
         self.ready.is_ready()
     }
 
-    /// Returns a channel with the peer that was last found to run as two processes with one identity.
+    /// Returns a channel with the peer ID most recently found to be in use by two processes at once.
     pub fn twins(&self) -> watch::Receiver<Option<PeerId>> {
         self.caller.runs.twins()
     }
@@ -249,7 +249,7 @@ impl RaftNode {
         self.instance().map(|instance| instance.roles()).unwrap_or_default()
     }
 
-    /// Returns whether no change of the members is under way, as far as this peer knows.
+    /// Returns whether no membership change is in progress, as far as this peer knows.
     pub fn is_settled(&self) -> bool {
         self.instance().is_some_and(|instance| instance.settled_members().is_some())
     }
@@ -259,7 +259,7 @@ impl RaftNode {
         self.caller.identity.get()
     }
 
-    /// Returns the running openraft; `None` while it does not run.
+    /// Returns the current openraft instance; `None` while it is stopped or restarting.
     fn instance(&self) -> Option<Arc<Instance>> {
         match &*self.current.borrow() {
             Current::Up(instance) => Some(instance.clone()),
@@ -279,7 +279,8 @@ impl RaftNode {
         }
     }
 
-    /// Waits for a leader. Returns it together with the running openraft; `None` after `until`, or when the peer stops.
+    /// Waits until a leader is known, and returns the openraft instance and the leader's ID. Returns `None` if the
+    /// deadline `until` passes or this peer shuts down.
     async fn wait_for_leader(&self, until: Instant) -> Option<(Arc<Instance>, PeerId)> {
         let waiting = async {
             let mut current = self.current.subscribe();

@@ -1,4 +1,4 @@
-//! The name of a member, in the form that openraft requires.
+//! A peer ID wrapped for use as openraft's node ID.
 
 use cluster_core::PeerId;
 use multihash::Multihash;
@@ -8,7 +8,7 @@ use multihash::Multihash;
 pub struct NodeId(PeerId);
 
 impl NodeId {
-    /// Returns the ID in the form that the rest of the program uses.
+    /// Returns the wrapped peer ID.
     pub fn peer(&self) -> PeerId {
         self.0
     }
@@ -20,7 +20,7 @@ impl From<PeerId> for NodeId {
     }
 }
 
-/// openraft needs some ID to begin with, before it knows any node. No peer can have this one, as it is the hash of no
+/// A placeholder ID, which openraft requires. It cannot collide with a real peer ID, because it is not derived from a
 /// key.
 impl Default for NodeId {
     fn default() -> Self {

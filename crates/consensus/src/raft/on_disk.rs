@@ -12,7 +12,7 @@ use super::{
 use cluster_core::ports::datastore::{Snapshot, StoreError, Tree};
 use std::ops::Bound;
 
-/// Which entries of the log a store holds, and how far its pinset has applied them.
+/// A summary of a store's Raft state: the entries in its log and the last one applied to the pinset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OnDisk {
     /// The term of the last vote.

@@ -1,8 +1,8 @@
 //! Sends entries to one member without waiting for each answer before the next request.
 //!
-//! A leader also has to send the commit index: up to which entry the log is committed. To save requests, the pipeline
-//! sends the commit index together with the next entries. It does so only while entries come fast and the member does
-//! not wait for an outcome.
+//! The leader must also send its commit index. To save requests, the pipeline delays a new commit index and piggybacks
+//! it on the next entries, but only while entries arrive in quick succession and the member is not waiting for the
+//! result of its own request.
 
 use super::{
     client::Client,
@@ -24,27 +24,25 @@ use tokio::time::Instant;
 /// The result of one request.
 pub(super) type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
-/// Maximum number of requests under way at the same time. While so many are under way, new entries wait, and then go
-/// together in the next request.
+/// Maximum number of in-flight requests. At this limit, new entries accumulate and are sent in one later request.
 const WINDOW: usize = 4;
 
 /// How long a new commit index waits for further entries, so that one request can carry both.
 const HOLD: Duration = Duration::from_millis(2);
 
-/// While entries come fast, a member gets a new commit index only this often. It then applies more entries in one
-/// batch, which costs it less.
+/// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
+/// efficient batches.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Entries come fast if less time than this passes between them. Only then does a new commit index wait for the next
-/// entries, to be sent with them.
+/// A new commit index is held back for the next entries only while entries arrive less than this far apart.
 const PACE: Duration = Duration::from_millis(5);
 
-/// Whether entries come fast.
+/// Tracks whether entries are arriving in quick succession (less than [`PACE`] apart).
 #[derive(Default)]
 struct Pace {
     /// When openraft last passed entries to the pipeline.
     last: Option<Instant>,
-    /// Whether the last entries came soon after the ones before them.
+    /// Whether the last two sets of entries arrived less than [`PACE`] apart.
     is_brisk: bool,
 }
 
@@ -70,11 +68,11 @@ pub(super) struct Pipeline<'s, S: Stream> {
     limit: Duration,
     input: Fuse<S>,
     pace: Pace,
-    /// A request with only a commit index, and when it has to leave at the latest.
+    /// A delayed request that carries only a commit index, and the deadline for sending it.
     held: Option<(AppendEntriesRequest<TypeConfig>, Instant)>,
     /// The commit index that was last sent, and when.
     sent_commit: Option<(Option<LogId>, Instant)>,
-    /// The answers to come. The flag says whether the stream can continue after the answer.
+    /// The in-flight requests. Each yields its result and whether the replication stream can continue.
     under_way: FuturesOrdered<BoxFuture<'s, (Appended, bool)>>,
 }
 
@@ -112,14 +110,12 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     }
 
     fn take(&mut self, mut request: AppendEntriesRequest<TypeConfig>, now: Instant) {
-        // A held request carries only a commit index. The new request carries one too, so it replaces the held request,
-        // and one answer serves for both.
+        // Discard any delayed request: it carries only a commit index, which `request` supersedes.
         self.held = None;
         match request.entries.last() {
             Some(_) => self.pace.note(now),
-            // The entries that the member needs next are purged, so it needs a snapshot: end this stream. This does not
-            // apply to the first request of a stream. That may be a heartbeat, which a member needs even while it
-            // receives a snapshot.
+            // The member's next entries are purged, so end the stream: it needs a snapshot. The stream's first request
+            // is exempt, because it may be a heartbeat, which the member needs even during a snapshot transfer.
             None if self.sent_commit.is_some() && self.client.is_gone(request.prev_log_id.as_ref()) => {
                 let gone = NetworkError::from_string("the next entries are purged");
                 self.under_way.push_back(Box::pin(async { (Err(gone.into()), false) }));
@@ -132,8 +128,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
                 self.held = Some((request, now + HOLD));
                 return;
             };
-            // If the member got a commit index a moment ago, repeat that one instead of the new one. Once these entries
-            // are committed, it gets a later one anyway.
+            // Within `COMMIT_INTERVAL` of the last update, resend the old commit index. The member will get a newer one
+            // anyway once this request's entries are committed.
             let is_sent_anew = request.leader_commit.is_none_or(|committed| committed < last.log_id);
             let sent =
                 self.sent_commit.filter(|(_, at)| now.saturating_duration_since(*at) < COMMIT_INTERVAL);
@@ -148,8 +144,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
         if self.sent_commit.is_none_or(|(committed, _)| committed != request.leader_commit) {
             self.sent_commit = Some((request.leader_commit, now));
         }
-        // A heartbeat has a lane of its own, so that it does not wait behind entries. But a request that follows
-        // entries must not overtake them.
+        // Send heartbeats on the control lane, so that they do not queue behind entries. While earlier requests are in
+        // flight, though, use the log lane to avoid overtaking them.
         let is_alone = request.entries.is_empty() && self.under_way.is_empty();
         let lane = if is_alone { RaftLane::Control } else { RaftLane::Log };
         self.under_way.push_back(Box::pin(append(self.client, request, lane, self.limit)));
@@ -247,9 +243,9 @@ mod tests {
         }
     }
 
-    /// Sends `count` entries through a pipeline, one every millisecond, each with the commit index of the one before.
-    /// Then sends the last commit index alone and, after a pause, one more entry. Returns what arrived and what was
-    /// answered.
+    /// Sends `count` entries through a pipeline, 1 ms apart, each committing the previous entry. Then sends the final
+    /// commit index alone and, after `pause`, one more entry. Returns the requests that the member received and the log
+    /// indexes that it acknowledged.
     async fn sent(is_peer_waiting: bool, count: u64, pause: Duration) -> (Vec<Arrived>, Vec<u64>) {
         let taker = Arc::new(Taker(RunId::random(), Mutex::default()));
         let caller = Caller::new(taker.clone());
@@ -293,7 +289,7 @@ mod tests {
         // No further entries come in time, so the commit index travels alone.
         let matched = vec![1, 2, 3, 3, 4];
         assert_eq!(sent(false, 3, HOLD * 2).await, ([&entries([0; 3])[..], &word].concat(), matched.clone()));
-        // The other peer waits for an outcome, so each request has the latest commit index.
+        // With `is_peer_waiting` set, the commit index is never delayed.
         assert_eq!(sent(true, 3, HOLD / 2).await, ([&entries([0, 1, 2])[..], &word].concat(), matched));
     }
 

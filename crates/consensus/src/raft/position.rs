@@ -20,7 +20,7 @@ impl LogPosition {
         Some(Self { term: row.int()?, index: row.int()? })
     }
 
-    /// Writes a position, or that there is none.
+    /// Encodes an optional position.
     pub(super) fn write_optional(position: Option<Self>, row: RowWriter) -> RowWriter {
         match position {
             Some(position) => position.write(row.byte(1)),
@@ -28,7 +28,7 @@ impl LogPosition {
         }
     }
 
-    /// Reads what [`LogPosition::write_optional`] wrote. The outer `None` means that it cannot be read.
+    /// Decodes the output of [`LogPosition::write_optional`]. The outer `None` means that the input is malformed.
     pub(super) fn read_optional(row: &mut RowReader<'_>) -> Option<Option<Self>> {
         match row.byte()? {
             0 => Some(None),

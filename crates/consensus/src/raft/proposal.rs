@@ -1,4 +1,4 @@
-//! The change that an entry of the log carries, with everything that its outcome depends on.
+//! The payload of a log entry: a pinset change, plus all the inputs needed to apply it deterministically.
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis, UnixSeconds,
@@ -18,7 +18,7 @@ pub const MAX_PROPOSAL: usize = 1024 * 1024;
 /// Maximum number of candidates (peers that could hold the pin) in a proposal. No cluster has that many peers.
 const MAX_CANDIDATES: usize = 10_000;
 
-/// Maximum number of peers that a user may name for a pin.
+/// Maximum number of user-specified allocations for a pin.
 const MAX_NAMED: usize = 10_000;
 
 const PIN: u8 = 1;
@@ -29,22 +29,22 @@ const NO_CONDITION: u8 = 0;
 const IF_MATCH: u8 = 1;
 const IF_ABSENT: u8 = 2;
 
-/// Flag for a pin that expires at Unix time 0. Without the flag, the pin would look like one that never expires, as
-/// that is stored as 0. With it, the pin is refused when the proposal is applied.
+/// Flags a pin that expires at Unix time 0, since an encoded expiry of 0 otherwise means "never". The flag ensures that
+/// the pin is rejected when the proposal is applied.
 const EXPIRES_AT_ZERO: u8 = 1;
 
-/// Why bytes are not a proposal that this peer can apply.
+/// An error from encoding or decoding a [`Proposal`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposalError {
-    /// A later version wrote the bytes.
+    /// The proposal uses a newer format than this peer supports.
     #[error(
         "the change was written by a newer version (format {found}; this peer reads up to {VERSION}): update this peer"
     )]
     Newer {
-        /// Version that the bytes name.
+        /// The proposal's format version.
         found: u8,
     },
-    /// The bytes do not have the form of a proposal.
+    /// The proposal is malformed.
     #[error("the change cannot be read")]
     Unreadable,
     /// The proposal is too large.
@@ -55,7 +55,7 @@ pub enum ProposalError {
     },
 }
 
-/// A change as it was proposed.
+/// A pinset change proposed for Raft's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proposal {
     /// The change, and the default replication factors of the peer that proposed it.
@@ -64,8 +64,8 @@ pub struct Proposal {
     pub at: UnixMillis,
     /// A random number, by which the peer that proposed the change recognizes its own entry when it applies the log.
     pub nonce: u64,
-    /// The last term in which the proposal is valid. In an entry of a later term it changes nothing, as the peer may
-    /// have proposed the change again by then.
+    /// The last term in which the proposal is valid. If it is appended in a later term, it is ignored, because the
+    /// proposer may have retried the change by then.
     pub last_term: u64,
 }
 
@@ -185,7 +185,7 @@ fn write_peers(row: RowWriter, peers: &[PeerId]) -> RowWriter {
 
 fn read_peers(row: &mut RowReader<'_>, limit: usize) -> Option<Vec<PeerId>> {
     let count = usize::try_from(row.int()?).ok().filter(|count| *count <= limit)?;
-    // Reserve no memory for `count`: it comes from another peer and may be wrong.
+    // Do not preallocate: `count` is untrusted input from another peer.
     let mut peers = Vec::new();
     for _ in 0..count {
         peers.push(PeerId::from_bytes(row.bytes()?).ok()?);

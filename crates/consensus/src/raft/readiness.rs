@@ -4,8 +4,8 @@ use cluster_core::mutate::{Defect, active};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
-/// Whether this peer may answer reads. It may when its pinset has everything that the peer acknowledged or showed
-/// before, and no snapshot is being installed.
+/// Tracks whether this peer may serve reads. It may not while a snapshot is being installed, or until it has caught up
+/// after a restart or store failure, which can lose changes that clients have already seen.
 #[derive(Debug, Clone)]
 pub struct Readiness {
     known: Arc<Mutex<Known>>,
@@ -26,12 +26,13 @@ impl Default for Readiness {
 }
 
 impl Readiness {
-    /// Sets whether the pinset has everything that this peer acknowledged or showed before.
+    /// Sets whether the pinset has caught up with the leader since Raft last started, so that clients cannot read older
+    /// data than they did before the restart.
     pub(super) fn set_recent(&self, is_recent: bool) {
         self.change(|known| known.is_recent = is_recent);
     }
 
-    /// Sets whether the pinset is whole. While a snapshot is being installed, it is not.
+    /// Sets whether the pinset is consistent. Pass `false` while a snapshot is being installed.
     pub(super) fn set_whole(&self, is_whole: bool) {
         self.change(|known| known.is_whole = is_whole || active(Defect::ShowHalfInstalled));
     }
@@ -39,7 +40,7 @@ impl Readiness {
     fn change(&self, change: impl FnOnce(&mut Known)) {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut known);
-        // Publish under the lock, so that the order of changes is kept.
+        // Publish while holding the lock, so that concurrent updates cannot be reordered.
         let is_ready = known.is_recent && known.is_whole;
         self.published.send_if_modified(|known| std::mem::replace(known, is_ready) != is_ready);
     }

@@ -43,12 +43,12 @@ pub struct Recovered {
     pub cluster: ClusterId,
     /// The other members. They must empty their data folders before they can join again.
     pub left_out: Vec<PeerId>,
-    /// The last entry that this peer had. If another remaining peer has a later one, recovering from that peer loses
-    /// less.
+    /// The last entry in this peer's log before the recovery. Recovering on the surviving peer with the latest entry
+    /// loses the fewest changes.
     pub last: Option<LogPosition>,
 }
 
-/// What the store of a stopped peer holds about its cluster.
+/// The Raft state read from a stopped peer's store.
 struct Found {
     cluster: Option<ClusterId>,
     last: Option<LogPosition>,
@@ -57,7 +57,7 @@ struct Found {
 }
 
 /// Makes this peer the only voter of its cluster. Use this only if a majority of the voters is lost for good. The peer
-/// must be stopped. When it starts again, it elects itself. Blocks the calling thread during disk access.
+/// must be stopped. When it starts again, it elects itself. Blocks on disk I/O.
 ///
 /// This peer keeps all entries of its log: the acknowledged ones that reached its disk, and perhaps some that were
 /// never acknowledged. Entries that only the lost peers had are lost. If several peers remain, use the one whose log
@@ -68,7 +68,7 @@ struct Found {
 /// majority is still running elsewhere, there are two clusters from now on.
 ///
 /// # Errors
-/// As [`RecoverError`] says. The store is then unchanged.
+/// See [`RecoverError`]. The store is then unchanged.
 pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Result<Recovered, RecoverError> {
     let Found { cluster, last, vote, members } = look(&*store.snapshot()?)?;
     if members.is_empty() {
@@ -93,7 +93,7 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
     Ok(Recovered { cluster, left_out, last })
 }
 
-/// Reads what the store holds about the cluster.
+/// Reads the cluster ID, last log position, vote and members from the store.
 fn look(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     let row = |key| view.get(Tree::RaftState, key);
     if row(INSTALLING)?.is_some() {

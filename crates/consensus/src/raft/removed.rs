@@ -6,8 +6,8 @@ use super::position::LogPosition;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Position in the log of the latest list of members that lacks this peer, as reported by other members. If this peer's
-/// own log has that list or a later one, its own log counts instead: the peer may have been added again.
+/// The log position of the latest membership that excludes this peer, as reported by other members. The report is
+/// ignored once this peer's own log has that membership or a later one, since the peer may have been re-added.
 #[derive(Debug, Clone)]
 pub(super) struct Removed(Arc<watch::Sender<Option<LogPosition>>>);
 
@@ -29,7 +29,7 @@ impl Removed {
         });
     }
 
-    /// Returns whether this peer is removed. `own` is the last entry of its own log that names the members.
+    /// Returns whether a reported removal is newer than `own`, the latest membership entry in this peer's log.
     pub(super) fn is_later_than(&self, own: Option<LogPosition>) -> bool {
         *self.0.borrow() > own
     }

@@ -20,8 +20,8 @@ pub(super) const COMMITTED: &[u8] = b"committed";
 pub(super) const PURGED: &[u8] = b"purged";
 /// The last entry that the pinset has applied ([`AppliedRow`]).
 pub(super) const APPLIED: &[u8] = b"applied";
-/// Exists while a snapshot is being installed, which begins once all its chunks have arrived. Holds what `applied` will
-/// be afterwards.
+/// Key of a row that exists only while a snapshot is being installed. It holds the [`AppliedRow`] to store when the
+/// installation completes.
 pub(super) const INSTALLING: &[u8] = b"installing";
 
 /// The end of the log: the index after its last entry. Each append and truncation writes this row in the same batch, so
@@ -31,29 +31,29 @@ pub(super) const END: &[u8] = b"end";
 /// The cluster that this peer belongs to. Written when the peer joins a cluster, and by a recovery.
 pub(super) const CLUSTER: &[u8] = b"cluster";
 
-/// Exists while this peer is not a voter because it lost its store, and is to become one again.
+/// Key of a marker row: this peer was a voter before it lost its store, and still needs to be promoted again.
 pub(super) const WANTS_VOTE: &[u8] = b"wants-vote";
 
-/// First byte of the keys under which the chunks of an arriving snapshot are stored, in the same tree as the entries of
-/// the log. The key of an entry is its index, which never becomes so large that it begins with this byte.
+/// Key prefix of incoming snapshot chunks, which share a tree with the log entries. Entries are keyed by their
+/// big-endian index, which never grows large enough to start with this byte.
 const SPOOL: u8 = 0xff;
 
-/// Key of the row that holds the position of the latest snapshot with stored chunks. The keys of the chunks follow it.
+/// Key of the row with the log position of the newest incoming snapshot. It sorts just before the chunks' keys.
 pub(super) const SPOOLED: &[u8] = &[SPOOL];
 
 pub(super) fn entry_key(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-/// Returns the index of the entry under a key; `None` when the row is not an entry.
+/// Parses a row key as a log index; `None` if the key is not that of a log entry.
 pub(super) fn entry_index(key: &[u8]) -> Option<u64> {
     key.try_into().ok().map(u64::from_be_bytes)
 }
 
-/// The first key after those of all entries.
+/// The exclusive upper bound of the log entries' keys.
 pub(super) const ENTRIES_END: &[u8] = SPOOLED;
 
-/// Returns the key of the chunk that begins at a place.
+/// Returns the row key for the snapshot chunk whose range starts at `place`.
 pub(super) fn spool_key(place: &Place) -> Vec<u8> {
     [&[SPOOL, place.section as u8], place.after.as_slice()].concat()
 }
@@ -102,10 +102,10 @@ pub(super) fn read_cluster(row: &[u8]) -> Option<ClusterId> {
     RowReader::new(row, VERSION).and_then(|reader| ClusterId::from_bytes(reader.rest()))
 }
 
-/// The members, as the state machine knows them.
+/// The cluster membership last applied by the state machine.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct MembershipRow {
-    /// The log entry that named the members; `None` until there is one.
+    /// The position of the membership entry in the log; `None` until there is one.
     pub position: Option<LogPosition>,
     /// The encoded membership; empty when there is none.
     pub members: Vec<u8>,
@@ -121,15 +121,15 @@ impl MembershipRow {
     }
 }
 
-/// The last log entry that is applied to the pinset, and what the entries up to it have set. The row is equal on all
-/// members that have applied the same entries.
+/// The last log entry applied to the pinset, with the membership, clock and cluster ID as of that entry. Identical on
+/// all members that have applied the same entries.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AppliedRow {
     /// The last applied entry.
     pub last: Option<LogPosition>,
     /// The members as of that entry.
     pub membership: MembershipRow,
-    /// Raft's clock: the greatest time in any entry so far.
+    /// The latest timestamp in any applied entry. Used to expire stored request results.
     pub clock: UnixMillis,
     /// The ID that the first leader gave the cluster; `None` until the log entry that sets it is applied.
     pub cluster: Option<ClusterId>,

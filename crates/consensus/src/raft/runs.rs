@@ -1,13 +1,13 @@
 //! Finds two processes that run with the same identity, for example after a data folder was copied
 //! (`docs/adr/0010-a-process-says-which-run-it-is.md`).
 //!
-//! Raft would count such *twins* as one member. But they have two disks: what one acknowledges or votes, the other does
-//! not know. So neither may take part.
+//! Raft would treat such *twins* as one member, but each has its own disk and knows nothing of the other's votes and
+//! acknowledged entries. So neither may take part.
 //!
-//! Each process draws a random number at its start, its *run ID*, and sends it with every message. A new run ID usually
-//! means a restart, and the process before it has ended. But messages of the earlier process may still arrive late. So
-//! a late message alone proves nothing. Both processes are alive if late messages keep coming ([`PROOFS`] times,
-//! [`APART`] from each other) and the new process also sends messages in between.
+//! Each process generates a random *run ID* at startup and sends it with every message. A new run ID usually just means
+//! a restart, and a single message with the old run ID may merely have been delayed. Both processes are considered
+//! alive only if the old run ID keeps appearing ([`PROOFS`] times, at least [`APART`] apart), interleaved with the new
+//! one.
 
 use super::chance;
 use cluster_core::PeerId;
@@ -18,21 +18,21 @@ use std::{
 };
 use tokio::{sync::watch, time::Instant};
 
-/// After the first message of a new process, messages of earlier ones may still be on their way for this long.
+/// Grace period after a peer restarts, during which messages from its previous process may still be in transit.
 const LATE: Duration = Duration::from_secs(5);
 
-/// Late messages count as separate proofs only if they arrive this far apart. Those that waited in one buffer arrive
-/// together.
+/// Minimum gap for two messages from an old process to count separately towards [`PROOFS`]. A burst of buffered
+/// messages thus counts only once.
 const APART: Duration = Duration::from_secs(1);
 
-/// This many late messages prove that both processes live. Between any two of them, the current process must have sent
-/// something.
+/// Number of messages from a peer's old process, interleaved with messages from its current process, needed to conclude
+/// that both are running.
 const PROOFS: u32 = 3;
 
 /// Maximum number of earlier processes that are remembered for each peer.
 const EARLIER: usize = 16;
 
-/// A random number that a process draws at its start.
+/// A random ID generated at startup, which distinguishes processes that use the same peer ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct RunId([u8; Self::LEN]);
 
@@ -64,31 +64,33 @@ impl std::fmt::Display for RunId {
     }
 }
 
-/// Whether a message counts as a message of the peer, or is ignored.
+/// Which of a peer's processes sent a message. This determines whether the message is accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Speaker {
-    /// Yes: it is from the peer's current process.
+    /// The peer's current process. The message is accepted.
     Peer,
-    /// No: a later process has replaced this one.
+    /// A process that a newer one has replaced. The message is ignored.
     Replaced,
-    /// No: these two processes run at the same time, so neither counts.
+    /// One of two processes running with the same peer ID. The message is ignored.
     OneOfTwo(RunId, RunId),
 }
 
-/// The processes of one peer.
+/// The processes seen using one peer ID.
 #[derive(Debug)]
 struct Heard {
-    /// The process that counts as the peer.
+    /// The process whose messages are accepted.
     current: RunId,
     /// When the last message of the current process came.
     spoke: Instant,
     /// Processes that were current before.
     earlier: VecDeque<RunId>,
-    /// An earlier process, if the latest messages came from it, and when the first of them came.
+    /// Set while messages arrive from an earlier process instead of `current`: its run ID, and when those messages
+    /// began.
     instead: Option<(RunId, Instant)>,
     /// When the newest process sent its first message.
     since: Instant,
-    /// The late messages that count ([`APART`]): when the last one arrived, and their number.
+    /// Evidence that an earlier process is still running: when a message last counted towards [`PROOFS`], and the count
+    /// so far.
     late: Option<(Instant, u32)>,
     /// The process that is proven to run beside the current one.
     twin: Option<RunId>,
@@ -113,8 +115,8 @@ impl Heard {
         } else if self.earlier.contains(&run) {
             self.note_earlier(run, now);
         } else {
-            // A new run ID means a restart or a second process. If there were twins, one of them may have ended. So
-            // forget the earlier proofs, and collect new ones.
+            // A new run ID means a restart or a second process. Reset duplicate detection, since a previously detected
+            // duplicate may have exited.
             self.replace(run, now);
             (self.since, self.late, self.twin) = (now, None, None);
         }
@@ -128,16 +130,16 @@ impl Heard {
         (self.spoke, self.instead) = (now, None);
     }
 
-    /// Handles a message of an earlier process. Either the message is just late, or the earlier process is the one that
-    /// still runs, or both run.
+    /// Handles a message with an earlier run ID. The message may simply be delayed, or that process may still be
+    /// running, either instead of `current` or alongside it.
     fn note_earlier(&mut self, run: RunId, now: Instant) {
         if self.twin.is_some() {
             return;
         }
         let is_apart = |last| now.saturating_duration_since(last) >= APART;
         let proofs = self.late.map_or(0, |(_, proofs)| proofs);
-        // A late message is a proof only if the current process has also sent something since the previous late
-        // message.
+        // Count this message as evidence of two live processes only if `current` has also sent a message since the last
+        // one counted.
         if now.saturating_duration_since(self.since) >= LATE
             && self.late.is_none_or(|(last, _)| is_apart(last) && self.spoke >= last)
         {
@@ -148,8 +150,8 @@ impl Heard {
             }
         }
         match self.instead {
-            // For a while, only this earlier process has sent messages, so it is the one that still runs. The process
-            // that counts as current has ended. It became current only because one of its messages arrived late.
+            // If only `run` has been sending for a while, it is the live process. `current` has exited, and was
+            // mistaken for the newer process because one of its messages was delayed.
             Some((instead, first)) if instead == run => {
                 if is_apart(first) {
                     self.earlier.retain(|earlier| *earlier != run);
@@ -166,11 +168,11 @@ struct Shared {
     heard: Mutex<HashMap<PeerId, Heard>>,
     /// The peer that was last found to have two processes.
     twins: watch::Sender<Option<PeerId>>,
-    /// The process that runs beside this one with the same identity, once a member has reported it.
+    /// The run ID of another process that is using this peer's ID, if a member has reported one.
     beside: watch::Sender<Option<RunId>>,
 }
 
-/// The processes of all peers that have sent messages. Cheap to clone.
+/// Tracks the run IDs seen from each peer, to detect two processes sharing a peer ID. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Runs(Arc<Shared>);
 
@@ -200,7 +202,7 @@ impl Runs {
         self.0.own
     }
 
-    /// Records a message with the identity of `peer`, and returns whether it counts as sent by that peer.
+    /// Records a message from process `run` of `peer`, and returns whether to accept it.
     pub(super) fn hear(&self, peer: PeerId, run: RunId, now: Instant) -> Speaker {
         let mut all = self.lock();
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));
@@ -225,14 +227,14 @@ impl Runs {
         }
     }
 
-    /// Returns the two processes of a peer; `None` when it has one.
+    /// Returns both run IDs if two processes are using the ID `peer`.
     pub(super) fn twins_of(&self, peer: &PeerId) -> Option<(RunId, RunId)> {
         let all = self.lock();
         let heard = all.get(peer)?;
         heard.twin.map(|twin| (heard.current, twin))
     }
 
-    /// Returns the peers that have two processes.
+    /// Returns the peer IDs that are in use by two processes.
     pub(super) fn doubled(&self) -> Vec<PeerId> {
         let all = self.lock();
         let doubled = all.iter().filter(|(_, heard)| heard.twin.is_some());
@@ -246,8 +248,8 @@ impl Runs {
         self.0.twins.subscribe()
     }
 
-    /// Records a report of a member: these two processes run at the same time. Ignored when this process is neither of
-    /// them.
+    /// Records another member's report that the processes `one` and `other` share a peer ID. Ignored unless this
+    /// process is one of them.
     pub(super) fn note_twins(&self, one: RunId, other: RunId) {
         let beside = match self.0.own {
             own if own == one => other,
@@ -263,7 +265,7 @@ impl Runs {
         self.0.beside.subscribe()
     }
 
-    /// Returns why this process takes no part in Raft; `None` as long as it does.
+    /// Returns an error message if this process is excluded from Raft because another process is using its peer ID.
     pub(super) fn out_of_service(&self) -> Option<String> {
         let beside = (*self.0.beside.borrow())?;
         Some(format!(
@@ -274,7 +276,7 @@ impl Runs {
         ))
     }
 
-    /// Explains which peer has two processes and what to do; `None` when no peer has.
+    /// Returns a message for the operator if any peer ID is in use by two processes.
     pub(super) fn complaint(&self) -> Option<String> {
         let all = self.lock();
         let (peer, heard) =
@@ -304,7 +306,7 @@ mod tests {
         for rounds in 1..20 {
             let at = start + APART * rounds;
             assert_eq!(known.hear(peer, two, at), Speaker::Peer);
-            // Many late messages from one buffer.
+            // Simulate a burst of delayed messages from the old process.
             for _ in 0..if rounds == 10 { 10 } else { 0 } {
                 assert_eq!(known.hear(peer, one, at + APART / 2), Speaker::Replaced);
             }
@@ -318,7 +320,7 @@ mod tests {
         let [gone, living, _] = runs();
         known.hear(peer, living, start);
         let mut at = start + LATE;
-        // The first late message is from a process that was never heard of, so it counts as new.
+        // `gone` has not been seen before, so its first delayed message is mistaken for a restart.
         for late in 0..3 {
             let taken = known.hear(peer, gone, at);
             assert_eq!(taken, if late == 0 { Speaker::Peer } else { Speaker::Replaced });
@@ -344,7 +346,7 @@ mod tests {
         assert!(found.is_some_and(|(turn, _)| turn <= 6), "{found:?}");
     }
 
-    /// Both processes send in turn, until they are found or a minute has passed.
+    /// Alternates messages from both processes until the duplicate is detected or a minute has passed.
     fn both_speak(known: &Runs, peer: PeerId, both: [RunId; 2], mut at: Instant) -> Option<Instant> {
         for _ in 0..120 {
             for run in both {

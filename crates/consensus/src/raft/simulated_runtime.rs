@@ -19,7 +19,7 @@ impl std::fmt::Debug for SimulatedRuntime {
     }
 }
 
-/// A moment by the clock of one machine. Simulated clocks may run slow or fast.
+/// An instant on one host's clock. Simulated clocks may run slow or fast.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MachineInstant {
     /// The time since the beginning of the simulation.

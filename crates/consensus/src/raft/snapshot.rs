@@ -1,9 +1,9 @@
 //! Snapshots. A snapshot is the state after one entry of the log, which is the same on every member.
 //!
-//! A snapshot is sent in chunks. Each covers a range of keys and holds all rows in it. Where a chunk ends usually
-//! depends on the keys alone, so two peers with almost the same pinset have almost the same chunks. The sender first
-//! offers the names of its chunks, and the receiver asks only for those that it does not have. Arriving chunks are
-//! stored in the *spool*, and installed once all are there.
+//! A snapshot is sent in chunks, each holding all rows in a range of keys. Chunk boundaries usually depend only on the
+//! keys, so peers with similar pinsets share most chunks. The sender first lists each chunk's range and checksum, and
+//! the receiver asks only for the chunks it lacks. Incoming chunks are kept in a staging area, the *spool*, and
+//! installed once all have arrived.
 
 mod body;
 mod chunk;

@@ -12,7 +12,8 @@ use super::{
 };
 use openraft::{EntryPayload, raft::AppendEntriesRequest};
 
-/// Terms and indexes from here on are refused. No cluster reaches them, and counting further could overflow.
+/// Terms and indexes at or above this value are rejected. No real cluster reaches it, and incrementing such values
+/// could overflow.
 const TOO_LARGE: u64 = u64::MAX / 2;
 
 /// Why a request is refused.
@@ -41,8 +42,9 @@ pub(super) fn of_candidate(from: NodeId, vote: &Vote) -> Result<(), Unsound> {
     Ok(())
 }
 
-/// Checks entries and their position. `committed` is this peer's commit index. Pass `None` for a deposed leader: its
-/// entries may contradict what is committed, and openraft tells it that it is deposed.
+/// Validates an append request's entries and their positions. `committed` is this peer's commit index. Pass `None` if
+/// the sender is a deposed leader: its entries may legitimately conflict with committed ones, and openraft rejects them
+/// itself.
 pub(super) fn of_append(
     from: NodeId,
     request: &AppendEntriesRequest<TypeConfig>,
@@ -105,7 +107,7 @@ fn of_entry(entry: &Entry) -> Result<(), Unsound> {
     }
 }
 
-/// Checks the description of a snapshot.
+/// Validates a snapshot's metadata.
 pub(super) fn of_snapshot(
     (from, vote): (NodeId, &Vote),
     applied: &AppliedRow,

@@ -1,4 +1,4 @@
-//! openraft's state machine: applies committed entries and snapshots to the pinset, through its one writer.
+//! openraft's state machine: applies committed entries and snapshots by sending them to the pinset's writer thread.
 
 mod failure;
 mod installing;
@@ -47,7 +47,7 @@ pub struct RaftStateMachine {
     built: Arc<Built>,
 }
 
-/// What the state machine needs.
+/// The parts needed to open a [`RaftStateMachine`].
 pub struct MachineParts {
     /// The store of this peer.
     pub store: Arc<dyn Datastore>,
@@ -57,9 +57,9 @@ pub struct MachineParts {
     pub log: RaftLogStore,
     /// The submissions that wait for their outcome.
     pub waiters: Arc<Waiters>,
-    /// The state machine sets this to the cluster that the store belongs to.
+    /// The shared cluster ID, which the state machine sets from the store.
     pub identity: Identity,
-    /// The state machine sets this to "not whole" while it installs a snapshot.
+    /// Lets the state machine disable reads while it installs a snapshot.
     pub ready: Readiness,
     /// Cancelled when openraft is to stop. The state machine then no longer waits for a busy store.
     pub stopping: CancellationToken,
@@ -84,7 +84,7 @@ impl std::fmt::Debug for Shared {
 }
 
 impl RaftStateMachine {
-    /// Starts from what the store holds. If a snapshot was being installed, first completes that.
+    /// Loads the state machine from the store, first completing any interrupted snapshot installation.
     ///
     /// # Errors
     /// When the store fails.
@@ -145,8 +145,8 @@ impl RaftStateMachine {
         self.shared.progress.subscribe()
     }
 
-    /// Applies the next entries and answers the submissions that wait for them. `group` is made of `entries`, which are
-    /// needed again when the store is busy and the group has to be repeated.
+    /// Applies `group` and sends the results to the waiting submitters. If the store is busy, the group is rebuilt from
+    /// `entries` and retried.
     async fn apply_group(&mut self, group: ApplyGroup, entries: &[Entry]) -> Result<(), io::Error> {
         let mut group = Some(group);
         let mut pause = BUSY.first;
@@ -175,7 +175,7 @@ impl RaftStateMachine {
         self.clear_outdated_spool().await.map_err(io::Error::other)
     }
 
-    /// Copies a snapshot that is only a view of a store into the spool: only snapshots in the spool can be installed.
+    /// Copies the chunks from `source` into the spool, the staging area from which snapshots are installed.
     async fn copy(&self, mut source: ChunkSource) -> Result<HeldSpool, io::Error> {
         let spool = self.shared.spool.hold();
         let mut spool = spool.ok_or_else(|| io::Error::other("another snapshot is arriving"))?;
@@ -188,19 +188,19 @@ impl RaftStateMachine {
         copied.await.map_err(io::Error::other)
     }
 
-    /// Deletes the chunks of an incomplete snapshot once the log is applied beyond it.
+    /// Deletes the chunks of a partly received snapshot once this peer has caught up through the log instead.
     async fn clear_outdated_spool(&self) -> Result<(), StateMachineError> {
         let spool = &self.shared.spool;
         if !spool.is_outdated(self.applied.last) {
             return Ok(());
         }
-        // If a snapshot is arriving just now, leave the spool alone. It is cleared another time.
+        // Skip the cleanup while an incoming snapshot is using the spool. A later call will do it.
         let Some(mut spool) = spool.hold() else { return Ok(()) };
         blocking(move || spool.clear()).await
     }
 
-    /// If the group failed only because the store is busy with an export, pauses before the next attempt. Any other
-    /// failure is returned. It stops openraft, and a leader then loses its leadership.
+    /// Backs off before a retry if the write failed only because the store is being exported. Returns any other
+    /// failure, which stops openraft and makes a leader step down.
     async fn wait_while_busy(&self, failed: GroupFailed, pause: &mut Duration) -> Result<(), GroupFailed> {
         if !failed.is_busy {
             return Err(failed);
@@ -246,7 +246,7 @@ impl StateMachine<TypeConfig> for RaftStateMachine {
             let mut next = Some(item);
             while let Some(item) = next {
                 let (entry, responder) = item?;
-                // Fail if the entry cannot be read. A peer that skipped it would have another pinset than the others.
+                // Fail on an undecodable entry: skipping it would make this peer's pinset diverge from the others.
                 group.add(&entry).map_err(io::Error::other)?;
                 applied.push(entry);
                 responders.extend(responder);

@@ -1,11 +1,11 @@
-//! The end of every request: the cluster, the process and the clock of the sender.
+//! The trailer appended to every Raft request: the sender's cluster ID, run ID and current time.
 
 use super::{cluster_id::ClusterId, runs::RunId};
 use cluster_core::UnixMillis;
 
 pub(super) const TRAILER: usize = ClusterId::LEN + RunId::LEN + 8;
 
-/// What is appended to a request.
+/// Information about the sender, appended to every request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Trailer {
     /// The cluster of the sender; `None` when it belongs to none yet.

@@ -19,8 +19,8 @@ impl std::fmt::Display for ProposalBytes {
     }
 }
 
-/// The state machine's reply to openraft. It is empty, as each peer learns the outcome of its proposals from its own
-/// pinset ([`Waiters`](super::Waiters)).
+/// The state machine's response to an applied entry. It is empty, because submitters get their results through
+/// [`Waiters`](super::Waiters) on their own peer rather than through openraft.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct CarriedOut;
 
@@ -38,8 +38,8 @@ pub(super) type TaskRuntime = openraft::TokioRuntime;
 pub(super) type TaskRuntime = super::simulated_runtime::SimulatedRuntime;
 
 openraft::declare_raft_types!(
-    /// The types of ipfs-cluster-rs's Raft. As in the Raft paper, a term has at most one leader. So an entry stores
-    /// only its term, and not who led.
+    /// The type configuration for openraft. As in the Raft paper, a term has at most one leader, so an entry stores its
+    /// term but no leader ID.
     pub TypeConfig:
         D = ProposalBytes,
         R = CarriedOut,

@@ -17,8 +17,8 @@ type Answer = Option<Result<Applied, SubmitError>>;
 
 #[derive(Debug)]
 struct Waiting {
-    /// The last term in which the entry is valid. `None` when openraft was restarted since: the entry may have been
-    /// applied without an answer, so a later term no longer proves that it was not applied.
+    /// The last term in which the proposal is valid. Reset to `None` when openraft restarts: the proposal may have been
+    /// applied without notifying this waiter, so reaching a later term no longer proves that it was lost.
     last_term: Option<u64>,
     answer: oneshot::Sender<Answer>,
 }
@@ -39,7 +39,8 @@ impl Waiters {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Registers an entry before it is proposed. It is valid up to `last_term`. Dropping the [`Waiter`] ends the wait.
+    /// Registers a waiter for the proposal with `nonce`, which is valid through `last_term`. Call this before
+    /// proposing. Dropping the [`Waiter`] unregisters it.
     pub(crate) fn register(self: &Arc<Self>, nonce: u64, last_term: u64) -> Waiter {
         let (sender, answer) = oneshot::channel();
         let mut waits = self.lock();
@@ -56,13 +57,13 @@ impl Waiters {
     /// Hands the outcome of an entry to the submission that waits for it.
     pub(super) fn answer(&self, nonce: u64, outcome: Result<Applied, SubmitError>) {
         if let Some(waiting) = self.lock().by_nonce.remove(&nonce) {
-            // Fails when the caller no longer waits.
+            // Ignore the error: the caller may have stopped waiting.
             let _ = waiting.answer.send(Some(outcome));
         }
     }
 
-    /// Records that an entry of this term is applied, and that all entries before it are answered. Entries that were
-    /// valid only in earlier terms can no longer take effect, so their submissions get `None`.
+    /// Records that an entry of `term` was applied and the results of all earlier entries were delivered. Proposals
+    /// with an earlier `last_term` can no longer take effect, so their waiters receive `None`.
     pub(super) fn reach(&self, term: u64) {
         let mut waits = self.lock();
         if term > waits.term {
@@ -74,8 +75,8 @@ impl Waiters {
         }
     }
 
-    /// Records that entries may have been applied without an answer. From now on, a missing answer does not prove that
-    /// an entry had no effect.
+    /// Records that entries may have been applied without notifying their waiters. The current waiters can then no
+    /// longer be told that their proposal was definitely not applied.
     pub(super) fn doubt(&self) {
         self.lock().by_nonce.values_mut().for_each(|waiting| waiting.last_term = None);
     }

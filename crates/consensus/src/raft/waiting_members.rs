@@ -9,7 +9,7 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// A member counts as waiting for this long after its request.
+/// After a member requests a change or read, it is assumed to be waiting for the result for this long.
 const WAITING: Duration = Duration::from_secs(1);
 
 /// When each member last requested a change or a read. Cheap to clone.

@@ -27,9 +27,9 @@ fn block(name: &str) -> Vec<u8> {
 
 /// After each block, the pin has the same name as on a Go peer.
 ///
-/// There is one difference. When a delta repeats a key, a Go peer shows the last value if it merges the block directly,
-/// and the greatest if it recomputes the pin. So Go peers may differ, depending on the order in which blocks came. Ours
-/// always show the greatest, and never write a delta that repeats a key.
+/// The exception is a delta with several values for one key. A Go peer uses the last value when it merges the block,
+/// but the greatest when it recomputes the pin, so its result depends on the order in which blocks arrive. This
+/// implementation always uses the greatest, and never writes such a delta.
 #[test]
 fn merging_ends_as_it_did_on_go_peers() {
     let scenarios = vectors(include_str!("../../../../tests/vectors/crdt-merge-scenarios.json"));
@@ -51,8 +51,8 @@ fn merging_ends_as_it_did_on_go_peers() {
                 (_, shown) => shown,
             };
             assert_eq!(replica.name(&cid).as_deref(), wanted, "{name}: {}", step["why"]);
-            // A Go peer notifies its tracker of each removal, even if another add keeps the pin. Ours unpins only when
-            // no pin is left.
+            // A Go peer notifies its tracker of every removal, even if another add keeps the pin alive. This
+            // implementation unpins only once the pin is gone from the pinset.
             let row =
                 read::tracker_row(&*replica.store.snapshot().unwrap(), &PinKey::from_cid(&cid)).unwrap();
             let state = row.map(|row| row.state);

@@ -1,4 +1,4 @@
-//! The checks find damage to any stored row.
+//! Tests that the consistency checks detect damage to any stored row.
 
 use super::replica::{Replica, announced, cid};
 use cluster_consensus::crdt::{BlockId, CrdtInput, Packing};
@@ -21,8 +21,8 @@ fn full() -> Replica {
     let new = announced(&other.pin(&cid(3), "theirs"));
     let mut replica = Replica::new(Packing::Immediate);
     replica.merge(&other.block(&old));
-    // A second element beside the winner, a tombstone, an expiring pin that is allocated here, and one allocated
-    // elsewhere.
+    // Create a pin with two elements, a tombstone, an expiring pin allocated to this peer, and a pin allocated to
+    // another peer.
     replica.pin(&cid(1), "ours");
     replica.pin(&cid(4), "gone");
     replica.unpin(&cid(4));
@@ -54,7 +54,7 @@ fn full() -> Replica {
         replica.now,
     );
     replica.commit();
-    // An open walk with one block merged and one missing, and two pending operations.
+    // Leave a DAG fetch unfinished (one block merged, one missing), and add two pending operations.
     replica.merge(&other.block(&new));
     let _ = mid;
     replica.apply(CrdtInput::SetPacking(Packing::Deferred));
@@ -122,8 +122,8 @@ fn a_row_altered_in_any_tree_is_found() {
             for altered in [version, end] {
                 let store = damaged(&replica, |batch| batch.put(tree, key.clone(), altered.clone()));
                 let found = store.mismatches();
-                // Some values are stored in one row only, so a change cannot be found: times, texts, hashes, numbers of
-                // ended walks, and the value of a pending add.
+                // The checks cannot detect changes to values with no second copy to compare against: timestamps,
+                // strings, hashes, IDs of finished walks, and the value of a pending add.
                 let free = matches!(tree, Tree::Tracker | Tree::Events | Tree::Requests | Tree::Pending)
                     || matches!(tree, Tree::Frontier | Tree::Merged)
                     || (tree == Tree::Pins && key == PinKey::from_cid(&cid(7)).as_bytes());

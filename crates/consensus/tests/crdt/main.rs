@@ -1,4 +1,4 @@
-//! The pinset's writer with the Merkle-CRDT, on a store in memory.
+//! The pinset's writer with the Merkle-CRDT, on an in-memory store.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod captured;

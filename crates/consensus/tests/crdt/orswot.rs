@@ -1,4 +1,4 @@
-//! Compares which pins are visible with the observed-remove set of the `crdts` crate, on random histories.
+//! Checks on random histories that the pinset matches a reference model, the observed-remove set of the `crdts` crate.
 
 use super::replica::{Replica, cid};
 use cluster_consensus::crdt::Packing;

@@ -159,8 +159,8 @@ fn the_documented_example_comes_out_exactly() {
     assert_eq!(replica.mismatches(), Vec::<String>::new());
 }
 
-/// After pins and unpins of several keys, with two heads: the block matches its hash, links to all heads in ascending
-/// order, and holds exactly what was done.
+/// A block written on top of two heads matches its hash, links to both heads in ascending order, and contains exactly
+/// the submitted pins and unpins.
 #[test]
 fn own_blocks_hold_what_was_done() {
     let mut other = Replica::new(Packing::Immediate);
@@ -228,7 +228,7 @@ fn a_delta_stays_below_a_mebibyte_and_the_rest_waits() {
     assert_eq!(replica.mismatches(), Vec::<String>::new());
 }
 
-/// The way of packing may change between two changes of the same key in one batch. Exactly one of the two changes is
+/// If the `Packing` mode switches between two changes to the same key within one batch, exactly one of the changes is
 /// published.
 #[test]
 fn a_change_of_packing_inside_a_batch_loses_nothing_and_repeats_nothing() {
@@ -276,8 +276,8 @@ fn a_waiting_removal_hides_what_it_observed_and_not_what_comes_later() {
     assert_eq!((one.mismatches(), two.mismatches()), (Vec::new(), Vec::new()));
 }
 
-/// While the first walk is open, operations wait. When it ends, their delta has a greater priority than all that it
-/// found.
+/// Operations stay pending during the initial fetch of the DAG. Afterwards, their delta gets a higher priority than any
+/// fetched block.
 #[test]
 fn operations_during_a_first_walk_are_packed_after_it() {
     let mut one = Replica::new(Packing::Immediate);
@@ -286,7 +286,7 @@ fn operations_during_a_first_walk_are_packed_after_it() {
     fresh.merge(&one.block(&blocks[2]));
     let outputs = fresh.pin(&c1(), "mine");
     assert_eq!(outputs, [CrdtOutput::Waiting { operations: 1, held: true }]);
-    // `Pack` has no effect while the walk is open.
+    // `Pack` has no effect while the initial fetch is in progress.
     assert_eq!(fresh.apply(CrdtInput::Pack), [CrdtOutput::Waiting { operations: 1, held: true }]);
     fresh.merge(&one.block(&blocks[1]));
     assert_eq!(fresh.name(&c1()).as_deref(), Some("mine"));
@@ -296,7 +296,7 @@ fn operations_during_a_first_walk_are_packed_after_it() {
     assert_eq!(fresh.name(&c1()).as_deref(), Some("mine"));
     assert_eq!(fresh.mismatches(), Vec::<String>::new());
 
-    // When the walk stalls, the operations are packed without waiting for its end.
+    // If the fetch stalls, the operations are packed without waiting for it to finish.
     let mut stalled = Replica::new(Packing::Immediate);
     stalled.merge(&one.block(&blocks[2]));
     stalled.pin(&c1(), "mine");
@@ -331,7 +331,7 @@ fn lost_blocks_and_missing_links_are_fetched() {
     let before = other.rows(Tree::Elements);
     let fingerprint = other.rows(Tree::Fingerprint);
     let mut batch = Batch::new();
-    // The head loses its bytes, and the first block looks as if it had never come.
+    // Delete the head's bytes, and make the first block look as if it had never been fetched.
     batch.delete(Tree::Blocks, blocks[2].0);
     batch.delete(Tree::Blocks, blocks[0].0);
     batch.delete(Tree::Merged, blocks[0].0);
@@ -340,7 +340,7 @@ fn lost_blocks_and_missing_links_are_fetched() {
     let outputs = other.apply(CrdtInput::FetchMissing { lost: vec![blocks[2]], holes: vec![blocks[0]] });
     assert_eq!(outputs, [CrdtOutput::Fetch(vec![blocks[2], blocks[0]])]);
     assert_eq!((other.writer.backend().heads(), other.writer.backend().open_walks()), (vec![], 2));
-    // Repeating the input does nothing, and a reload keeps the walks.
+    // Repeating `FetchMissing` is a no-op, and the unfinished fetches survive a reload from the store.
     assert_eq!(other.apply(CrdtInput::FetchMissing { lost: vec![blocks[2]], holes: vec![blocks[0]] }), []);
     other.writer.reload().unwrap();
     other.merge(&one.block(&blocks[2]));
@@ -372,7 +372,7 @@ fn a_delta_without_elements_links_to_old_blocks_anew() {
     assert_eq!(one.writer.backend().heads(), [id]);
     assert_eq!(one.mismatches(), Vec::<String>::new());
 
-    // It is a head like any other: a walk that starts there finds all blocks.
+    // The new block is an ordinary head: a replica that starts from it finds all the other blocks.
     let mut other = Replica::new(Packing::Immediate);
     for id in [id, blocks[2], blocks[1], blocks[0]] {
         other.merge(&one.block(&id));
@@ -382,8 +382,8 @@ fn a_delta_without_elements_links_to_old_blocks_anew() {
     assert_eq!(other.mismatches(), Vec::<String>::new());
 }
 
-/// A Go peer that merges a removal and the removed element at the same moment may keep the pin. When it gets the
-/// removal again, it checks the pin again.
+/// A Go peer that merges a pin's add and removal concurrently may wrongly keep the pin. Repeating the removal makes it
+/// re-evaluate the pin.
 #[test]
 fn a_removal_is_repeated_and_changes_nothing() {
     let mut one = Replica::new(Packing::Immediate);
@@ -419,7 +419,7 @@ fn a_removal_is_repeated_and_changes_nothing() {
     assert_eq!((other.mismatches(), one.mismatches()), (Vec::new(), Vec::new()));
 }
 
-/// A removal during the first walk also covers elements of the pin that the walk has not found yet.
+/// An unpin during the initial fetch of the DAG also removes the pin's elements in blocks not fetched yet.
 #[test]
 fn a_removal_during_a_first_walk_covers_what_the_walk_still_finds() {
     let mut one = Replica::new(Packing::Immediate);
@@ -447,7 +447,7 @@ fn a_removal_during_a_first_walk_covers_what_the_walk_still_finds() {
         assert_eq!(fresh.writer.backend().open_walks(), 0);
         assert_eq!((fresh.rows(Tree::Elements), fresh.rows(Tree::Frontier)), (vec![], vec![]));
         assert_eq!(fresh.rows(Tree::Tombstones).len(), 3);
-        // The concurrent add of the other peer wins, as always.
+        // The other peer's concurrent add survives the removal, because the set is add-wins.
         fresh.merge(&elsewhere.block(&concurrent));
         assert_eq!(fresh.name(&c1()).as_deref(), Some("elsewhere"));
         assert_eq!(fresh.mismatches(), Vec::<String>::new());

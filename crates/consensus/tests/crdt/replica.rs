@@ -1,4 +1,4 @@
-//! A replica for tests: the pinset's writer with the Merkle-CRDT on a store in memory.
+//! A replica for tests: the pinset's writer with the Merkle-CRDT on an in-memory store.
 
 use cluster_consensus::crdt::{BlockId, CrdtBackend, CrdtInput, CrdtOutput, Packing, check, rows::MergedRow};
 use cluster_core::{

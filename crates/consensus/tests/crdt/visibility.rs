@@ -1,4 +1,5 @@
-//! Merged blocks may be visible before they are flushed, as other peers can send them again. Own operations may not.
+//! Changes merged from other peers may become visible before they are flushed, since they can be fetched again. Local
+//! operations must be flushed first.
 
 use super::replica::{Replica, announced, cid};
 use cluster_consensus::crdt::{BlockId, CrdtInput, Packing};
@@ -24,7 +25,7 @@ fn stage_pin(replica: &mut Replica, number: u8) {
     replica.writer.stage(Input::Submit(Box::new(Operation::new(kind))), replica.now);
 }
 
-/// Commits what is staged, but the flush fails and the data is lost.
+/// Commits the staged changes with an injected flush failure that loses them.
 fn fail(replica: &mut Replica) {
     replica.store.fail_next_commit(FailMode::Unknown { survives: false });
     assert!(replica.writer.commit(replica.now).is_err(), "what is handed out rests on the flush");

@@ -24,7 +24,7 @@ use std::{future::Future, sync::Arc, time::Duration};
 /// A test fails when it has to wait longer than this.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// How long a submission waits. Cases with an unknown outcome take this long.
+/// Timeout for a submission. Tests that expect an unknown outcome wait this long.
 pub(crate) const SUBMIT_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Member {
@@ -112,7 +112,7 @@ impl Member {
     }
 }
 
-/// Calls `look` until it returns something.
+/// Polls `look` until it returns `Some`.
 pub(crate) async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut look: impl FnMut() -> F) -> T {
     let looking = async {
         loop {
@@ -158,7 +158,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a peer that is not a member yet, and returns its number.
+    /// Starts a peer that has not joined the cluster yet, and returns its index in `members`.
     pub(crate) async fn newcomer(&mut self) -> usize {
         self.members.push(Member::new());
         let number = self.members.len() - 1;
@@ -182,8 +182,8 @@ impl Cluster {
         self.start_member(number).await;
     }
 
-    /// Waits until a member has purged the first hundred entries. A leader purges entries late: it keeps those that it
-    /// is about to send until it knows that the other member is gone.
+    /// Waits until a member has purged the first hundred entries. This can take a while on a leader, which keeps the
+    /// entries it is about to replicate until it notices that the follower is offline.
     pub(crate) async fn purged(&self, number: usize) {
         until("a log without its beginning", || async {
             (self.members[number].node().purged() > Some(100)).then_some(())
@@ -191,7 +191,7 @@ impl Cluster {
         .await;
     }
 
-    /// Waits until the running members agree on a leader, and returns its number.
+    /// Waits until the running members agree on a leader, and returns its index in `members`.
     pub(crate) async fn leader(&self) -> usize {
         until("a leader", || async {
             let running = self.members.iter().filter_map(|member| member.running.as_ref());
@@ -211,7 +211,8 @@ impl Cluster {
     /// Waits until a member accepts changes.
     pub(crate) async fn working(&self, number: usize) {
         use cluster_core::ports::consensus::SubmitError;
-        // Removing a pin that does not exist changes nothing. It is refused by the rules once the entry is applied.
+        // Probe by removing a nonexistent pin. This changes nothing, and the rejection proves that the entry was
+        // applied.
         let probe = PinKey::from_bytes(&[1, 0x55, 0, 1, 255]).unwrap();
         until("a member that works", || async {
             let probe = Operation::new(OperationKind::Unpin(probe.clone()));

@@ -1,4 +1,4 @@
-//! The suite of the `Consensus` port, run on a follower and on the leader.
+//! Runs the `Consensus` conformance suite on a Raft follower and on the leader.
 
 use crate::{cluster::Cluster, wire::NextCall};
 use cluster_consensus::conformance::{CASES, Harness, run_all, run_one};
@@ -15,7 +15,7 @@ enum Seat {
     Leader,
 }
 
-/// Three members. The cases run on the one with the number `local`.
+/// A three-member cluster. The test cases run on the member at index `local`.
 struct Raft {
     cluster: Cluster,
     local: usize,

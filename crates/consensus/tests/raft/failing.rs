@@ -19,7 +19,8 @@ pub(crate) fn add(number: u16) -> Operation {
     Operation::new(OperationKind::Pin(Box::new(pin(number))))
 }
 
-/// When a leader is lost, the others keep all acknowledged changes. The leader gets the new ones when it comes back.
+/// When the leader goes down, the other members keep all acknowledged changes. The old leader catches up when it
+/// returns.
 #[tokio::test]
 async fn a_lost_leader_loses_nothing() {
     let mut cluster = Cluster::start(1000).await;
@@ -72,7 +73,7 @@ async fn a_member_that_was_away_for_long_gets_a_snapshot() {
     cluster.agree().await;
     cluster.purged(away).await;
     assert!(cluster.members[away].read(&pin(999).key()).is_none());
-    // It recognizes a repeated request, as the snapshot holds the outcomes of requests.
+    // The returning member recognizes a retried request, because the snapshot includes the stored request results.
     let request = RequestId::new("request 7");
     let again = cluster.members[away].consensus().submit(Operation { request_id: request, ..add(7) }).await;
     assert!(again.unwrap().repeated);
@@ -126,7 +127,7 @@ async fn an_interrupted_snapshot_continues_where_it_stopped() {
     cluster.stop().await;
 }
 
-/// When a leader is lost with a change under way, the change is applied once under the next leader.
+/// When a leader is lost with a change in progress, the change is applied once under the next leader.
 #[tokio::test]
 async fn a_change_whose_leader_is_lost_is_made_by_the_next() {
     let mut cluster = Cluster::start_waiting(3, 1000, TIME_LIMIT).await;

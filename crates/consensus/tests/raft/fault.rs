@@ -76,7 +76,7 @@ impl Fault {
     }
 }
 
-/// A store in memory that fails as its [`Fault`] says.
+/// An in-memory store that fails as its [`Fault`] says.
 pub(crate) struct Faulty {
     pub(crate) inner: MemoryStore,
     pub(crate) fault: Fault,

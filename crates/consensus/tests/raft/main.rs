@@ -1,4 +1,4 @@
-//! Raft with three members in one process: the suite of the port, and tests that need a cluster.
+//! Tests of in-process Raft clusters, including the `Consensus` conformance suite.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod cluster;

@@ -1,4 +1,4 @@
-//! Adding and removing members, and handing the leadership over.
+//! Adding and removing members, and transferring leadership.
 
 use crate::{
     cluster::{Cluster, TIME_LIMIT, until},
@@ -7,7 +7,7 @@ use crate::{
 use cluster_core::ports::consensus::{BarrierError, MembershipError, RaftRole, RaftState, SubmitError};
 use std::time::Duration;
 
-/// Time for an attempt that has to fail.
+/// Timeout for calls that are expected to fail.
 const BRIEF: Duration = Duration::from_secs(2);
 
 fn role(cluster: &Cluster, seen_by: usize, of: usize) -> Option<RaftRole> {
@@ -15,7 +15,8 @@ fn role(cluster: &Cluster, seen_by: usize, of: usize) -> Option<RaftRole> {
     roles.into_iter().find(|(peer, _)| *peer == cluster.members[of].peer).map(|(_, role)| role)
 }
 
-/// A follower can add a new peer. The peer receives everything, also by snapshot, and then counts for the majority.
+/// A new peer can be added through a follower. It catches up from a snapshot and the log, and then counts towards the
+/// majority.
 #[tokio::test]
 async fn a_new_peer_becomes_a_voter() {
     for log_kept in [1000, 40] {
@@ -35,11 +36,11 @@ async fn a_new_peer_becomes_a_voter() {
         cluster.members[new].node().read_barrier(TIME_LIMIT).await.unwrap();
         assert!((0..200).all(|number| cluster.members[new].read(&pin(number).key()).is_some()));
         assert!(cluster.members[new].node().is_ready());
-        // It is a voter already, so nothing is written to the log.
+        // Adding an existing voter again writes nothing to the log.
         let before = cluster.members[leader].node().status().last;
         cluster.members[follower].node().add_member(peer, TIME_LIMIT).await.unwrap();
         assert_eq!(cluster.members[leader].node().status().last, before);
-        // It counts: three of the four voters are a majority.
+        // With one follower stopped, the new voter is needed for a majority of three out of four.
         cluster.stop_member(follower).await;
         cluster.members[new].consensus().submit(add(300)).await.unwrap();
         cluster.start_member(follower).await;
@@ -48,7 +49,8 @@ async fn a_new_peer_becomes_a_voter() {
     }
 }
 
-/// A peer that cannot be reached does not become a voter, as that could cost the majority. The call can be repeated.
+/// An unreachable peer is not promoted to voter, since the cluster could lose its majority. `add_member` can be retried
+/// later.
 #[tokio::test]
 async fn a_peer_that_does_not_catch_up_gets_no_vote() {
     let mut cluster = Cluster::start(1000).await;
@@ -81,7 +83,7 @@ async fn a_voter_loses_its_vote_and_gets_it_back() {
     cluster.members[one].node().read_barrier(TIME_LIMIT).await.unwrap();
     other.promote(peer, TIME_LIMIT).await.unwrap();
     cluster.becomes(one, RaftState::Follower).await;
-    // The leader loses its vote: another one leads then.
+    // Demoting the leader makes another voter take over.
     let peer = cluster.members[leader].peer;
     cluster.members[leader].node().demote(peer, TIME_LIMIT).await.unwrap();
     cluster.becomes(leader, RaftState::Learner).await;
@@ -91,7 +93,8 @@ async fn a_voter_loses_its_vote_and_gets_it_back() {
     cluster.stop().await;
 }
 
-/// A removed member learns of its removal and stops sending requests. The others go on, even if it was the leader.
+/// A removed member learns of its removal and stops sending requests. The cluster keeps working, even if the removed
+/// member was the leader.
 #[tokio::test]
 async fn a_removed_member_sees_it() {
     for leads in [false, true] {
@@ -103,7 +106,7 @@ async fn a_removed_member_sees_it() {
         cluster.members[left].node().remove_member(peer, TIME_LIMIT).await.unwrap();
         cluster.becomes(gone, RaftState::Removed).await;
         assert_eq!(role(&cluster, left, gone), None);
-        // Removing it again does nothing.
+        // Removing the same peer again is a no-op.
         cluster.members[left].node().remove_member(peer, TIME_LIMIT).await.unwrap();
         let refused = cluster.members[gone].consensus().submit(add(1)).await;
         assert!(matches!(refused, Err(SubmitError::Busy { .. })), "{refused:?}");
@@ -111,12 +114,12 @@ async fn a_removed_member_sees_it() {
         assert_eq!(read, Err(BarrierError::Removed));
         cluster.working(left).await;
         cluster.members[left].consensus().submit(add(2)).await.unwrap();
-        // It stands for no election, so the term of the others does not grow.
+        // The removed peer starts no elections, so the remaining members' term stays the same.
         let term = cluster.members[left].node().status().term;
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert_eq!(cluster.members[left].node().status().term, term);
         assert!(cluster.members[gone].read(&pin(2).key()).is_none(), "it is sent nothing");
-        // It can be added again with its old store.
+        // The removed peer can be added again with its old store.
         cluster.members[left].node().add_member(peer, TIME_LIMIT).await.unwrap();
         cluster.becomes(gone, RaftState::Follower).await;
         cluster.members[gone].node().read_barrier(TIME_LIMIT).await.unwrap();
@@ -136,7 +139,7 @@ async fn a_member_that_was_away_learns_that_it_was_removed() {
     cluster.stop_member(gone).await;
     cluster.members[leader].node().remove_member(peer, TIME_LIMIT).await.unwrap();
     cluster.members[leader].consensus().submit(add(1)).await.unwrap();
-    // Stop the leader that it knows, so that it has to stand for election.
+    // Stop the leader known to the removed member, so that the member has to start an election when it returns.
     cluster.stop_member(leader).await;
     cluster.working((leader + 2) % 4).await;
     cluster.start_member(gone).await;
@@ -145,7 +148,8 @@ async fn a_member_that_was_away_learns_that_it_was_removed() {
     cluster.stop().await;
 }
 
-/// Without a majority of the remaining voters, the change could be neither completed nor undone.
+/// A removal is refused unless a majority of the remaining voters is online, since it could then be neither completed
+/// nor undone.
 #[tokio::test]
 async fn a_voter_that_is_needed_for_a_majority_cannot_be_removed() {
     let mut cluster = Cluster::start(1000).await;
@@ -176,7 +180,7 @@ async fn the_last_voter_stays() {
     let (one, two) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.members[one].node().leave(TIME_LIMIT).await.unwrap();
     cluster.becomes(one, RaftState::Removed).await;
-    // The leader leaves: the last voter leads, alone.
+    // When the leader leaves, the only remaining voter takes over.
     cluster.members[leader].node().leave(TIME_LIMIT).await.unwrap();
     cluster.becomes(leader, RaftState::Removed).await;
     cluster.becomes(two, RaftState::Leader).await;
@@ -227,7 +231,7 @@ async fn a_leader_steps_aside_while_there_is_somebody_else() {
     cluster.stop().await;
 }
 
-/// Without a majority, changing the members fails with an error.
+/// Without a majority, changing the membership fails with an error.
 #[tokio::test]
 async fn without_a_majority_no_member_comes_or_goes() {
     let mut cluster = Cluster::start(1000).await;
@@ -245,7 +249,7 @@ async fn without_a_majority_no_member_comes_or_goes() {
     cluster.stop().await;
 }
 
-/// The status of a leader shows how far each member is.
+/// The leader's status reports each member's replication progress.
 #[tokio::test]
 async fn the_status_says_how_members_stand() {
     let mut cluster = Cluster::start(40).await;

@@ -7,7 +7,7 @@ use crate::{
 use cluster_core::ports::consensus::{BarrierError, RaftState};
 use std::time::Duration;
 
-/// Time limit for a barrier that cannot be passed.
+/// Timeout for `read_barrier` calls that are expected to fail.
 const SHORT: Duration = Duration::from_secs(2);
 
 /// After the barrier, a read on any member sees everything that was acknowledged anywhere.
@@ -27,7 +27,7 @@ async fn a_read_after_the_barrier_sees_what_was_acknowledged() {
     cluster.stop().await;
 }
 
-/// A leader that has lost its majority does not know what a new leader acknowledged.
+/// A partitioned leader must fail strongly consistent reads, because a new leader may have committed changes.
 #[tokio::test]
 async fn a_strong_read_fails_on_a_member_that_is_cut_off() {
     let mut cluster = Cluster::start(1000).await;
@@ -48,7 +48,7 @@ async fn a_strong_read_fails_on_a_member_that_is_cut_off() {
     assert!(matches!(passed, Err(BarrierError::TimedOut { .. })), "{passed:?}");
     cluster.members[one].node().read_barrier(TIME_LIMIT).await.unwrap();
     assert!(cluster.members[one].read(&pin(7).key()).is_some());
-    // Once it is connected again, the barrier waits until it has caught up.
+    // Once the old leader is reconnected, its `read_barrier` waits until it has caught up.
     cluster.wires.reconnect(cluster.members[old].peer);
     cluster.members[old].node().read_barrier(TIME_LIMIT).await.unwrap();
     assert!(cluster.members[old].read(&pin(7).key()).is_some());
@@ -71,13 +71,14 @@ async fn barriers_share_a_round() {
     cluster.stop().await;
 }
 
-/// A read cannot use a round that began before it: a change may have been acknowledged since.
+/// A read must not share a read-index request that is already in flight: that index may miss a change acknowledged just
+/// before the read.
 #[tokio::test]
 async fn a_read_needs_a_round_that_begins_after_it() {
     let mut cluster = Cluster::start(1000).await;
     let leader = cluster.leader().await;
     let (reader, writer) = ((leader + 1) % 3, (leader + 2) % 3);
-    // Members that are not ready make rounds of their own, which would disturb the count.
+    // Wait until all members are ready. Until then they send their own read-index requests, which would skew the count.
     for member in &cluster.members {
         let mut ready = member.node().ready();
         tokio::time::timeout(TIME_LIMIT, ready.wait_for(|ready| *ready)).await.unwrap().unwrap();
@@ -90,7 +91,7 @@ async fn a_read_needs_a_round_that_begins_after_it() {
         async move { node.read_barrier(TIME_LIMIT).await }
     });
     held.answered().await;
-    // The first round's answer is on its way. The reader lacks what is acknowledged now.
+    // Commit a change while the first read index is held back, so that this index is too old for the second read.
     cluster.members[writer].consensus().submit(add(3)).await.unwrap();
     let second = tokio::spawn(async move { node.read_barrier(TIME_LIMIT).await });
     held.release();
@@ -101,7 +102,7 @@ async fn a_read_needs_a_round_that_begins_after_it() {
     cluster.stop().await;
 }
 
-/// After a power cut, a peer lacks what was not flushed. It is ready only when it has that again.
+/// A power cut loses a peer's unflushed changes. The peer must not serve reads until it has applied them again.
 #[tokio::test]
 async fn a_restarted_peer_is_ready_once_it_has_what_it_showed_before() {
     let mut cluster = Cluster::start(1000).await;
@@ -147,7 +148,8 @@ async fn a_single_member_reads_and_is_ready_again() {
     cluster.stop().await;
 }
 
-/// A leader may restart before the others notice. A power cut may have lost what it had acknowledged.
+/// A leader that restarts before the other members notice must still catch up before serving reads, because the power
+/// cut may have lost acknowledged changes from its pinset.
 #[tokio::test]
 async fn a_leader_that_restarts_at_once_is_ready_only_when_it_has_caught_up() {
     let mut cluster = Cluster::start(1000).await;

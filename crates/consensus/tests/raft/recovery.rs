@@ -1,4 +1,4 @@
-//! Recovery after a majority is lost for good, and peers of other clusters.
+//! Tests recovery from a permanently lost majority, and the rejection of peers from other clusters.
 
 use crate::{
     cluster::{Cluster, TIME_LIMIT, until},
@@ -28,7 +28,7 @@ async fn one_member_goes_on_after_the_others_are_lost() {
     let lost: Vec<usize> = (0..3).filter(|number| *number != left).collect();
     let stores: Vec<MemoryStore> =
         lost.iter().map(|number| cluster.members[*number].store.power_cut()).collect();
-    // The remaining member also keeps only what was flushed.
+    // Cut the surviving member's power too, so that it loses its unflushed writes.
     let kept = cluster.members[left].store.power_cut();
     for number in 0..3 {
         cluster.stop_member(number).await;
@@ -51,7 +51,7 @@ async fn one_member_goes_on_after_the_others_are_lost() {
     assert_eq!(node.members(), [local]);
     assert_ne!(named(&cluster, left).await, before);
     cluster.members[left].consensus().submit(add(100)).await.unwrap();
-    // One of the lost members returns with its old store. It has no vote, and both sides report why.
+    // A lost member returns with its old store. It cannot vote, and both it and the recovered member report why.
     let returned = lost[0];
     cluster.members[returned].store = stores.into_iter().next().unwrap();
     cluster.start_member(returned).await;
@@ -71,7 +71,7 @@ async fn one_member_goes_on_after_the_others_are_lost() {
     let answer = cluster.members[returned].node().read_barrier(Duration::from_secs(1)).await;
     assert!(matches!(answer, Err(BarrierError::TimedOut { .. })), "{answer:?}");
     assert_eq!((node.status().term, node.status().state), (term, RaftState::Leader), "it was disturbed");
-    // With an empty store it can join as a new peer.
+    // With an empty store, the returning member can join as a new peer.
     cluster.stop_member(returned).await;
     cluster.members[returned].store = MemoryStore::new();
     cluster.start_member(returned).await;

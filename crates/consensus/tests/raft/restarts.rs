@@ -8,7 +8,8 @@ use crate::{
 use cluster_core::ports::consensus::{RaftState, SubmitError};
 use std::time::Duration;
 
-/// A failed write on either thread stops openraft. It restarts from what the store holds, and nothing is lost.
+/// A failed write on the log thread or the pinset thread stops openraft. It restarts from its stored state without
+/// losing anything.
 #[tokio::test]
 async fn a_member_whose_disk_failed_once_goes_on() {
     for thread in ["raft-log", "pinset"] {
@@ -24,7 +25,7 @@ async fn a_member_whose_disk_failed_once_goes_on() {
                     async move { states.wait_for(|state| *state == RaftState::Failed).await.is_ok() },
                 );
             cluster.members[hit].fault.set(Mode::FailsOnce(thread));
-            // Even now, no acknowledged change may get lost. Other changes may end with an unknown outcome.
+            // During the failure, submissions may end with an unknown outcome, but no acknowledged change may be lost.
             let mut acknowledged = vec![1];
             for number in 2..30 {
                 match cluster.members[other].consensus().submit(add(number)).await {
@@ -51,7 +52,7 @@ async fn a_member_whose_disk_failed_once_goes_on() {
     }
 }
 
-/// While a snapshot arrives, a member may write nothing but its chunks. It must still notice that the disk failed.
+/// A member must notice a disk failure even when its only writes are incoming snapshot chunks.
 #[tokio::test]
 async fn a_member_whose_disk_fails_once_while_a_snapshot_arrives_goes_on() {
     let mut cluster = Cluster::start(40).await;
@@ -110,7 +111,7 @@ async fn a_busy_store_stops_no_member() {
     let mut cluster = Cluster::start(1000).await;
     let leader = cluster.leader().await;
     cluster.members[leader].consensus().submit(add(1)).await.unwrap();
-    // While the log is busy, no entry reaches the pinset.
+    // Also block the pinset thread on its own: while the log thread is blocked, no entry reaches the pinset.
     let cases: [(usize, &'static [&'static str]); 4] = [
         (leader, &["raft-log", "pinset"]),
         (leader, &["pinset"]),

@@ -15,14 +15,14 @@ use std::{
 };
 use tokio::sync::Semaphore;
 
-/// What happens to the next proposal that a peer sends.
+/// The fault to inject into the next proposal that a peer sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NextCall {
-    /// It is lost on the way.
+    /// The proposal is dropped.
     Lost,
-    /// It is lost, and the called peer is cut off.
+    /// The proposal is dropped, and the called peer is disconnected.
     LostWithPeer,
-    /// It arrives, and then the caller is cut off.
+    /// The proposal is delivered, and then the caller is disconnected.
     Last,
 }
 
@@ -33,13 +33,13 @@ struct Shared {
     next: HashMap<PeerId, NextCall>,
     read_indexes: u64,
     held: HashMap<PeerId, Held>,
-    /// The places of the snapshot chunks that each peer received, in order.
+    /// The start positions of the snapshot chunks that each peer received, in order.
     parts: HashMap<PeerId, Vec<Vec<u8>>>,
     /// How many more chunks a peer may receive before it is cut off.
     parts_left: HashMap<PeerId, usize>,
 }
 
-/// Holds back answers with a read index until they are released.
+/// Delays the leader's answers to read-index requests until the test releases them.
 #[derive(Clone)]
 pub(crate) struct Held {
     answered: Arc<Semaphore>,
@@ -92,13 +92,13 @@ impl Wires {
         self.lock().cut_off.contains(&peer)
     }
 
-    /// Returns the places of the snapshot chunks that a peer received.
+    /// Returns the start positions of the snapshot chunks that `peer` received.
     pub(crate) fn parts(&self, peer: PeerId) -> Vec<Vec<u8>> {
         self.lock().parts.get(&peer).cloned().unwrap_or_default()
     }
 
     fn note_part(&self, peer: PeerId, request: &[u8]) {
-        // After the versions and the kind come the section and the key after which the chunk begins.
+        // Skip three header bytes (two versions and the request type) to reach the chunk's section and start key.
         let Some([section, len, rest @ ..]) = request.get(3..) else { return };
         let place = [&[*section], rest.get(..usize::from(*len)).unwrap_or_default()].concat();
         let mut shared = self.lock();
@@ -141,7 +141,7 @@ struct Wire {
     local: PeerId,
 }
 
-/// Kinds of requests, as in their second byte.
+/// Request type tags, found in the second byte of an encoded request.
 const PROPOSE: u8 = 7;
 const READ_INDEX: u8 = 8;
 const CHUNK: u8 = 5;

@@ -15,7 +15,7 @@ pub(super) enum Command<I> {
     Group(Group<I>, oneshot::Sender<Result<Vec<Outcome>, GroupFailed>>),
 }
 
-/// Inputs that go into one batch, each with the time at which it counts as carried out.
+/// Inputs to apply in one batch, each with the timestamp to use as the current time when applying it.
 pub type Group<I> = Vec<(Input<I>, UnixMillis)>;
 
 /// A group of changes failed. Usually nothing was written, but the caller must check what the store holds.
@@ -24,7 +24,7 @@ pub type Group<I> = Vec<(Input<I>, UnixMillis)>;
 pub struct GroupFailed {
     /// What went wrong, and what to do about it.
     pub cause: String,
-    /// Whether the only cause is that the store is being exported. Then nothing was written: submit the same group
-    /// again a little later.
+    /// Whether the write failed only because the store is being exported. If so, nothing was written, and the caller
+    /// should retry the group shortly.
     pub is_busy: bool,
 }

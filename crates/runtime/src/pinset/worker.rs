@@ -28,30 +28,29 @@ const MAX_COMMANDS: usize = 1024;
 /// Pauses between attempts to open the store again after a failed write.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
 
-/// Shorter pauses, for a store that refuses writes only because it is being exported.
+/// A shorter back-off than [`RETRIES`], used while an export blocks writes to the store.
 const EXPORT_RETRIES: Backoff = Backoff { max: Duration::from_millis(200), ..RETRIES };
 
 /// Pause between two steps of building a search index while the writer is idle. It limits the work to about half a
 /// core.
 const INDEX_PAUSE: Duration = Duration::from_millis(2);
 
-/// Gets the results of commits. Its methods run on the writer's thread, so they must not block: they push to bounded
-/// queues, and record if something did not fit.
+/// Callbacks that receive the results of commits. They run on the writer's thread and must not block, so
+/// implementations push to bounded queues and record any overflow.
 pub trait Effects<O>: Send + Sync {
-    /// Called with the outputs of the consensus backend when a batch is committed. This comes before the submitters are
-    /// answered, because other peers wait for the outputs.
+    /// Called with the consensus backend's outputs when a batch is committed. Runs before submitters get their replies,
+    /// so that replication to other peers starts as early as possible.
     fn committed(&self, outputs: Vec<O>);
 
-    /// Called after the submitters are answered, with signals that tell the tracker how its rows are now. Rows that lead
-    /// to an unpin are durable.
+    /// Called after submitters get their replies, with the pin status updates for the tracker. Any update that triggers
+    /// an unpin is already durable.
     fn tracked(&self, signals: Vec<TrackerSignal>);
 
-    /// Called when the store works again after a failed write. Workers that follow the store's rows must read them
-    /// again.
+    /// Called when the store works again after a failed write. Workers that mirror stored state must reload it.
     fn recovered(&self);
 }
 
-/// Ignores all results, for a writer whose commits nobody follows.
+/// A no-op implementation, for when no worker needs to be notified of commits.
 impl<O> Effects<O> for () {
     fn committed(&self, _: Vec<O>) {}
     fn tracked(&self, _: Vec<TrackerSignal>) {}
@@ -63,7 +62,7 @@ enum Reply {
     Tracker(oneshot::Sender<TrackerOutcome>),
 }
 
-/// What a [`Pinset`](super::Pinset) handle can watch.
+/// The sending halves of the watch channels that [`Pinset`](super::Pinset) exposes.
 pub(super) struct Watched {
     /// The number of the last batch written.
     pub(super) batches: watch::Sender<u64>,
@@ -79,7 +78,7 @@ pub(super) struct Worker<B: Backend> {
     replies: HashMap<Ticket, Reply>,
     /// When the staged changes must be committed at the latest.
     due: Option<Instant>,
-    /// What waits for the next sync of the store; `None` if everything is synced.
+    /// The commits that are not yet synced to disk; `None` if there are none.
     unsynced: Option<Unsynced>,
     /// Set while the store refuses writes: the reason, and when to try again.
     broken: Option<Broken>,
@@ -147,9 +146,8 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Waits for commands, or until something is due: a commit, a flush, a step of a search index, or the next attempt
-    /// to open the store. Returns the number of commands, which is 0 when all handles are dropped, or `None` when
-    /// something is due.
+    /// Waits for commands or for the next timer (commit, flush, indexing step, or attempt to reopen the store). Returns
+    /// the number of commands received, `Some(0)` once all handles are dropped, or `None` if a timer fired.
     async fn wait(&mut self, group: &mut Vec<Command<B::Input>>) -> Option<usize> {
         let lazy = self.due.map(|at| at.saturating_duration_since(Instant::now()));
         let step = self.index_pause();
@@ -169,13 +167,13 @@ impl<B: Backend> Worker<B> {
         });
     }
 
-    /// Returns how long to wait for commands before the next step of an unfinished search index.
+    /// Returns the delay before the next indexing step, if a search index is being built.
     fn index_pause(&self) -> Option<Duration> {
         let is_open = self.broken.is_none() && self.writer.unfinished_index().is_some();
         is_open.then_some(INDEX_PAUSE)
     }
 
-    /// Stages the next step of an unfinished search index. The next commit writes it with everything else.
+    /// Stages the next step of building a search index, to be written by the next commit.
     fn index(&mut self, now: UnixMillis) {
         if self.broken.is_some() {
             return;
@@ -217,7 +215,7 @@ impl<B: Backend> Worker<B> {
                 let ticket = self.writer.stage(Input::Tracker(input), now);
                 if let Some(reply) = reply {
                     self.replies.insert(ticket, Reply::Tracker(reply));
-                    // Somebody waits, so commit at once.
+                    // A caller is waiting for the reply, so commit immediately.
                     self.due = Some(Instant::now());
                 }
             }
@@ -233,8 +231,8 @@ impl<B: Backend> Worker<B> {
 
     /// Writes a group, along with everything staged before it. A later flush makes it durable.
     fn carry_out(&mut self, group: Group<B::Input>, now: UnixMillis) -> Result<Vec<Outcome>, GroupFailed> {
-        // A deadline of 0 means that staged changes must be flushed before anybody sees them, because no other peer has
-        // them yet. The group is written without a flush, so commit those changes first.
+        // A deadline of 0 marks staged changes that exist only on this peer, and so must be flushed before readers see
+        // them. Commit them separately first, because `group` is written without a flush.
         if self.writer.deadline() == Some(UnixMillis(0)) {
             self.commit(now);
             if let Some(broken) = &self.broken {
@@ -274,7 +272,7 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Reports the batches that waited for a sync.
+    /// After a sync, publishes the number of the last batch that it made durable.
     fn on_synced(&mut self) {
         if let Some(Unsynced { batch, .. }) = self.unsynced.take() {
             self.report(batch);
@@ -296,13 +294,13 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Tells readers of events the number of the last synced batch.
+    /// Publishes the number of the last synced batch, which wakes the event streams.
     fn report(&self, batch: u64) {
         self.watched.batches.send_if_modified(|known| std::mem::replace(known, batch) != batch);
     }
 
-    /// Refuses changes until the store works again. Writes that were not flushed may be lost, so [`Effects::recovered`]
-    /// later tells the workers that follow the store's rows to read them again.
+    /// Handles a failed write by refusing changes until the store works again. Unflushed writes may be lost, so
+    /// [`Effects::recovered`] later tells the workers to reload their state.
     fn on_failed(&mut self, error: &StoreError, outcomes: Vec<(Ticket, Outcome)>) {
         let is_busy = matches!(error, StoreError::Busy);
         if is_busy {
@@ -340,8 +338,8 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Answers waiting callers. Callers that submitted an operation come first, because clients wait for these answers.
-    /// Each answer wakes another thread, which may take over this thread's core and so delay the next answers.
+    /// Replies to waiting callers. Each reply wakes a thread that may preempt this one and delay the remaining replies,
+    /// so `Submit` replies, which clients are waiting for, are sent first.
     fn reply(&mut self, outcomes: Vec<(Ticket, Outcome)>) {
         let mut later = Vec::new();
         for (ticket, outcome) in outcomes {
@@ -362,7 +360,7 @@ impl<B: Backend> Worker<B> {
         if Instant::now() < broken.retry_at {
             return;
         }
-        // Commits that were not synced before the failure may have survived it.
+        // Sync after recovering: unsynced commits may have survived the failure and still need to be made durable.
         let recovered = self.writer.recover().and_then(|()| self.writer.store().sync());
         match recovered {
             Ok(()) => {

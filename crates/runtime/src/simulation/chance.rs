@@ -1,4 +1,4 @@
-//! Random numbers that the seed determines.
+//! Deterministic random numbers, derived from the simulation's seed.
 
 /// A random number generator (SplitMix64): small, and with the same results on every machine.
 pub(super) struct Chance(u64);

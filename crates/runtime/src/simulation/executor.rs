@@ -17,8 +17,7 @@ use tokio::{sync::oneshot, time::Instant};
 /// The wall clock's time when a simulation begins.
 const BEGIN: UnixMillis = UnixMillis(1_700_000_000_000);
 
-/// How often tasks may be polled while virtual time stands still. More polls mean that tasks wake each other without
-/// end, so the simulation panics.
+/// Maximum number of polls without virtual time advancing. Exceeding it indicates a livelock, so the simulation panics.
 const MAX_POLLS: u64 = 1_000_000;
 
 /// A simulated host, from its start until it is killed. A restart makes a new `Host`.
@@ -26,8 +25,8 @@ const MAX_POLLS: u64 = 1_000_000;
 pub struct Host(u64);
 
 impl Host {
-    /// The host of everything outside the simulated hosts, such as the `main` of [`run`]. It is never paused or killed,
-    /// and its clock is correct.
+    /// A pseudo-host for tasks that belong to no simulated host, such as the `main` future passed to [`run`]. It is
+    /// never paused or killed, and its clock is accurate.
     pub const WORLD: Self = Self(0);
 }
 
@@ -36,15 +35,15 @@ impl Host {
 pub struct HostClock {
     /// How far the wall clock is ahead, in milliseconds.
     pub ahead: i64,
-    /// How many milliseconds too long a timer of one second runs; negative for a fast clock.
+    /// Clock drift: the extra milliseconds that a one-second timer takes. Negative for a fast clock.
     pub slow: i32,
 }
 
 struct HostState {
     clock: HostClock,
-    /// When the clock was last set, and how much time had passed for the host by then.
+    /// When the clock was last set: the virtual time, and the elapsed time on the host's own clock.
     since: (Instant, Duration),
-    /// The longest that a disk access usually takes, in milliseconds.
+    /// Maximum latency of a disk access in milliseconds, apart from occasional outliers.
     disk: u64,
     is_paused: bool,
 }
@@ -62,8 +61,8 @@ struct Ready {
     root: Option<Waker>,
 }
 
-/// The queue of tasks that are ready. It has a lock, because wakers add tasks to it from any thread, even after the
-/// simulation.
+/// The queue of runnable tasks. It needs a mutex because wakers can be called from any thread, even after the
+/// simulation has ended.
 #[derive(Default)]
 struct Queue(Mutex<Ready>);
 
@@ -117,7 +116,7 @@ fn current() -> Option<std::rc::Rc<Simulation>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
 }
 
-/// Returns this thread's simulation. Panics outside of one, because then the caller has a bug.
+/// Returns the simulation running on this thread. Panics if there is none.
 #[allow(clippy::panic)]
 #[track_caller]
 fn simulation_here() -> std::rc::Rc<Simulation> {
@@ -244,12 +243,12 @@ where
     Ok(output)
 }
 
-/// Says whether a simulation runs on this thread.
+/// Returns whether a simulation runs on this thread.
 pub(crate) fn is_running() -> bool {
     current().is_some()
 }
 
-/// Creates a host. `disk` is the longest time, in milliseconds, that a disk access usually takes.
+/// Creates a host. `disk` is its maximum disk latency in milliseconds, apart from occasional outliers.
 pub fn host(clock: HostClock, disk: u64) -> Host {
     let simulation = simulation_here();
     let host = Host(simulation.next());
@@ -322,7 +321,7 @@ where
     Spawned::simulated(answer)
 }
 
-/// Spawns a task on the host whose task is running.
+/// Spawns a task on the current task's host.
 pub(crate) fn spawn<F>(future: F) -> Spawned<F::Output>
 where
     F: Future + Send + 'static,
@@ -331,7 +330,7 @@ where
     spawn_on(simulation_here().current.get(), future)
 }
 
-/// Draws how long the next disk access takes.
+/// Returns a random latency for the next disk access.
 pub(crate) fn delay() -> Duration {
     let simulation = simulation_here();
     let disk = simulation.hosts.borrow().get(&simulation.current.get()).map_or(0, |host| host.disk);
@@ -352,12 +351,12 @@ pub fn chance_bytes<const LEN: usize>() -> Option<[u8; LEN]> {
     Some(std::array::from_fn(|_| chance.any() as u8))
 }
 
-/// Reads the state of the host whose task is running; `None` for [`Host::WORLD`].
+/// Reads the state of the current task's host; `None` for [`Host::WORLD`].
 fn of_host<T>(simulation: &Simulation, read: impl FnOnce(&HostState) -> T) -> Option<T> {
     simulation.hosts.borrow().get(&simulation.current.get()).map(read)
 }
 
-/// Reads the wall clock of the host whose task is running; `None` outside of a simulation.
+/// Reads the wall clock of the current task's host; `None` outside of a simulation.
 pub(crate) fn wall_now() -> Option<UnixMillis> {
     let simulation = current()?;
     let now = BEGIN.plus(simulation.began.elapsed());
@@ -365,20 +364,20 @@ pub(crate) fn wall_now() -> Option<UnixMillis> {
     Some(UnixMillis(now.0.saturating_add_signed(ahead)))
 }
 
-/// Reads the steady clock of the host whose task is running; `None` outside of a simulation.
+/// Reads the steady clock of the current task's host; `None` outside of a simulation.
 pub(crate) fn steady_now() -> Option<UnixMillis> {
     Some(BEGIN.plus(host_elapsed()?))
 }
 
-/// Returns the time since the simulation began, by the clock of the host whose task is running, which may be slow or
-/// fast. `None` outside of a simulation.
+/// Returns the time since the simulation began, as measured by the current host's possibly drifting clock; `None`
+/// outside a simulation.
 pub fn host_elapsed() -> Option<Duration> {
     let simulation = current()?;
     Some(of_host(&simulation, HostState::elapsed).unwrap_or_else(|| simulation.began.elapsed()))
 }
 
-/// Returns the moment at which [`host_elapsed`] reaches `elapsed` for the host whose task is running; `None` outside of
-/// a simulation.
+/// Returns the virtual instant at which [`host_elapsed`] will return `elapsed` on the current host; `None` outside a
+/// simulation.
 pub fn host_instant(elapsed: Duration) -> Option<Instant> {
     let simulation = current()?;
     let at = of_host(&simulation, |host| {

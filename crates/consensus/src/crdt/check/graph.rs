@@ -22,7 +22,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Checks that each head is merged and its walk has ended, so that nothing below it is missing.
+    /// Checks that each head is merged and that the walk fetching its ancestors has finished.
     pub(super) fn check_heads(&mut self) -> Result<(), StoreError> {
         self.each(Tree::Heads, |c, key, row| {
             match (c.merged(key)?, decode_height(row)) {
@@ -41,7 +41,7 @@ impl Checker<'_> {
         })
     }
 
-    /// Checks that each block recorded as missing is not merged, and that an open walk fetches it.
+    /// Checks that each block recorded as missing is unmerged and is assigned to a walk (a DAG fetch) in progress.
     pub(super) fn check_frontier(&mut self) -> Result<(), StoreError> {
         let mut missing: BTreeMap<u64, u64> = BTreeMap::new();
         self.each(Tree::Frontier, |c, key, row| {
@@ -87,7 +87,7 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Returns whether a walk repairs the DAG: it fetches a block that merged blocks link to.
+    /// Returns whether `walk` is filling a gap in the DAG rather than fetching a new head.
     fn fetches_missing(&self, walk: u64) -> bool {
         self.walks.get(&walk).is_some_and(|walk| walk.has_followers)
     }
@@ -107,7 +107,7 @@ impl Checker<'_> {
             }
             Ok(())
         })?;
-        // No block links to the one with the greatest priority, as links only lead to lower ones. So it must be a head.
+        // Links always point to blocks of lower priority, so the block with the highest priority must be a head.
         if let Some((_, block)) = highest
             && !self.has(Tree::Heads, &block)?
         {
@@ -116,8 +116,8 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Checks the blocks that `id` links to. None may be a head. Each must be merged, or recorded as missing while a
-    /// walk fetches it: the walk of `id`, or one that repairs the DAG.
+    /// Checks the blocks that `id` links to. None may be a head, and each must be either merged or recorded as missing.
+    /// A missing block must belong to the walk that fetched `id` or to a walk that repairs the DAG.
     pub(super) fn check_links(
         &mut self,
         id: &BlockId,

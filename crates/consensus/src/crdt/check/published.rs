@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 type Elements = Vec<(BlockId, ElementRow)>;
 
 impl Checker<'_> {
-    /// Compares every block with the rows that merging it creates. Returns how many live elements the blocks hold.
+    /// Checks that the store has the rows that merging each block should have created. Returns the total number of live
+    /// (not tombstoned) elements in the blocks.
     pub(super) fn check_blocks(&mut self) -> Result<u64, StoreError> {
         let mut live = 0;
         self.each(Tree::Blocks, |c, key, bytes| {
@@ -144,7 +145,7 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Compares the pin of a key with its elements and its pending operation.
+    /// Checks that the stored pin is consistent with its CRDT elements and any pending operation.
     fn check_key(&mut self, pin: &PinKey, elements: &Elements) -> Result<(), StoreError> {
         let key = pin.as_bytes();
         let row = self.snapshot.get(Tree::Pins, key)?;

@@ -1,5 +1,5 @@
-//! Decides when to announce the heads of this peer's own writes. The first head is announced at once. Of the heads
-//! written in the short interval after it, only the last one is announced, at the end of the interval.
+//! Throttles announcements of the heads that this peer writes. The first head is announced immediately. If more follow
+//! within a short interval, only the latest is announced, when the interval ends.
 
 use crate::crdt::BlockId;
 use cluster_core::UnixMillis;
@@ -17,7 +17,7 @@ impl Announcer {
         Self { interval, waiting: None, not_before: UnixMillis(0) }
     }
 
-    /// Takes a new head. It links to the head that waits, so only the new one has to be announced.
+    /// Queues `head` for announcement. It replaces any head already queued, which peers can reach through its links.
     pub(super) fn on_head(&mut self, head: BlockId) {
         self.waiting = Some(head);
     }

@@ -1,4 +1,4 @@
-//! Limits and times of the engine.
+//! Limits and timing settings of the CRDT engine.
 
 use cluster_core::Backoff;
 use std::time::Duration;
@@ -19,7 +19,7 @@ impl Batching {
     }
 }
 
-/// Limits and times of the engine.
+/// Limits and timing settings of the CRDT engine.
 #[derive(Debug, Clone)]
 pub struct EngineConfig {
     /// Time between two broadcasts of the heads, on average.
@@ -29,10 +29,10 @@ pub struct EngineConfig {
     pub announce_interval: Duration,
     /// When to pack pending operations; with `None`, each operation is packed as soon as it is accepted.
     pub batching: Option<Batching>,
-    /// Time that a slow peer needs for a delta. While a slow peer is connected, all peers together write at most one
-    /// delta in this time. Further operations wait for the next delta.
+    /// Time that a slow peer (such as a Go peer) needs to process one delta. While one is connected, the cluster as a
+    /// whole writes at most one delta per this interval, and operations accumulate in between.
     pub slow_delta_time: Duration,
-    /// Time between two scans for missing blocks; `None` for no scans. The name is that of the configuration key.
+    /// Interval between scans for missing blocks; `None` disables the scans.
     pub repair_interval: Option<Duration>,
     /// Maximum number of missing blocks requested at the same time, not counting heads.
     pub max_wants: usize,

@@ -12,20 +12,20 @@ use std::{
     time::Duration,
 };
 
-/// Maximum number of heads of one author that wait for a request. Further ones are dropped and counted; their author
-/// announces them again.
+/// Maximum number of queued heads per announcing peer. Excess heads are dropped and counted; the peer will announce
+/// them again.
 const PER_AUTHOR: usize = 1024;
 
-/// Maximum number of authors whose heads wait for a request. Heads of further authors are dropped and counted.
+/// Maximum number of announcing peers with queued heads. Heads from further peers are dropped and counted.
 const MAX_AUTHORS: usize = 1024;
 
-/// Maximum number of heads of all authors that wait for a request. Further ones are dropped and counted.
+/// Maximum total number of queued heads. Excess heads are dropped and counted.
 const MAX_WAITING: usize = 8192;
 
 /// Maximum number of heads requested at the same time.
 const MAX_REQUESTS: usize = 64;
 
-/// Maximum number of heads of one author requested at the same time.
+/// Maximum number of concurrent requests for heads announced by the same peer.
 const MAX_REQUESTS_OF_AUTHOR: usize = 8;
 
 /// A head is dropped after this many failed requests.
@@ -38,7 +38,7 @@ struct Request {
     attempts: u32,
 }
 
-/// Announced heads that wait for a request, and those that are requested.
+/// Announced heads that are queued for fetching or are being fetched.
 #[derive(Debug, Default)]
 pub(super) struct HeardHeads {
     /// For each author, the heads still to be requested, each with the number of its failed requests.
@@ -46,7 +46,7 @@ pub(super) struct HeardHeads {
     /// The heads in `waiting`, without their authors.
     known: BTreeSet<BlockId>,
     requests: BTreeMap<BlockId, Request>,
-    /// The author whose head was requested last. Another author's turn comes next.
+    /// The peer that announced the most recently requested head. Used to serve the queues round-robin.
     last: Option<PeerId>,
     dropped: u64,
 }
@@ -78,7 +78,7 @@ impl HeardHeads {
         self.dropped
     }
 
-    /// Returns whether a head is requested or waits for a request.
+    /// Returns whether the head `id` is queued or being fetched.
     pub(super) fn contains(&self, id: &BlockId) -> bool {
         self.requests.contains_key(id) || self.known.contains(id)
     }
@@ -118,7 +118,7 @@ impl HeardHeads {
         late.iter().for_each(|id| self.on_failed(id));
     }
 
-    /// Returns when [`HeardHeads::expire`] has something to do.
+    /// Returns when the oldest request times out, at which point [`HeardHeads::expire`] must be called.
     pub(super) fn deadline(&self, timeout: Duration) -> Option<UnixMillis> {
         self.requests.values().map(|request| request.since.plus(timeout)).min()
     }

@@ -9,16 +9,16 @@ use cluster_core::{
 };
 use std::time::Duration;
 
-/// A turn ends after this many blocks.
+/// Maximum number of blocks checked in one step of a scan.
 const TURN_BLOCKS: usize = 256;
 
-/// A turn also ends after this many bytes of blocks.
+/// A step of a scan also ends once it has read this many bytes.
 const TURN_BYTES: usize = 2 * 1024 * 1024;
 
-/// Blocks read at a time.
+/// Number of blocks read at a time.
 const PAGE: usize = 16;
 
-/// Pause between two turns of a scan.
+/// Pause between two steps of a scan.
 const TURN: Duration = Duration::from_millis(100);
 
 /// After an operator has marked the DAG as [`Mark::Dirty`], scans repeat after this pause until one finds nothing.
@@ -28,9 +28,9 @@ const REPEAT_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct MissingBlocksScan {
     interval: Option<Duration>,
     next: Option<UnixMillis>,
-    /// How far the current scan has come; `None` between two scans.
+    /// The position of the current scan; `None` between scans.
     pass: Option<Cursor>,
-    /// Whether the current scan has found something.
+    /// Whether the current scan has found a missing block.
     found: bool,
     /// Whether an operator has marked the DAG as [`Mark::Dirty`]: scans repeat until one finds nothing.
     is_dirty: bool,
@@ -63,7 +63,7 @@ impl MissingBlocksScan {
         self.next
     }
 
-    /// Continues the scan and returns what to fetch.
+    /// Runs the next step of the scan and returns any missing blocks to fetch.
     pub(super) fn turn(
         &mut self,
         now: UnixMillis,
@@ -109,8 +109,8 @@ impl MissingBlocksScan {
         Ok(inputs)
     }
 
-    /// Plans the next scan. Deletes the mark [`Mark::Dirty`] only if this scan found nothing. Otherwise another scan is
-    /// needed: the number of open walks is limited, so some of the missing blocks may not be fetched yet.
+    /// Schedules the next scan, and clears [`Mark::Dirty`] if this scan found no missing blocks. If it found some,
+    /// another scan is needed, because the limit on concurrent walks may have kept some from being fetched.
     fn end_pass(&mut self, now: UnixMillis) -> Option<CrdtInput> {
         self.pass = None;
         let found = std::mem::take(&mut self.found);

@@ -6,10 +6,11 @@
 use cluster_core::{PeerId, UnixMillis};
 use std::{collections::BTreeMap, time::Duration};
 
-/// A peer counts as a writer for this long after its last new head.
+/// How long a peer counts as an active writer after announcing a new head.
 const WRITER_COUNTS: Duration = Duration::from_secs(10);
 
-/// Maximum number of writers that are counted. With so many, each may write so rarely that further ones hardly matter.
+/// Maximum number of writing peers to track. With this many, each peer's share of the write rate is already so small
+/// that counting more would hardly matter.
 const MAX_WRITERS: usize = 1024;
 
 /// How fast this peer may write. Slow peers can take only a few deltas a second, and all peers that write share this

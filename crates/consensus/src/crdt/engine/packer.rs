@@ -18,11 +18,11 @@ pub(super) struct Packer {
     waiting: u64,
     /// Whether the pending operations wait until this peer has fetched the DAG for the first time.
     held: bool,
-    /// Since when the oldest pending operation has waited; `None` when there is none.
+    /// When the oldest pending operation started waiting; `None` if nothing is pending.
     first: Option<UnixMillis>,
-    /// Whether the writer has a `Pack` or `WalkStalled` that it has not committed yet.
+    /// Whether a `Pack` or `WalkStalled` input was sent to the pinset's writer and is not committed yet.
     in_flight: bool,
-    /// Whether operations are left over from a full delta. They are packed at once.
+    /// Whether some operations did not fit into the last delta and must be packed without further delay.
     overdue: bool,
     /// Until this time, slow peers are busy with the last delta, so no new one is written.
     capped_until: Option<UnixMillis>,
@@ -80,7 +80,7 @@ impl Packer {
         }
     }
 
-    /// Returns when [`Packer::turn`] has something to do.
+    /// Returns when [`Packer::turn`] must next be called.
     pub(super) fn deadline(&self, last_progress: UnixMillis) -> Option<UnixMillis> {
         if self.in_flight {
             return None;

@@ -7,16 +7,15 @@ use cluster_core::{
 };
 use std::{collections::BTreeSet, time::Duration};
 
-/// Maximum number of heads in `heard`. If other peers announced more, this peer announces the rest again, which does no
-/// harm.
+/// Maximum size of `heard`. Overflowing is harmless: this peer may just repeat heads that others already announced.
 const MAX_HEARD: usize = 4096;
 
-/// Heads in one message. A Go peer handles them one after another. Meanwhile it queues 32 messages and drops the rest,
-/// so a longer list would make it lose more messages.
+/// Maximum number of heads per message. A Go peer processes a message's heads sequentially, and meanwhile drops
+/// incoming messages once 32 are queued. Longer messages would make it drop more.
 pub(super) const MESSAGE_HEADS: usize = 32;
 
-/// Messages in one broadcast: half of what a Go peer queues, which leaves room for messages of other peers. Further
-/// heads come in the next broadcasts.
+/// Maximum number of messages per broadcast: half of a Go peer's queue, leaving room for other senders. Heads that do
+/// not fit go into later broadcasts.
 pub(super) const MESSAGES: usize = 16;
 
 /// Decides when to broadcast heads again, and which.
@@ -26,8 +25,7 @@ pub(super) struct Rebroadcast {
     next: UnixMillis,
     /// Heads that other peers announced since the last broadcast.
     heard: BTreeSet<BlockId>,
-    /// The last head of the last broadcast, if not all heads fitted into it. The next broadcast continues after this
-    /// head.
+    /// If the previous broadcast could not fit all heads, the last head it included. The next broadcast resumes there.
     announced_up_to: Option<BlockId>,
 }
 
@@ -36,7 +34,7 @@ impl Rebroadcast {
         Self { interval, next: UnixMillis(0), heard: BTreeSet::new(), announced_up_to: None }
     }
 
-    /// Starts the first window. A window is the time from one broadcast to the next.
+    /// Schedules the first broadcast.
     pub(super) fn start(&mut self, now: UnixMillis, random: u64) {
         self.next = now.plus(spread(self.interval, random));
         self.heard.clear();
@@ -57,7 +55,7 @@ impl Rebroadcast {
         self.heard.extend(heads.iter().take(room));
     }
 
-    /// Returns the messages to broadcast, and starts the next window.
+    /// Returns the messages to broadcast now, and schedules the next broadcast.
     pub(super) fn turn(&mut self, heads: Vec<BlockId>, now: UnixMillis, random: u64) -> Vec<Vec<BlockId>> {
         self.next = now.plus(spread(self.interval, random));
         let heard = std::mem::take(&mut self.heard);
@@ -77,7 +75,7 @@ impl Rebroadcast {
     }
 }
 
-/// Varies the interval by up to 30 % in both directions, evenly distributed.
+/// Applies uniform jitter of ±30 % to `interval`.
 fn spread(interval: Duration, random: u64) -> Duration {
     let permille = 700 + u32::try_from(random % 601).unwrap_or(0);
     interval.saturating_mul(permille) / 1000

@@ -102,7 +102,7 @@ fn wants_are_bounded_and_the_rest_comes_from_the_frontier() {
     let done = vec![CrdtOutput::Fetch(ids)];
     let mut open = fetches(&engine.handle(EngineInput::Committed(done), at(1), &view).unwrap());
     assert_eq!(open.len(), 3);
-    // Each block that arrives makes room for the next request. There are never more than three.
+    // Each received block frees a slot for another request. At most three requests are in flight.
     let mut fetched = 0;
     while let Some(id) = open.pop() {
         fetched += 1;
@@ -140,16 +140,16 @@ fn failures_silence_and_wrong_bytes_are_retried_with_growing_waits() {
     assert!(engine.deadline() > at(0) && engine.deadline() < at(2));
     let outputs = engine.handle(EngineInput::Tick { random: 0 }, at(2), &view).unwrap();
     assert_eq!(outputs, [fetch(id, None)]);
-    // Wrong bytes count as a failure.
+    // A block that does not match its hash counts as a failed request.
     let wrong = EngineInput::BlockReceived { id, bytes: block(2).1 };
     assert_eq!(engine.handle(wrong, at(2), &view).unwrap(), []);
     let second = engine.deadline();
     assert!(second > UnixMillis(at(3).0 + 400) && second < at(5), "{second:?}");
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(5), &view).unwrap(), [fetch(id, None)]);
-    // Nobody answers at all.
+    // Let the request time out.
     let silent = engine.handle(EngineInput::Tick { random: 0 }, at(35), &view).unwrap();
     assert_eq!(fetches(&silent), []);
-    // A late answer is still welcome.
+    // A block that arrives after the timeout is still accepted.
     let late = EngineInput::BlockReceived { id, bytes: bytes.clone() };
     let outputs = engine.handle(late, at(36), &view).unwrap();
     assert_eq!(outputs, [EngineOutput::Stage(CrdtInput::Block { id, bytes })]);
@@ -234,13 +234,13 @@ fn heads_are_announced_again_unless_heard_in_the_window() {
     view.put(Tree::Heads, b.0, encode_height(2));
     view.put(Tree::Merged, a.0, Vec::new());
     let mut engine = engine(EngineConfig::default(), &view);
-    // 300 means no variation of the interval.
+    // The engine was started with `random: 300`, which gives zero jitter.
     assert_eq!(engine.deadline(), at(60));
     assert_eq!(engine.handle(heads_of(PeerId::random(), vec![a]), at(30), &view).unwrap(), []);
     assert_eq!(engine.handle(EngineInput::Tick { random: 600 }, at(59), &view).unwrap(), []);
     let outputs = engine.handle(EngineInput::Tick { random: 600 }, at(60), &view).unwrap();
     assert_eq!(outputs, [EngineOutput::Announce(vec![b])]);
-    // The next window lasts 60 s plus 30 %.
+    // The next broadcast is due after 60 s plus 30 % jitter.
     assert_eq!(engine.deadline(), at(138));
     let outputs = engine.handle(EngineInput::Tick { random: 0 }, at(138), &view).unwrap();
     let mut both = vec![a, b];
@@ -289,9 +289,9 @@ fn a_batch_is_packed_when_it_is_large_or_old_enough() {
     assert_eq!(engine.handle(waiting(9, false), at(1), &view).unwrap(), []);
     assert_eq!(engine.deadline(), at(6));
     assert_eq!(engine.handle(waiting(10, false), at(2), &view).unwrap(), [PACK]);
-    // The engine does not ask for the same packing twice.
+    // The engine sends no second `Pack` while the first is uncommitted.
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(3), &view).unwrap(), []);
-    // The delta was full: the rest follows at once.
+    // Two operations did not fit into the delta, so the engine packs again immediately.
     let announce = CrdtOutput::Announce(block(1).0);
     let rest = CrdtOutput::Waiting { operations: 2, held: false };
     let outputs = engine.handle(EngineInput::Committed(vec![announce.clone(), rest]), at(3), &view).unwrap();
@@ -368,7 +368,7 @@ fn the_more_writers_the_smaller_the_share_of_each() {
     engine.handle(waiting(1, false), at(2), &view).unwrap();
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(6), &view).unwrap(), []);
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(7), &view).unwrap(), [PACK]);
-    // The other writers have been silent for long enough.
+    // The other peers have stopped writing, so they no longer reduce this peer's share of the write rate.
     engine.handle(written(), at(11), &view).unwrap();
     engine.handle(waiting(1, false), at(11), &view).unwrap();
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(13), &view).unwrap(), [PACK]);
@@ -458,7 +458,7 @@ fn the_operators_mark_decides_whether_the_next_start_scans() {
     let clear = EngineOutput::Stage(CrdtInput::ClearMark);
     let fetch_missing = EngineOutput::Stage(CrdtInput::FetchMissing { lost: vec![], holes: vec![hole] });
 
-    // Marked as dirty: the engine scans although the configuration turns scans off, until a scan finds nothing.
+    // With the DAG marked dirty, the engine scans until no blocks are missing, even though scans are disabled.
     let never = EngineConfig { repair_interval: None, ..EngineConfig::default() };
     view.put(Tree::Meta, *b"crdt/mark", vec![1, 1]);
     let mut engine = CrdtEngine::new(never.clone());

@@ -1,8 +1,8 @@
 //! Requests for missing blocks.
 //!
-//! A peer can lack millions of blocks, so only some of their names are held in memory. The names of all missing blocks
-//! are rows of the store, the *frontier*. Names for which memory has no room are found later by a *sweep*, which reads
-//! the frontier from its beginning.
+//! A peer can be missing millions of blocks, so only some of their IDs are kept in memory. The full list, called the
+//! *frontier*, is in the store. IDs that do not fit in memory are picked up later by a *sweep*: a scan of the whole
+//! frontier.
 
 use super::EngineConfig;
 use crate::crdt::{BlockId, rows::WalkRow};
@@ -16,14 +16,14 @@ use std::{
     time::Duration,
 };
 
-/// Maximum number of blocks in `ahead`, the next ones to request. Further ones are read from the store later.
+/// Capacity of `ahead`, the queue of blocks to request next. IDs that do not fit are read from the store later.
 const MAX_AHEAD: usize = 256;
 
-/// Maximum number of blocks in `retries`, which wait for another request. Further ones are read from the store again
-/// after the longest pause between retries.
+/// Maximum number of failed requests kept in `retries`. Block IDs that do not fit are read from the store again after
+/// the maximum back-off.
 const MAX_RETRIES: usize = 1024;
 
-/// Rows of the frontier read at a time.
+/// Number of missing-block rows read at a time.
 const PAGE: usize = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,27 +43,27 @@ struct Retry {
 /// Maximum number of blocks that are received and not stored yet. When it is reached, no more are requested.
 const MAX_ARRIVED: usize = 4096;
 
-/// The blocks that are requested, and those that will be.
+/// Tracks in-flight and queued requests for missing blocks.
 #[derive(Debug, Default)]
 pub(super) struct Wants {
     wants: BTreeMap<BlockId, Want>,
     /// How many of `wants` are [`Want::Requested`].
     requested: usize,
-    /// The peer that last sent a block or announced a head. It is asked first when nothing points to another peer.
+    /// The peer that last sent a block or announced a head. It is asked first for blocks with no known source.
     guess: Option<PeerId>,
     retries: BTreeMap<BlockId, Retry>,
     /// The next blocks to request.
     ahead: VecDeque<BlockId>,
-    /// The position of the current sweep of the frontier; `None` when there is no sweep.
+    /// The position of the current scan of the store's missing-block rows; `None` if no scan is running.
     sweep: Option<Cursor>,
-    /// Whether another sweep must follow: rows may have been added in the part that the current one has already read.
+    /// Whether to scan again once `sweep` finishes, because rows may have been inserted behind its cursor.
     sweep_again: bool,
-    /// When to start a sweep for the failed requests that `retries` had no room for.
+    /// When to rescan the store for blocks whose failed requests did not fit in `retries`.
     sweep_at: Option<UnixMillis>,
 }
 
 impl Wants {
-    /// Starts a sweep of the frontier, or has another one follow the current one.
+    /// Starts scanning the store's missing-block rows. If a scan is already running, schedules another after it.
     pub(super) fn read_frontier(&mut self) {
         match self.sweep {
             Some(_) => self.sweep_again = true,
@@ -92,7 +92,7 @@ impl Wants {
         self.wants.contains_key(id) || self.retries.contains_key(id)
     }
 
-    /// Records that a block arrived. Returns the peer that most likely has the blocks that it links to.
+    /// Records that block `id` arrived. Returns the best peer to ask for the blocks it links to.
     pub(super) fn on_arrived(&mut self, id: BlockId, author: Option<PeerId>) -> Option<PeerId> {
         self.retries.remove(&id);
         let from = match self.remove(&id) {
@@ -117,9 +117,9 @@ impl Wants {
         want
     }
 
-    /// Requests a block that the frontier does not name yet, because the block that links to it is not stored. Returns
-    /// false when there is no room, or when the block is already being fetched. Nothing is lost then: the frontier
-    /// names the block later.
+    /// Prefetches a block before the store records it as missing. Returns false if the request limit is reached or the
+    /// block is already being fetched. Skipping it is safe: it is recorded as missing once the block linking to it is
+    /// stored.
     pub(super) fn request_early(
         &mut self,
         id: BlockId,
@@ -139,7 +139,7 @@ impl Wants {
         self.requested < config.max_wants && self.wants.len() < self.requested + MAX_ARRIVED
     }
 
-    /// Ends the pause after a failed request, as a peer has just announced the block.
+    /// Skips the back-off for block `id`, because the peer `from` has just announced it.
     pub(super) fn retry_now(&mut self, id: &BlockId, from: PeerId, now: UnixMillis) {
         self.guess = Some(from);
         if let Some(retry) = self.retries.get_mut(id) {
@@ -147,7 +147,7 @@ impl Wants {
         }
     }
 
-    /// Plans another request after one that failed or took too long.
+    /// Schedules a retry after a request failed or timed out.
     pub(super) fn on_failed(&mut self, id: BlockId, config: &EngineConfig, now: UnixMillis) {
         let Some(Want::Requested { attempts, .. }) = self.wants.get(&id).copied() else { return };
         self.remove(&id);
@@ -163,8 +163,9 @@ impl Wants {
         self.retries.insert(id, Retry { at: now.plus(pause(&id, attempts, config)), attempts });
     }
 
-    /// Forgets the blocks that arrived, as a failed commit may have lost them. A sweep finds those that are still
-    /// missing. It cannot find heads, which the frontier does not name, so the heads are returned with their authors.
+    /// Forgets all received but uncommitted blocks, since the failed commit may have lost them. A rescan of the store
+    /// finds most of them again, but heads are never recorded as missing, so they are returned along with the peers
+    /// that announced them.
     pub(super) fn on_commit_failed(&mut self) -> Vec<(BlockId, PeerId)> {
         let mut heads = Vec::new();
         self.wants.retain(|id, want| match want {
@@ -178,7 +179,7 @@ impl Wants {
         heads
     }
 
-    /// Treats requests that are too old as failed, and starts a sweep that is due.
+    /// Fails the requests that have timed out, and starts a rescan of the missing-block rows if `sweep_at` has passed.
     pub(super) fn expire(&mut self, config: &EngineConfig, now: UnixMillis) {
         let late = |want: &Want| matches!(want, Want::Requested { since, .. } if now.since(*since) >= config.fetch_timeout);
         let late: Vec<BlockId> = self.wants.iter().filter(|(_, w)| late(w)).map(|(id, _)| *id).collect();
@@ -196,7 +197,8 @@ impl Wants {
         self.wants.is_empty() && self.retries.is_empty() && self.ahead.is_empty() && self.sweep.is_none()
     }
 
-    /// Returns when [`Wants::expire`] has something to do, or [`Wants::fill`] if there is room for more requests.
+    /// Returns when [`Wants::expire`] or [`Wants::fill`] must next be called. `fill` is considered only if there is
+    /// room for more requests.
     pub(super) fn deadline(&self, config: &EngineConfig, may_fill: bool) -> Option<UnixMillis> {
         let has_room = may_fill && self.has_room(config);
         let timeouts = self.wants.values().filter_map(|want| match want {
@@ -251,7 +253,7 @@ impl Wants {
         Ok(false)
     }
 
-    /// Returns the next missing block, from `ahead` or else from the sweep.
+    /// Returns the next missing block from `ahead`, or from the store if `ahead` is empty.
     fn next(&mut self, view: &dyn Snapshot) -> Result<Option<BlockId>, StoreError> {
         loop {
             if let Some(id) = self.ahead.pop_front() {
@@ -270,8 +272,8 @@ impl Wants {
     }
 }
 
-/// Returns the pause after this many failures. It varies with the block's name, so that requests that failed together
-/// are not all repeated at once.
+/// Returns the back-off after `failures` failed requests. Jitter derived from the block ID keeps requests that failed
+/// together from being retried together.
 fn pause(id: &BlockId, failures: u32, config: &EngineConfig) -> Duration {
     let spread = u64::from(id.0[failures as usize % 32]) * 500 / 255;
     config.retries.spread_after(failures, spread)

@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-/// The target that a seed is for, its name, and its bytes.
+/// A fuzz seed: target name, seed name and input bytes.
 type Seed = (&'static str, &'static str, Vec<u8>);
 
 fn peer(number: u8) -> PeerId {
@@ -180,8 +180,8 @@ fn file(target: &str, name: &str) -> PathBuf {
     [corpus, target, name].iter().collect()
 }
 
-/// Members of different versions must understand each other, so these bytes must not change. A new form needs a new
-/// version number.
+/// The encoding must stay stable, so that members running different versions can communicate. Any format change needs a
+/// new version number.
 #[test]
 fn the_encoders_write_what_they_wrote_when_the_seeds_were_made() {
     for (target, name, bytes) in all() {
@@ -189,7 +189,7 @@ fn the_encoders_write_what_they_wrote_when_the_seeds_were_made() {
     }
 }
 
-/// Damaged bytes are refused or decoded to something else, without a panic.
+/// Decoding a corrupted seed fails or yields a different value, but never panics.
 #[test]
 fn damaged_seeds_are_refused_or_are_something_else() {
     let seeds = all();

@@ -110,7 +110,7 @@ fn what_is_written_is_read() {
     }
 }
 
-/// Changed bytes are refused, or decode to another message, without a panic.
+/// Decoding a corrupted message fails or yields a different message, but never panics.
 #[test]
 fn changed_bytes_are_refused_or_are_another_message() {
     let messages: Vec<Vec<u8>> =

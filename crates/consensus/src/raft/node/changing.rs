@@ -1,5 +1,5 @@
-//! Changing the members, from any member. The leader decides about each change. This module repeats the call to the
-//! leader until there is a decision.
+//! Requests membership changes from any member: forwards each change to the leader, and retries until the leader
+//! accepts or refuses it.
 
 use super::{
     super::{
@@ -16,19 +16,19 @@ use tokio::time::Instant;
 /// Pause before the leader is called again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// Time for the leader's answer to arrive, in addition to the time for the change.
+/// Extra time allowed for the leader's answer to arrive, on top of the timeout for the change itself.
 const ANSWER_DELAY: Duration = Duration::from_secs(5);
 
 /// How often the progress of a new member is logged.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 impl RaftNode {
-    /// Makes a peer a voter. It first receives the log as a learner, and gets a vote once it has caught up. Does
-    /// nothing if it is a voter already. After an error, another call continues where this one stopped.
+    /// Adds `peer` as a learner, and promotes it to voter once it has caught up with the log. Does nothing if it is
+    /// already a voter. After an error, calling this again resumes the process.
     ///
     /// # Errors
-    /// [`MembershipError::NotCaughtUp`] when the peer is a member, but not a voter after `limit`; otherwise as
-    /// [`MembershipError`] says.
+    /// [`MembershipError::NotCaughtUp`] if `peer` is still a learner after `limit`. See [`MembershipError`] for the
+    /// other errors.
     pub async fn add_member(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         let until = Instant::now() + limit;
         let added = self.request_change(MemberChange::AddLearner(peer), until).await?;
@@ -62,28 +62,28 @@ impl RaftNode {
         self.promote(peer, until.saturating_duration_since(Instant::now())).await
     }
 
-    /// Gives a member a vote.
+    /// Promotes a learner to voter.
     ///
     /// # Errors
-    /// As [`MembershipError`] says.
+    /// See [`MembershipError`].
     pub async fn promote(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         self.request_change(MemberChange::Promote(peer), Instant::now() + limit).await.map(|_| ())
     }
 
-    /// Takes the vote away from a member. It stays a learner and goes on receiving the log. If it is the leader, it
-    /// first hands the leadership over.
+    /// Demotes a voter to learner, so that it still receives the log but does not vote. If `peer` is the leader, it
+    /// transfers leadership first.
     ///
     /// # Errors
-    /// As [`MembershipError`] says.
+    /// See [`MembershipError`].
     pub async fn demote(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         self.request_change(MemberChange::Demote(peer), Instant::now() + limit).await.map(|_| ())
     }
 
-    /// Removes a member. Does nothing if the peer is not a member. If it is the leader, it first hands the leadership
-    /// over. The removed peer is told, and no longer stands for election.
+    /// Removes a member. Does nothing if the peer is not a member. If it is the leader, it first transfers leadership.
+    /// The removed peer is told, and no longer stands for election.
     ///
     /// # Errors
-    /// As [`MembershipError`] says.
+    /// See [`MembershipError`].
     pub async fn remove_member(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         match self.request_change(MemberChange::Remove(peer), Instant::now() + limit).await {
             // An earlier attempt has removed this peer, but the answer got lost.
@@ -100,10 +100,10 @@ impl RaftNode {
         self.remove_member(self.config.local, limit).await
     }
 
-    /// Hands the leadership over to another voter.
+    /// Transfers leadership to another voter.
     ///
     /// # Errors
-    /// As [`MembershipError`] says.
+    /// See [`MembershipError`].
     pub async fn transfer_leadership(&self, to: PeerId, limit: Duration) -> Result<(), MembershipError> {
         let until = Instant::now() + limit;
         match self.at_leader(&Request::HandOver(to), until).await? {
@@ -112,8 +112,8 @@ impl RaftNode {
         }
     }
 
-    /// If this peer leads and there are other voters, hands the leadership over. Returns whether another peer has taken
-    /// it.
+    /// If this peer is the leader, transfers leadership to another voter, if any. Returns whether the transfer
+    /// succeeded.
     pub async fn step_aside(&self, limit: Duration) -> bool {
         let Some(instance) = self.instance() else { return false };
         let has_others = instance.voters().len() > 1;
@@ -124,7 +124,7 @@ impl RaftNode {
         matches!(handed_over, Ok(Answer::NotLeader(Some(_))))
     }
 
-    /// Has the leader make a change, and waits until this peer's own list of members shows it.
+    /// Asks the leader for a membership change, and waits until this peer's own member list reflects it.
     async fn request_change(&self, change: MemberChange, until: Instant) -> Result<u64, MembershipError> {
         match self.at_leader(&Request::Change(change), until).await? {
             Answer::Changed(index) => {
@@ -141,8 +141,8 @@ impl RaftNode {
         }
     }
 
-    /// Waits until this peer has applied the entry of a change, but no longer than `until`. Missing that deadline is no
-    /// error, as the cluster has already made the change.
+    /// Waits until this peer has applied the membership entry at `index`, or the deadline `until` passes. A timeout is
+    /// not an error, because the change is already committed.
     pub(in super::super) async fn wait_for(&self, index: u64, until: Instant) {
         if let Some(instance) = self.instance() {
             let _ = tokio::time::timeout_at(until, instance.wait_until_applied(index)).await;
@@ -184,7 +184,7 @@ impl RaftNode {
                     Ok(answer) => return Ok(answer),
                     Err(why) => cause = why,
                 },
-                // Once the time is up, keep the earlier cause: it explains more than "no answer in time".
+                // After the deadline, keep the previous attempt's error, which is more informative than a timeout.
                 Err(why) if is_first || Instant::now() < until => cause = why,
                 Err(_) => {}
             }
@@ -195,7 +195,7 @@ impl RaftNode {
         }
     }
 
-    /// Answers a request that only the leader handles. It comes from this peer itself or from another one.
+    /// Answers a local or remote request that only the leader can handle.
     pub(super) async fn answer_as_leader(&self, request: &Request) -> Answer {
         match request {
             Request::Change(change) => self.change(*change).await,

@@ -1,9 +1,9 @@
 //! Entering a cluster with an empty store (`docs/adr/0012-a-voter-that-comes-with-nothing-has-no-vote.md`).
 //!
-//! The peer may be new, or a voter that lost its disk. Such a voter has forgotten what it acknowledged and whom it
-//! voted for, so it must not vote. Only the leader knows whether the peer is a voter. So the peer first asks the
-//! leader, and accepts nothing before the answer. If the peer is a voter, the leader takes the vote away. Then the peer
-//! catches up as a learner and gets its vote back.
+//! The peer may be new, or a voter that lost its disk. Such a voter has forgotten which entries it acknowledged and
+//! whom it voted for, so it must not vote. Only the leader can tell the two cases apart, so the peer asks the leader
+//! before accepting any entries. The leader demotes a voter to learner, and the peer is promoted again once it has
+//! caught up.
 
 use super::{Answer, Instance, NodeId, RaftNode, Request, leading::CHANGE_TIMEOUT};
 use crate::raft::{cluster_id::ClusterId, rows::WANTS_VOTE};
@@ -18,11 +18,11 @@ use std::{sync::Arc, time::Duration};
 /// Pause before the leader is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// How long catching up may take before the vote is requested once more.
+/// How long to wait for this peer to catch up before asking again to be promoted to voter.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl RaftNode {
-    /// Decides whether to handle a request from a cluster while this peer belongs to none.
+    /// Decides whether to accept a request from a member of `cluster` when this peer has not joined any cluster yet.
     ///
     /// # Errors
     /// The reason for a refusal.
@@ -36,8 +36,8 @@ impl RaftNode {
         if instance.is_alone().await {
             return Err("this peer has created a cluster of its own".to_owned());
         }
-        // This peer knows no cluster ID. If it has entries all the same, it has not lost its store: it became a member
-        // before the cluster had an ID.
+        // A missing cluster ID does not always mean a lost store: if the log has entries, this peer joined before the
+        // cluster was given an ID.
         let last = instance.raft.data_metrics().borrow_watched().last_log;
         let has_entries = last.is_some_and(|last| last.index > 0);
         match request {
@@ -56,10 +56,10 @@ impl RaftNode {
         }
     }
 
-    /// Has the leader take away this peer's vote, if it has one, and joins the cluster.
+    /// Joins the cluster, after asking the leader to demote this peer to learner if it is a voter.
     async fn enter(&self, leader: PeerId, cluster: ClusterId) -> Result<(), String> {
-        // Record that this peer has a vote, before the leader takes it away. Otherwise, if the leader's answer got
-        // lost, nobody would know that this peer has to get its vote back.
+        // If this peer is a voter, persist that fact before the leader demotes it. Otherwise, if the leader's answer
+        // were lost, this peer would not know that it should be promoted again.
         match self.request(leader, &Request::Lag(self.config.local)).await? {
             Answer::Lag { is_voter: false, .. } => {}
             Answer::Lag { is_voter: true, .. } => {
@@ -87,12 +87,13 @@ impl RaftNode {
         }
     }
 
-    /// Returns whether this peer is to get its vote back. Blocks the calling thread during disk access.
+    /// Returns whether this peer was a voter before losing its store and still needs to be promoted again. Blocks on
+    /// disk I/O.
     fn wants_vote(&self) -> Result<bool, StoreError> {
         Ok(self.store.snapshot()?.get(Tree::RaftState, WANTS_VOTE)?.is_some())
     }
 
-    /// Gets this peer's vote back once it has caught up.
+    /// Asks the leader to promote this peer back to voter once it has caught up.
     async fn vote_again(&self) {
         tracing::warn!(
             target: "raft",
@@ -103,11 +104,11 @@ impl RaftNode {
             tokio::time::sleep(RETRY_PAUSE * 5).await;
         }
         tracing::info!(target: "raft", "this peer has caught up and votes again");
-        // If this fails, the next start requests the vote again, which does no harm.
+        // A failure is harmless: this peer would just ask for promotion again after a restart.
         let _ = self.write_row(WANTS_VOTE, None, Durability::Lazy).await;
     }
 
-    /// Writes or deletes a row that belongs to neither the log nor the pinset.
+    /// Writes or deletes a `RaftState` row directly, bypassing the log thread and the pinset's writer.
     pub(super) async fn write_row(
         &self,
         key: &'static [u8],
@@ -126,7 +127,7 @@ impl RaftNode {
         written.await.map_err(|error| error.to_string())?.map_err(|error| self.store_refused(&error))
     }
 
-    /// As the leader: takes the vote away from a member whose store is empty, and lets it join.
+    /// Handles [`Request::Newcomer`] on the leader: demotes `peer` to learner if it is a voter, and lets it join.
     pub(super) async fn welcome(&self, peer: PeerId) -> Answer {
         let Some(instance) = self.instance() else { return Answer::NotLeader(None) };
         match tokio::time::timeout(CHANGE_TIMEOUT, self.take_vote(&instance, peer)).await {
@@ -152,8 +153,8 @@ impl Instance {
     }
 }
 
-/// While this peer's store is empty, enters the cluster of a leader that sends it something. If the peer had a vote
-/// there, it then gets the vote back.
+/// If this peer's store is empty, waits to be contacted by a leader and joins that leader's cluster. If this peer used
+/// to be a voter there, it then asks to be promoted again.
 pub(super) async fn enter(node: Arc<RaftNode>) {
     let mut met = node.met.subscribe();
     let entering = async {
@@ -164,7 +165,7 @@ pub(super) async fn enter(node: Arc<RaftNode>) {
             {
                 node.vote_again().await;
             }
-            // Look before waiting: a leader may have sent something before this task ran.
+            // Check `met` before waiting: a leader may have contacted this peer before this task started.
             let known = *met.borrow_and_update();
             if let Some((leader, cluster)) = known.filter(|_| node.caller.identity.get().is_none()) {
                 let Err(cause) = node.enter(leader, cluster).await else { continue };

@@ -31,9 +31,9 @@ use tokio::time::Instant;
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
 
-/// Checks that another member's proposal can be applied, and returns its bytes. If the proposal is dated too far in the
-/// future, it gets the leader's time instead. Otherwise a single wrong clock would push Raft's clock (the greatest time
-/// in any entry) far ahead for good, and the stored outcomes of all requests would be deleted as too old.
+/// Validates another member's proposal and returns its bytes. A timestamp too far in the future is replaced with the
+/// leader's time. Stored request results expire relative to the latest timestamp in the log, so one wrong clock could
+/// otherwise expire them all.
 fn check_proposal(bytes: Vec<u8>, now: UnixMillis) -> Result<Vec<u8>, ProposalError> {
     let proposal = Proposal::decode(&bytes)?;
     if proposal.at <= now.plus(MAX_AHEAD) {
@@ -42,8 +42,8 @@ fn check_proposal(bytes: Vec<u8>, now: UnixMillis) -> Result<Vec<u8>, ProposalEr
     Proposal { at: now, ..proposal }.encode()
 }
 
-/// Returns the request unchanged, unless a test has switched on a deliberate defect. Then the candidate's log looks
-/// longer than it is, so that this peer wrongly votes for it.
+/// Returns `request` unchanged, unless a test has enabled `Defect::VoteForShorterLog`. That deliberate bug overstates
+/// the length of the candidate's log, so that this peer wrongly votes for it.
 fn with_defect(mut request: VoteRequest<TypeConfig>) -> VoteRequest<TypeConfig> {
     if active(Defect::VoteForShorterLog) {
         request.last_log_id = Some(log_id(LogPosition { term: u64::MAX, index: u64::MAX / 2 }));
@@ -102,7 +102,7 @@ impl RaftNode {
         Ok(())
     }
 
-    /// Logs a request that no correct member sends.
+    /// Logs a request that violates the protocol.
     fn complain(&self, from: PeerId, cause: &str) {
         tracing::error!(
             target: "raft", peer = %from,
@@ -177,7 +177,8 @@ impl RaftNode {
                     self.caller.waiting_members.note(from, Instant::now());
                     instance.propose(ProposalBytes(bytes.into())).await
                 }
-                // Keep the proposal out of the log: an entry that a member cannot read stops that member.
+                // Reject the proposal: once in the log, an undecodable entry would stop every member that tried to
+                // apply it.
                 Err(error) => failed(&error),
             },
             Request::ReadIndex => {
@@ -189,8 +190,7 @@ impl RaftNode {
             }
             Request::Newcomer => self.welcome(from).await,
             Request::Greet => Answer::Greeting(self.caller.identity.get()),
-            // Already handled at the beginning of this function, because the notice also counts while openraft does not
-            // run.
+            // Already handled at the top of this function, since `Twins` must be processed even while openraft is down.
             Request::Twins(..) => Answer::Done,
             Request::Removed(since) => {
                 self.caller.removed.note(since);
@@ -199,7 +199,7 @@ impl RaftNode {
         }
     }
 
-    /// Runs work on the spool, which stores the chunks of arriving snapshots. The work may block on the disk.
+    /// Runs a blocking closure with access to the spool, the staging area for incoming snapshot chunks.
     async fn with_spool<T: Send + 'static>(
         &self,
         instance: &Instance,
@@ -212,8 +212,8 @@ impl RaftNode {
 }
 
 impl Instance {
-    /// Returns the answer that refuses a request, if the sender is not a member but would have to be one. A removed
-    /// peer that requests votes learns in this way that it was removed.
+    /// Returns a refusal if `request` is for members only and `from` is not a member. This is how a removed peer learns
+    /// of its removal when it requests votes.
     fn refusal(&self, from: PeerId, request: &Request) -> Option<Answer> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -227,7 +227,8 @@ impl Instance {
         let since = settled.log_id().as_ref().map(position);
         let is_new = metrics.membership_config.membership().nodes().next().is_none();
         match request {
-            // Accept these: the sender may have become a member by an entry that this peer does not have yet.
+            // Accept these requests from non-members too: the sender may have been added by a log entry that this peer
+            // has not received yet.
             Request::Append(_)
             | Request::Offer { .. }
             | Request::Chunk(_)
@@ -254,8 +255,8 @@ impl Instance {
         }
     }
 
-    /// Puts a proposal into the log, if this peer leads. The first poll hands it to openraft, so proposals keep the
-    /// order in which they are polled.
+    /// Puts a proposal into the log, if this peer is the leader. The first poll hands it to openraft, so proposals keep
+    /// the order in which they are polled.
     pub(super) async fn propose(&self, bytes: ProposalBytes) -> Answer {
         match self.raft.client_write(bytes).await {
             Ok(_) => Answer::Committed,
@@ -266,7 +267,7 @@ impl Instance {
         }
     }
 
-    /// Installs the snapshot in the spool, if it is complete.
+    /// Installs the received snapshot, provided that all its chunks have arrived.
     async fn install(&self, vote: Vote, applied: AppliedRow, chunks: u64, digest: [u8; 32]) -> Answer {
         let Some(last_membership) = stored_membership(&applied.membership) else {
             return Answer::Failed("the members of the snapshot cannot be read".to_owned());
@@ -299,8 +300,8 @@ impl Instance {
         match request {
             Request::Append(request) => {
                 let committed = self.committed();
-                // Do not compare the entries of a deposed leader with what is committed here: they may contradict it.
-                // openraft tells that leader that it is deposed.
+                // A deposed leader's entries may legitimately conflict with committed ones, so skip that check if its
+                // vote is stale. openraft will reject the request and tell the sender that it was deposed.
                 let is_current = request.vote >= self.raft.server_metrics().borrow_watched().vote;
                 soundness::of_append(from, request, committed.filter(|_| is_current))
             }

@@ -1,4 +1,4 @@
-//! A running openraft, and its view of the cluster.
+//! A running openraft instance and its view of the cluster.
 
 use super::{
     super::{RaftStateMachine, codec, position::LogPosition, snapshot::Spool, type_config::TypeConfig},
@@ -43,7 +43,7 @@ impl Instance {
         self.raft.metrics().borrow_watched().current_term
     }
 
-    /// Returns the members according to the last entry in this peer's log that names them, committed or not.
+    /// Returns the members and their roles from the latest membership entry in this peer's log, committed or not.
     pub(super) fn roles(&self) -> Vec<(PeerId, RaftRole)> {
         let metrics = self.raft.server_metrics();
         let members = metrics.borrow_watched().membership_config.clone();
@@ -52,7 +52,7 @@ impl Instance {
         members.membership().nodes().map(|(node, _)| (node.peer(), role(node))).collect()
     }
 
-    /// Returns the last entry in this peer's log that names the members.
+    /// Returns the position of the latest membership entry in this peer's log.
     pub(super) fn members_since(&self) -> Option<LogPosition> {
         let metrics = self.raft.server_metrics();
         let members = metrics.borrow_watched().membership_config.clone();
@@ -83,7 +83,7 @@ impl Instance {
         }
     }
 
-    /// Waits until the pinset has applied an entry; returns false when this openraft stops first.
+    /// Waits until the entry at `index` is applied to the pinset. Returns false if this instance stops first.
     pub(super) async fn wait_until_applied(&self, index: u64) -> bool {
         let mut progress = self.progress.clone();
         progress.wait_for(|applied| applied.is_some_and(|applied| applied.index >= index)).await.is_ok()

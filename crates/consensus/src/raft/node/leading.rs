@@ -1,4 +1,4 @@
-//! What only the leader can do: change the members, hand the leadership over, and give a new cluster its ID.
+//! Leader-only operations: changing the membership, transferring leadership and assigning a new cluster its ID.
 
 use super::{
     super::{
@@ -22,18 +22,18 @@ use tokio::time::Instant;
 /// How long the leader may take for one change. After that, the peer that requested it tries again.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// A member gets a vote only when it lacks no more entries than this. Otherwise a majority might depend on a voter that
-/// lags behind, and every change would have to wait for it.
+/// Maximum number of entries that a learner may be behind when it is promoted to voter. A lagging voter would delay
+/// every commit whose majority depends on it.
 pub(super) const MAX_VOTER_LAG: u64 = 100;
 
-/// Pause before the next attempt, while another change is under way.
+/// Pause before the next attempt, while another change is in progress.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Timeout of a short call to a peer that may be offline.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl RaftNode {
-    /// Changes the members, if this peer leads.
+    /// Changes the membership, if this peer is the leader.
     pub(super) async fn change(&self, change: MemberChange) -> Answer {
         let Some(instance) = self.instance() else { return Answer::NotLeader(None) };
         match tokio::time::timeout(CHANGE_TIMEOUT, self.change_now(&instance, change)).await {
@@ -42,11 +42,11 @@ impl RaftNode {
         }
     }
 
-    /// Changes the members. Tries again as long as another change is under way.
+    /// Changes the membership. Tries again as long as another change is in progress.
     async fn change_now(&self, instance: &Instance, change: MemberChange) -> Answer {
         loop {
             let began = TypeConfig::now();
-            // First confirm that this peer still leads. If it does not, its list of members may be out of date.
+            // First confirm that this peer is still the leader. If it does not, its list of members may be out of date.
             let answer = self.confirmed_index(instance).await;
             if !matches!(answer, Answer::ReadIndex(_)) {
                 return answer;
@@ -77,7 +77,7 @@ impl RaftNode {
             match instance.raft.change_membership(members, then == VotersThatGo::BecomeLearners).await {
                 Ok(written) => {
                     if let MemberChange::Remove(peer) = change {
-                        // Tell the peer: as it is not a member any more, it does not get the entry that removes it.
+                        // Notify the removed peer directly, because the entry that removes it is not replicated to it.
                         let removal = Request::Removed(position(&written.log_id));
                         // If the call fails, the peer learns of its removal when it requests votes.
                         let _ = self.caller.call(peer, &removal, CALL_TIMEOUT).await;
@@ -90,7 +90,7 @@ impl RaftNode {
                 Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(
                     ChangeMembershipError::EmptyMembership(_),
                 ))) => return Answer::Refused(ChangeRefused::LastVoter(change.peer())),
-                // Another change came first. Try again.
+                // A concurrent membership change won the race. Retry.
                 Err(RaftError::APIError(
                     ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_),
                 )) => tokio::time::sleep(BUSY_PAUSE).await,
@@ -99,14 +99,15 @@ impl RaftNode {
         }
     }
 
-    /// If a member with an empty store is a voter, takes its vote away. The member has lost what it acknowledged and
-    /// whom it voted for, so it must not count as a voter. The change needs a majority of the other voters.
+    /// Demotes a voter that has come back with an empty store. It has lost its log and the record of its votes, so it
+    /// cannot safely vote. The demotion needs a majority of the other voters.
     pub(super) async fn take_vote(&self, instance: &Instance, peer: PeerId) -> Answer {
         let answer = self.confirmed_index(instance).await;
         if !matches!(answer, Answer::ReadIndex(_)) {
             return answer;
         }
-        // The request may be an old one that came late. If the member has caught up since, it must keep its vote.
+        // Check that the peer's store is still empty, so that a delayed request cannot demote a voter that has since
+        // caught up.
         let greeting = self.caller.call(peer, &Request::Greet, CALL_TIMEOUT).await;
         if !matches!(greeting, Ok(Answer::Greeting(None))) {
             return Answer::Failed("the store of the peer that asked is not empty any more".to_owned());
@@ -123,7 +124,7 @@ impl RaftNode {
         }
     }
 
-    /// Returns whether a member votes and how many entries it lacks, if this peer leads.
+    /// Returns whether a member votes and how many entries it lacks, if this peer is the leader.
     pub(super) fn lag(&self, peer: PeerId) -> Answer {
         let Some(instance) = self.instance() else { return Answer::NotLeader(None) };
         let metrics = instance.raft.metrics();
@@ -142,7 +143,7 @@ impl RaftNode {
         Answer::Lag { is_voter, lag: matched.map(|matched| end.saturating_sub(matched.index + 1)) }
     }
 
-    /// Makes a given voter the leader, if this peer leads now.
+    /// Makes a given voter the leader, if this peer is the leader now.
     pub(super) async fn hand_over_to(&self, to: PeerId) -> Answer {
         let Some(instance) = self.instance() else { return Answer::NotLeader(None) };
         if instance.leader() != Some(instance.local) {
@@ -162,8 +163,8 @@ impl RaftNode {
         self.hand_over(&instance, Some(to)).await
     }
 
-    /// Hands the leadership over to `to`, or else to the voter that lacks the fewest entries. On success, the answer
-    /// names the new leader.
+    /// Transfers leadership to `to`, or else to the voter that lacks the fewest entries. On success, the answer names
+    /// the new leader.
     pub(super) async fn hand_over(&self, instance: &Instance, to: Option<PeerId>) -> Answer {
         let failed = |cause: &str| Answer::Failed(cause.to_owned());
         let until = Instant::now() + self.config.election * 4;
@@ -172,7 +173,7 @@ impl RaftNode {
             if metrics.borrow_watched().state != ServerState::Leader {
                 return Answer::NotLeader(instance.leader());
             }
-            // From the next step on, this peer accepts no changes. So make sure first that the new leader is online.
+            // This peer stops accepting changes once the transfer starts, so first check that the successor is online.
             if let Some(to) = instance.able_to_lead(self.config.election, to) {
                 break to;
             }
@@ -211,7 +212,7 @@ impl Instance {
         members.membership().voter_ids().map(|node| node.peer()).collect()
     }
 
-    /// Returns the members, and the index of the log entry that names them; `None` while a change is under way.
+    /// Returns the membership and the index of its log entry; `None` while a membership change is in progress.
     pub(super) fn settled_members(&self) -> Option<(RaftMembership, u64)> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -223,7 +224,7 @@ impl Instance {
     }
 
     /// Returns the other members that have answered since `since`, each with the number of entries that it lacks. Empty
-    /// if this peer does not lead.
+    /// if this peer is not the leader.
     fn present(&self, since: InstantOf<TypeConfig>) -> Vec<(u64, PeerId)> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -238,22 +239,21 @@ impl Instance {
         present.filter(|(_, peer)| *peer != self.local).collect()
     }
 
-    /// Returns a voter that can take the leadership over: it answered within `recent` and has almost all of the log.
-    /// Only `wanted` is considered, if given.
+    /// Returns a voter that can take over as leader: it answered within `recent` and has almost all of the log. Only
+    /// `wanted` is considered, if given.
     fn able_to_lead(&self, recent: Duration, wanted: Option<PeerId>) -> Option<PeerId> {
         let voters = self.voters();
         let is_wanted = |peer: &PeerId| wanted.is_none_or(|wanted| wanted == *peer);
         let present = self.present(TypeConfig::now() - recent).into_iter();
         let able = present.filter(|(_, peer)| voters.contains(peer) && is_wanted(peer));
-        // The new leader first has to receive the entries that it lacks, and the cluster has no leader until then. So
-        // it may lack only a few.
+        // Limit the successor's lag, because the cluster has no leader while the successor catches up.
         able.min_by_key(|(lag, _)| *lag).filter(|(lag, _)| *lag <= MAX_LEADER_LAG).map(|(_, peer)| peer)
     }
 }
 
-/// Returns the reason to refuse a change after which no majority of the voters would be online and up to date; `None`
-/// if the change is safe. Without that majority, the cluster could decide nothing any more, not even to complete or
-/// undo the change. Members count as online when they have answered since `since`.
+/// Returns a refusal if the change would leave fewer than a majority of voters online and up to date. The cluster could
+/// then commit nothing, not even to complete or undo the change. A member counts as online if it has answered after the
+/// instant `since`.
 fn would_lose_majority(
     instance: &Instance,
     change: MemberChange,
@@ -285,11 +285,12 @@ fn would_lose_majority(
     })
 }
 
-/// Maximum number of entries that a new leader may lack. It waits for them before it stands for election.
+/// Maximum number of entries that the target of a leadership transfer may be behind. It must catch up before it stands
+/// for election.
 const MAX_LEADER_LAG: u64 = 64;
 
-/// While this peer leads: gives a new cluster its ID, and completes a change of the members that an earlier leader left
-/// unfinished. During such a change, two sets of voters are in force, and every decision needs a majority of both.
+/// Whenever this peer is the leader, assigns the cluster an ID if it has none, and completes any membership change that
+/// a previous leader left in joint consensus (where commits need a majority of both the old and new voters).
 pub(super) async fn do_leader_duties(node: Arc<RaftNode>) {
     let mut current = node.current.subscribe();
     loop {
@@ -316,7 +317,7 @@ impl RaftNode {
                 self.give_cluster_id(instance).await;
             }
             if instance.is_change_unfinished() {
-                // A change that is still under way looks the same. Give it time to complete.
+                // The membership change may still be in progress rather than abandoned, so give it time to complete.
                 tokio::time::sleep(CHANGE_TIMEOUT).await;
                 if instance.is_change_unfinished() {
                     instance.complete_change().await;
@@ -331,7 +332,7 @@ impl RaftNode {
         }
     }
 
-    /// Gives the cluster an ID, if this peer leads and there is none yet.
+    /// Gives the cluster an ID, if this peer is the leader and there is none yet.
     async fn give_cluster_id(&self, instance: &Instance) {
         let Answer::ReadIndex(index) = self.confirmed_index(instance).await else { return };
         if !instance.wait_until_applied(index).await || self.caller.identity.get().is_some() {
@@ -345,8 +346,8 @@ impl RaftNode {
 }
 
 impl Instance {
-    /// Returns whether this peer leads and a change of the members has stopped half-way: two sets of voters are in
-    /// force, and that is committed.
+    /// Returns whether this peer is the leader and the committed membership is a joint configuration (old and new
+    /// voters), which means that a membership change is only half done.
     fn is_change_unfinished(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -356,8 +357,8 @@ impl Instance {
             && members.membership().get_joint_config().len() > 1
     }
 
-    /// Completes an unfinished change. A voter that was to be removed becomes a learner; repeating the request removes
-    /// it.
+    /// Completes a half-done membership change. A voter that was being removed is only demoted to learner; its removal
+    /// has to be requested again.
     async fn complete_change(&self) {
         let none = ChangeMembers::AddVoterIds(BTreeSet::<NodeId>::new());
         tracing::info!(target: "raft", "completing a membership change that an earlier leader had begun");

@@ -7,7 +7,8 @@
 //! 3. This peer waits until its own pinset has applied the log up to that index. Then it can answer from its own store.
 //!
 //! Steps 1 and 2 make up a *round*. All reads that wait when a round begins share it (`rounds`). A read cannot use a
-//! round that is under way already: a change may have been acknowledged after the round began and before the read came.
+//! round that is in progress already: a change may have been acknowledged after the round began and before the read
+//! came.
 
 use super::{
     super::{codec::position, type_config::Vote},
@@ -37,8 +38,8 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pauses between the attempts to get the first read index after a start. Until then, this peer may not answer reads.
 const UNREADY: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
 
-/// Gets the read index from the leader again and again, as long as reads wait for it. Each such round answers all reads
-/// that came before it began.
+/// Serves queued reads in a loop. Each iteration gets the read index from the leader once, and sends it to all reads
+/// that were queued before the iteration began.
 pub(super) async fn answer_rounds(node: Arc<RaftNode>, mut reads: mpsc::Receiver<ReadReply>) {
     let mut waiting = Vec::new();
     loop {
@@ -61,7 +62,7 @@ pub(super) async fn answer_rounds(node: Arc<RaftNode>, mut reads: mpsc::Receiver
             waiting.push(late);
         }
         for reply in waiting.drain(..) {
-            // Fails when the caller no longer waits.
+            // Ignore the error: the caller may have stopped waiting.
             let _ = reply.send(index.clone());
         }
     }
@@ -114,12 +115,12 @@ impl RaftNode {
         }
     }
 
-    /// Returns how long a read with strong consistency waits by default.
+    /// Returns how long a strongly consistent read waits by default.
     pub(crate) fn barrier_wait(&self) -> Duration {
         self.config.barrier_wait
     }
 
-    /// Pauses before the next attempt; returns false when there is no time left for one.
+    /// Sleeps briefly before a retry. Returns false if no time is left before `until`.
     pub(super) async fn pause(&self, until: Instant) -> bool {
         tokio::time::sleep_until(until.min(Instant::now() + SHORT_PAUSE)).await;
         Instant::now() < until
@@ -134,7 +135,7 @@ impl RaftNode {
             {
                 return;
             }
-            // A peer that waits to be added, or was removed, repeats this without an end. Pause longer each time.
+            // Back off, because a peer that is not a member (not yet added, or removed) retries indefinitely.
             tokio::time::sleep(pause).await;
             pause = UNREADY.longer(pause);
         }
@@ -172,9 +173,9 @@ impl RaftNode {
             let committed = instance.raft.metrics().borrow_watched().cluster_committed.map(|id| id.index);
             return Answer::ReadIndex(committed.unwrap_or_default());
         }
-        // Take only the index from openraft, and confirm below that this peer still leads. With this option, openraft
-        // does not make sure of that: it accepts answers to heartbeats that are as old as its lease. Stricter options
-        // are not reliable: openraft cannot tell apart the answers to two requests that end with the same entry.
+        // Get the read index from openraft, but confirm leadership separately below. With this option, openraft relies
+        // on its lease, that is, on earlier heartbeats. Its stricter options are unreliable, because it cannot
+        // distinguish the answers to two requests that end with the same entry.
         let option = LinearizerOption::new(None, true).with_wait_timeout(ROUND_TIMEOUT);
         let read = match instance.raft.get_read_linearizer(option).await {
             Ok(linearizer) => position(linearizer.read_log_id().log_id()),
@@ -183,7 +184,7 @@ impl RaftNode {
             }
             Err(error) => return Answer::Failed(error.to_string()),
         };
-        // This peer led in the term of that entry. Ask the voters whether another leader has been elected since.
+        // This peer was the leader in `read.term`. Ask the voters whether another leader has been elected since.
         if self.is_followed(instance, read.term).await {
             Answer::ReadIndex(read.index)
         } else {
@@ -191,8 +192,8 @@ impl RaftNode {
         }
     }
 
-    /// Sends a heartbeat of `term`, in which this peer was elected, to all voters. Returns true once a majority still
-    /// accepts it. During a change of the members there are two sets of voters, and each needs a majority.
+    /// Sends a heartbeat to all voters, and returns true once a majority confirms that this peer is still the leader of
+    /// `term`. A membership change in progress requires a majority of both the old and the new voters.
     async fn is_followed(&self, instance: &Instance, term: u64) -> bool {
         let local = NodeId::from(instance.local);
         let configs = {

@@ -1,15 +1,15 @@
-//! The queue of reads that wait for the next round, in which this peer gets the read index from the leader (`reading`).
+//! The queue of strongly consistent reads that will share the next read-index request to the leader (see `reading`).
 
 use tokio::sync::{mpsc, oneshot};
 
-/// Maximum number of reads in the queue. Further ones wait for a place in it, each until its own deadline.
+/// Capacity of the queue. When it is full, a read waits for a free slot until its deadline.
 pub(super) const WAITING: usize = 4096;
 
 /// The read index, or why there is none.
 pub(super) type Index = Result<u64, String>;
 pub(super) type ReadReply = oneshot::Sender<Index>;
 
-/// The queue for the next round.
+/// The queue of reads waiting for the next read-index request to the leader.
 #[derive(Debug)]
 pub(super) struct Rounds(mpsc::Sender<ReadReply>);
 
@@ -19,7 +19,7 @@ impl Rounds {
         (Self(queue), reads)
     }
 
-    /// Waits for the result of the next round; `None` when the peer stops.
+    /// Waits for the result of the next read-index request; `None` if this peer is shutting down.
     pub(super) async fn next(&self) -> Option<Index> {
         let (reply, answer) = oneshot::channel();
         self.0.send(reply).await.ok()?;

@@ -11,7 +11,7 @@ use openraft::Raft;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// A running openraft, and what has to end with it.
+/// An openraft instance, plus the log thread and cancellation token needed to shut it down.
 pub(super) struct Running {
     pub(super) instance: Arc<Instance>,
     log: WorkerThread,
@@ -19,7 +19,7 @@ pub(super) struct Running {
 }
 
 impl Running {
-    /// Starts openraft from what the store holds.
+    /// Starts openraft from the stored state.
     pub(super) async fn open(node: &RaftNode, pinset: Pinset<RaftInput>) -> Result<Self, StartRaftError> {
         let store = node.store.clone();
         let opened = cluster_runtime::blocking(move || RaftLogStore::open(store)).await;
@@ -47,7 +47,7 @@ impl Running {
     pub(super) async fn close(self) {
         let Self { instance, log, stopping } = self;
         stopping.cancel();
-        // Fails if openraft panicked; then it has ended too, and the panic is logged.
+        // Ignore the error: it means that openraft panicked, so it has already stopped and the panic was logged.
         let _ = instance.raft.shutdown().await;
         drop(instance);
         // The log's thread ends once openraft's last task has ended and everything still queued is written.

@@ -1,4 +1,4 @@
-//! Starts a member and its tasks.
+//! Starts this peer's Raft node and its background tasks.
 
 use super::{
     super::{backend::RaftInput, caller::Caller, clocks::Clocks, config::RaftConfig, readiness::Readiness},
@@ -13,10 +13,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
-/// Maximum number of submissions under way at the same time. Further ones wait, and are refused after a while.
+/// Maximum number of submissions in progress at the same time. Further ones wait, and are refused after a while.
 const SUBMISSIONS: usize = 8192;
 
-/// What a member needs.
+/// The parts needed to start this peer's Raft node.
 pub struct RaftParts {
     /// The store of this peer.
     pub store: Arc<dyn Datastore>,
@@ -27,7 +27,7 @@ pub struct RaftParts {
 }
 
 impl RaftNode {
-    /// Starts a member from what its store holds. It runs until [`RaftNode::stop`], even if the returned handle is
+    /// Starts the Raft node from its stored state. It runs until [`RaftNode::stop`], even if the returned handle is
     /// dropped.
     ///
     /// # Errors

@@ -1,4 +1,5 @@
-//! Submitting a change: it goes to the leader, and its outcome comes from this peer's own pinset (`waiters`).
+//! Submits changes. A change is sent to the leader, and its result is known once this peer applies the log entry to its
+//! own pinset (see `waiters`).
 
 use super::{
     super::{
@@ -20,14 +21,14 @@ use cluster_core::{
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
 
-/// How long a submission waits while too many others are under way.
+/// How long a submission waits for a permit when too many others are in flight.
 const PLACE_WAIT: Duration = Duration::from_secs(5);
 
 /// The result of one attempt to propose.
 enum Attempt {
     /// The proposal may be in the log. Whether it takes effect shows only when the pinset applies the log.
     Proposed,
-    /// The proposal certainly is in no log, so it is safe to propose the change again.
+    /// The proposal definitely reached no member's log, so it is safe to retry.
     NotProposed,
 }
 
@@ -35,8 +36,8 @@ impl RaftNode {
     /// Submits a change and waits until this peer's pinset has applied it.
     ///
     /// # Errors
-    /// As [`SubmitError`] says: [`SubmitError::Unknown`] when the change was proposed and its outcome did not come in
-    /// time, [`SubmitError::Busy`] when no leader accepted it.
+    /// [`SubmitError::Unknown`] if the change was proposed but its result did not arrive in time, and
+    /// [`SubmitError::Busy`] if no leader accepted it. See [`SubmitError`] for the other errors.
     pub(crate) async fn submit(self: Arc<Self>, operation: Operation) -> Result<Applied, SubmitError> {
         let busy = |cause: &str| SubmitError::Busy { cause: cause.to_owned() };
         let _place = match self.places.clone().try_acquire_owned() {
@@ -75,8 +76,8 @@ impl RaftNode {
                 Err(error) => return Err(busy(&error.to_string())),
             };
             let mut waiter = self.waiters.register(proposal.nonce, proposal.last_term);
-            // Wait for the leader's answer and for the outcome at the same time. The outcome may come first, and the
-            // answer may get lost.
+            // Wait concurrently for the leader's answer and for the entry to be applied locally, because the answer may
+            // arrive later or be lost.
             let outcome = tokio::select! {
                 biased;
                 attempt = self.attempt(&instance, leader, bytes, until) => match attempt {

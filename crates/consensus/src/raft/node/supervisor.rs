@@ -1,5 +1,5 @@
 //! Keeps openraft running. openraft stops when the store fails. Once the store works again, openraft is restarted from
-//! what the store holds.
+//! the stored state.
 
 use super::{Current, Instance, RaftNode, StartRaftError, running::Running};
 use crate::raft::RaftInput;
@@ -16,7 +16,7 @@ use tokio::{sync::watch, time::Instant};
 
 const RESTARTS: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) };
 
-/// If openraft has run for this long before it fails, the pauses between restarts begin with the shortest again.
+/// The restart back-off is reset once openraft has run this long without failing.
 const STEADY_AFTER: Duration = Duration::from_secs(60);
 
 /// Keeps a member running until it is stopped. `failures` counts the failures of the store that the pinset's writer has
@@ -64,8 +64,8 @@ pub(super) async fn supervise(
 }
 
 impl RaftNode {
-    /// Reports a failed write of a row that belongs to neither the log nor the pinset, and returns the reason. Without
-    /// this report, nobody would notice that the store has failed until log or pinset have something to write.
+    /// Notifies the supervisor that a direct write to the store failed, and returns the error message. Otherwise the
+    /// failure would go unnoticed until the next write to Raft's log or the pinset.
     pub(super) fn store_refused(&self, error: &StoreError) -> String {
         if matches!(error, StoreError::DiskFull { .. } | StoreError::ReadOnly { .. } | StoreError::Io { .. })
         {
@@ -105,8 +105,8 @@ async fn follow(
             () = node.stop.cancelled() => return None,
             cause = &mut ended => return Some(cause),
             Ok(()) = beside.changed() => if let Some(cause) = node.caller.runs.out_of_service() { return Some(cause) },
-            // Restart at once, and not only when openraft's next write fails: the store may have lost changes that this
-            // peer has already shown.
+            // Restart now rather than when openraft's next write fails: the store may have lost changes that clients
+            // have already read.
             () = node.store_failed.notified() => return Some("the store failed".to_owned()),
             Ok(()) = failures.changed() => return Some("the store failed".to_owned()),
             () = &mut readiness, if !is_ready => {
@@ -127,7 +127,7 @@ async fn unless_stopped(node: &RaftNode, ended: impl Future<Output = String>) ->
     }
 }
 
-/// Restarts openraft once the store takes writes; `None` when the peer stops.
+/// Restarts openraft once the store accepts writes; `None` when the peer stops.
 async fn open_again(
     node: &Arc<RaftNode>,
     pinset: &Pinset<RaftInput>,
@@ -141,8 +141,7 @@ async fn open_again(
             () = tokio::time::sleep(*pause) => {}
         }
         *pause = RESTARTS.longer(*pause);
-        // Have the pinset's writer write something, so that it notices that the store has failed, and reopens the
-        // store.
+        // Send a dummy write, so that the pinset's writer notices the failure and reopens the store.
         let probe = vec![(Input::Backend(RaftInput::Probe), cluster_runtime::now())];
         let probed = pinset.carry_out(probe).await;
         failures.mark_unchanged();

@@ -6,14 +6,14 @@ use std::{sync::Arc, time::Duration};
 /// How often the two processes are told about each other.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Calls each peer that runs as two processes, again and again. Whichever process gets the call learns of the other
-/// one. Messages of such a peer are ignored until a new run ID shows that one of its processes was restarted.
+/// Periodically calls each peer ID that two processes are using, to warn whichever process receives the call. Messages
+/// from that peer ID are ignored until a new run ID shows that one of the processes has restarted.
 pub(super) async fn notify(node: Arc<RaftNode>) {
     let mut found = node.caller.runs.twins();
     loop {
         let doubled = node.caller.runs.doubled();
         for peer in &doubled {
-            // `Caller` sends a notice about the two processes instead of this request.
+            // `Greet` is a placeholder: `Caller` replaces it with `Request::Twins`.
             let _ = node.caller.call(*peer, &Request::Greet, GREET_TIMEOUT).await;
         }
         tokio::select! {

@@ -89,7 +89,7 @@ fn truncated_and_extended_proposals_are_refused() {
     }
 }
 
-/// Changed bytes are refused, or decode to another proposal that encodes and decodes consistently.
+/// Decoding a corrupted proposal either fails or yields another proposal that round-trips.
 #[test]
 fn changed_bytes_are_refused_or_are_another_proposal() {
     let mut read = 0;

@@ -3,7 +3,8 @@
 use super::{super::cluster_id::ClusterId, chunk_source::ChunkSource, spool::HeldSpool};
 use cluster_core::UnixMillis;
 
-/// The parts of a snapshot that openraft's meta data does not hold: Raft's clock, the cluster and the chunks.
+/// The parts of a snapshot that are not in openraft's metadata: the latest entry timestamp, the cluster ID and the
+/// chunks.
 #[derive(Debug)]
 pub struct SnapshotBody {
     pub(in super::super) clock: UnixMillis,
@@ -11,11 +12,11 @@ pub struct SnapshotBody {
     pub(in super::super) chunks: Chunks,
 }
 
-/// Where the chunks are.
+/// The source of a snapshot's chunks.
 #[derive(Debug)]
 pub(in super::super) enum Chunks {
     /// Made on demand from the rows of this peer's pinset.
     View(ChunkSource),
-    /// All in the spool, received from another peer.
+    /// Received from another peer and staged in the store.
     Spooled(HeldSpool),
 }

@@ -9,8 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 const VERSION: u8 = 1;
 
-/// Maximum size of a chunk in bytes. A chunk ends once it has reached a much smaller size, but its last row may be
-/// large.
+/// Hard limit on a chunk's size in bytes. The target size is much smaller, but a large last row can overshoot it.
 pub const MAX_CHUNK: usize = 2 * 1024 * 1024;
 
 /// Bytes of the checksum at the end of a chunk.
@@ -46,7 +45,7 @@ impl Section {
     }
 }
 
-/// Where a chunk begins.
+/// The start of a chunk's key range.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     /// The section that the chunk is a part of.
@@ -79,18 +78,18 @@ pub struct Chunk {
     pub rows: Vec<Row>,
 }
 
-/// Why bytes are not a chunk.
+/// An error from decoding a [`Chunk`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
     /// The checksum is wrong.
     #[error("a part of a snapshot is damaged")]
     Checksum,
-    /// The bytes do not have the form of a chunk, or hold rows that do not belong in their section.
+    /// The chunk is malformed, or has rows that are invalid for its [`Section`].
     #[error("a part of a snapshot cannot be read")]
     Unreadable,
 }
 
-/// Range and checksum of a chunk. Two chunks with the same name are equal.
+/// Identifies a chunk by its key range and checksum. Chunks with equal `ChunkName`s have the same content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChunkName {
     /// Where the range of the chunk begins.
@@ -176,7 +175,7 @@ impl Chunk {
         if chunk.is_sound() { Ok(chunk) } else { Err(ChunkError::Unreadable) }
     }
 
-    /// Returns whether the rows are in order, within the range of the chunk, and have the form of their section.
+    /// Returns whether the rows are sorted, lie within the chunk's key range, and are valid for its [`Section`].
     fn is_sound(&self) -> bool {
         let mut before: &[u8] = &self.place.after;
         for (key, row) in &self.rows {

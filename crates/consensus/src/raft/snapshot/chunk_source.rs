@@ -20,9 +20,8 @@ const CHUNK_ROWS: usize = 1024;
 /// Average number of rows in a chunk.
 const USUAL_ROWS: u64 = 256;
 
-/// Returns whether a chunk ends with this key, whatever its size. Most chunks end in this way (content-defined
-/// chunking), so a pin that is added or removed changes only its own chunk. All others stay the same, also on other
-/// peers.
+/// Returns whether `key` is a chunk boundary. Most boundaries are chosen this way rather than by size (content-defined
+/// chunking), so adding or removing a pin changes only the chunk that contains it.
 fn ends_chunk(key: &[u8]) -> bool {
     // `DefaultHasher::new` gives the same result in every process. Peers that were built with different versions of
     // Rust may get different results. Then fewer of their chunks are equal, and more have to be sent.
@@ -34,7 +33,7 @@ fn ends_chunk(key: &[u8]) -> bool {
 /// Number of rows read at a time. It is small, as a row may have half a megabyte.
 const PAGE: usize = 64;
 
-/// Makes one chunk after the other. The memory needed does not depend on the size of the pinset.
+/// Produces a snapshot's chunks one at a time, so memory use is independent of the pinset's size.
 #[derive(Clone)]
 pub(in super::super) struct ChunkSource {
     view: Arc<dyn Snapshot>,
@@ -53,7 +52,7 @@ impl ChunkSource {
         Self { view, next: Some(Place::FIRST) }
     }
 
-    /// Reads the next chunk; `None` at the end. Blocks the calling thread during disk access.
+    /// Reads the next chunk; `None` at the end. Blocks on disk I/O.
     pub(in super::super) fn next_chunk(&mut self) -> Result<Option<Chunk>, StoreError> {
         let Some(place) = self.next.take() else { return Ok(None) };
         let mut rows = Vec::new();
@@ -73,8 +72,8 @@ impl ChunkSource {
     }
 }
 
-/// Reads this peer's own rows in the range of another peer's chunk; `None` when they are too many for a chunk. Blocks
-/// on the disk.
+/// Builds a chunk from this peer's own rows in the key range of `name`; `None` if they do not fit in one chunk. Blocks
+/// on disk I/O.
 pub(super) fn own_chunk(view: &dyn Snapshot, name: &ChunkName) -> Result<Option<Chunk>, StoreError> {
     let mut rows = Vec::new();
     let mut bytes = 0;
@@ -88,7 +87,7 @@ pub(super) fn own_chunk(view: &dyn Snapshot, name: &ChunkName) -> Result<Option<
     Ok(too_many.is_none().then_some(chunk))
 }
 
-/// Calls `step` for each row after `place`, up to and including `upto`, until it returns something.
+/// Calls `step` for each row after `place`, up to and including `upto`, until `step` returns `Some`.
 fn visit<T>(
     view: &dyn Snapshot,
     place: &Place,

@@ -1,4 +1,4 @@
-//! Makes the rows of a range equal to those of a snapshot, and updates the indexes and counters that depend on them.
+//! Overwrites a range of rows with a snapshot chunk, and updates the dependent indexes and counters.
 
 use super::chunk::{Chunk, Section};
 use cluster_core::{
@@ -13,11 +13,11 @@ use cluster_core::{
 };
 use std::collections::BTreeMap;
 
-/// Rows read at a time.
+/// Number of rows read at a time.
 const PAGE: usize = 256;
 
-/// Makes this peer's rows in the range of `chunk` equal to those of `chunk`. Rows that are equal already stay
-/// untouched, so a call can safely be repeated.
+/// Replaces this peer's rows in `chunk`'s key range with the chunk's rows. Idempotent: rows that already match are left
+/// untouched.
 pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -> Result<(), StoreError> {
     let mut wanted: BTreeMap<&[u8], &[u8]> =
         chunk.rows.iter().map(|(key, row)| (key.as_slice(), row.as_slice())).collect();
@@ -43,7 +43,7 @@ pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -
     }
 }
 
-/// Returns the smallest key after `key`; for an empty one, the first of all keys.
+/// Returns the smallest key greater than `key`. An empty `key` means "from the start" and is returned unchanged.
 fn behind(key: &[u8]) -> Vec<u8> {
     if key.is_empty() { Vec::new() } else { [key, &[0]].concat() }
 }
@@ -102,7 +102,7 @@ fn replace(
     }
 }
 
-/// Returns 1 for the outcome of a request, and 0 for a row that only indexes outcomes by time.
+/// Returns 1 if `key` belongs to a stored request result, and 0 if it belongs to the time index of those results.
 fn outcomes(key: &[u8]) -> u64 {
     u64::from(key.first() == Some(&b'r'))
 }

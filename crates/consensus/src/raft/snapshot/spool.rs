@@ -1,5 +1,5 @@
-//! The spool: stores the chunks of arriving snapshots, as rows of the log's tree. The key of a chunk is the place where
-//! it begins. Chunks survive a restart, and the next snapshot can use them too, whichever member sends it.
+//! The spool: a staging area for incoming snapshot chunks. They are stored in the `RaftLog` tree, keyed by the start of
+//! their range. They survive restarts and can be reused for a later snapshot from any member.
 
 use super::{
     super::{
@@ -16,16 +16,16 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Rows deleted in one batch.
+/// Number of rows deleted in one batch.
 const CLEAR_ROWS: usize = 64;
 
-/// The spool. Cheap to clone. Reading and changing it needs a [`HeldSpool`]. There is only one at a time, so the next
-/// snapshot cannot overwrite the one that is being installed.
+/// The staging area for incoming snapshot chunks. Cheap to clone. Access requires the exclusive [`HeldSpool`] guard, so
+/// that a new snapshot cannot overwrite the one being installed.
 #[derive(Clone)]
 pub(in super::super) struct Spool {
     store: Arc<dyn Datastore>,
     room: Arc<Semaphore>,
-    /// The last log entry in the latest snapshot that has chunks here.
+    /// The log position of the newest snapshot with chunks in the spool.
     latest: Arc<Mutex<Option<LogPosition>>>,
 }
 
@@ -35,7 +35,7 @@ impl std::fmt::Debug for Spool {
     }
 }
 
-/// Exclusive access to the spool, until it is dropped. All methods block the calling thread during disk access.
+/// Exclusive access to the spool, until it is dropped. All methods block on disk I/O.
 ///
 /// Writes are not flushed. The chunks are needed after a power cut only if the row `installing` exists. That row is
 /// written after the chunks, and the store keeps the order of writes. So if the row exists, the chunks exist too.
@@ -47,8 +47,7 @@ pub(in super::super) struct HeldSpool {
 }
 
 impl Spool {
-    /// Opens the spool with the chunks that are left from before a restart. Blocks the calling thread during disk
-    /// access.
+    /// Opens the spool with the chunks that are left from before a restart. Blocks on disk I/O.
     pub(in super::super) fn open(store: Arc<dyn Datastore>) -> Result<Self, StoreError> {
         let row = store.snapshot()?.get(Tree::RaftLog, SPOOLED)?;
         let latest = row.and_then(|row| read_position(&row));
@@ -65,16 +64,16 @@ impl Spool {
         *self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether there are chunks, but none is needed any more: this peer has applied the log at least as far as
-    /// the latest of their snapshots reaches.
+    /// Returns whether the spool holds only obsolete chunks, because `applied` has reached their newest snapshot's
+    /// position.
     pub(in super::super) fn is_outdated(&self, applied: Option<LogPosition>) -> bool {
         self.latest().is_some_and(|latest| applied.is_some_and(|applied| latest.index <= applied.index))
     }
 }
 
 impl HeldSpool {
-    /// Returns for each offered chunk whether it has to be sent. A chunk that equals this peer's own rows is copied
-    /// from them instead. `last` is the last log entry in the snapshot.
+    /// Returns, for each offered chunk, whether the sender needs to transfer it. Chunks that match this peer's own rows
+    /// are copied locally instead. `last` is the last log entry in the snapshot.
     pub(in super::super) fn missing(
         &mut self,
         last: LogPosition,
@@ -93,7 +92,7 @@ impl HeldSpool {
         Ok(missing)
     }
 
-    /// Records the snapshot whose chunks are about to come.
+    /// Records the log position of the incoming snapshot, unless a newer one is already recorded.
     fn note(&self, last: LogPosition) -> Result<(), StoreError> {
         if self.spool.latest().is_some_and(|latest| latest.index >= last.index) {
             return Ok(());
@@ -105,7 +104,7 @@ impl HeldSpool {
         Ok(())
     }
 
-    /// Copies a chunk from this peer's own rows; false when they differ from it.
+    /// Tries to build the chunk `name` from this peer's own rows and store it. Returns false if the rows do not match.
     fn take_own(&self, view: &dyn Snapshot, name: &ChunkName) -> Result<bool, StoreError> {
         let own = own_chunk(view, name)?.map(|chunk| chunk.encode());
         match own.filter(|bytes| sum_of(bytes) == name.sum) {
@@ -136,9 +135,8 @@ impl HeldSpool {
         }
     }
 
-    /// Returns whether the snapshot is complete: its chunks follow each other without a gap, there are `chunks` of
-    /// them, and they hash to `digest`. Fails if a chunk cannot be read, because an installation cannot be undone once
-    /// it has begun.
+    /// Returns whether the snapshot is complete: exactly `chunks` contiguous chunks that hash to `digest`. Fails on an
+    /// unreadable chunk, which must be caught now because an installation cannot be rolled back.
     pub(in super::super) fn is_whole(&self, chunks: u64, digest: [u8; 32]) -> Result<bool, StoreError> {
         let mut found = Digest::default();
         let mut parts = Parts::default();
@@ -184,7 +182,7 @@ impl Default for Parts {
 }
 
 impl Parts {
-    /// Reads the next chunk and its checksum; `None` at the end. Blocks the calling thread during disk access.
+    /// Reads the next chunk and its checksum; `None` at the end. Blocks on disk I/O.
     ///
     /// # Errors
     /// When the chunk is missing or damaged.

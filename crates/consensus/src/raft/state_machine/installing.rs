@@ -1,4 +1,4 @@
-//! Installing a snapshot: making the pinset equal to the chunks in the spool.
+//! Installs a snapshot by overwriting the pinset with the received chunks.
 //!
 //! This takes many batches, and meanwhile the pinset is partly old and partly new. So the first batch writes the row
 //! `installing`, and the last one deletes it. A peer that stops in between finds the row at its next start, and
@@ -20,20 +20,20 @@ use cluster_core::{
 };
 use std::{ops::Bound, sync::Arc};
 
-/// Maximum number of this peer's own rows that one batch compares with the snapshot. If this peer has more rows in the
-/// range of keys of a chunk, the chunk is split.
+/// Maximum number of local rows compared with the snapshot in one batch. A chunk is split if its key range contains
+/// more local rows.
 const OWN_ROWS: usize = 1024;
 
 impl RaftStateMachine {
-    /// Writes the row `installing`, after the chunks of the snapshot were stored and before any pin changes. No flush
-    /// is needed, as the store keeps this order: a power cut cannot lose the chunks but keep the row, or lose the row
-    /// but keep a changed pin.
+    /// Writes the `installing` marker. Call this after storing the snapshot's chunks and before changing any pin. No
+    /// flush is needed, because the store preserves write order: a power cut cannot keep the marker without the chunks,
+    /// or a changed pin without the marker.
     pub(super) async fn begin_installing(&self, row: &AppliedRow) -> Result<(), StateMachineError> {
         self.send_inputs([RaftInput::After(self.applied.last), RaftInput::BeginInstalling(row.clone())]).await
     }
 
-    /// Makes the pinset equal to the snapshot in the spool. Rows that are equal already, also from an interrupted
-    /// installation, stay untouched.
+    /// Overwrites the pinset with the received snapshot. Rows that already match, for example after an interrupted
+    /// installation, are left untouched.
     pub(super) async fn install(
         &mut self,
         row: AppliedRow,
@@ -60,7 +60,7 @@ impl RaftStateMachine {
         }
         self.send_inputs([RaftInput::Installed]).await?;
         let store = self.shared.store.clone();
-        // Flush: after the answer, the leader counts on this peer having the snapshot.
+        // Flush before acknowledging the snapshot, because the leader then assumes that it is durable.
         if !active(Defect::SkipInstallFlush) {
             blocking(move || store.sync()).await?;
         }

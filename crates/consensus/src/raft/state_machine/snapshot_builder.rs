@@ -69,7 +69,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     }
 }
 
-/// Takes a snapshot of the current pinset. Pins and position come from one view, so they belong together.
+/// Takes a snapshot of the pinset. The pins and the log position are read from the same view of the store, so they are
+/// consistent.
 pub(super) async fn take(store: Arc<dyn Datastore>) -> Result<Snapshot, StateMachineError> {
     blocking(move || {
         let view = store.long_snapshot()?;

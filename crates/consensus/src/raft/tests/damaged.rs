@@ -1,4 +1,4 @@
-//! A damaged log is refused, never taken for a shorter one.
+//! Tests that a damaged log is rejected rather than mistaken for a shorter log.
 
 use super::{
     super::{
@@ -43,7 +43,7 @@ fn change(store: &MemoryStore, change: impl FnOnce(&mut Batch)) {
     store.commit(batch, Durability::Flushed).unwrap();
 }
 
-/// Returns the error of a peer that starts with this store; `None` when it starts.
+/// Opens the log in `store` and returns the error message; `None` if it opens successfully.
 fn complaint(store: &MemoryStore) -> Option<String> {
     let error = RaftLogStore::open(Arc::new(store.clone())).err()?;
     let text = error.to_string();
@@ -117,8 +117,8 @@ async fn a_changed_entry_is_noticed_at_every_byte() {
     }
 }
 
-/// An entry of an earlier term may come from an older copy of the log. Its row is sound by itself, so only the order of
-/// the terms shows it.
+/// A stale entry from an older copy of the log has a valid checksum, so it can be detected only by its term being lower
+/// than the previous entry's.
 #[tokio::test]
 async fn an_entry_of_an_earlier_term_does_not_follow_one_of_a_later_term() {
     let store = written().await;
@@ -169,7 +169,8 @@ async fn purged_entries_do_not_count_as_missing() {
     }
 }
 
-/// A power cut may lose entries that were not flushed. The row `end` was in the same batch and is lost with them.
+/// Losing unflushed entries in a power cut is not corruption: the update of the end-of-log marker was in the same
+/// batch, and is lost too.
 #[tokio::test]
 async fn losing_an_end_that_was_not_flushed_is_no_damage() {
     let store = written().await;
@@ -183,7 +184,7 @@ async fn losing_an_end_that_was_not_flushed_is_no_damage() {
     assert_eq!(complaint(&store.power_cut()), None);
 }
 
-/// The snapshot was complete when its installation began, and is damaged when a restart continues it.
+/// A chunk is corrupted after the installation has begun. Resuming the installation after a restart must report it.
 #[tokio::test]
 async fn a_damaged_part_of_a_snapshot_is_named() {
     let store = written().await;

@@ -17,8 +17,8 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::sync::Arc;
 
-/// A random log with everything whose outcome could differ between peers: request IDs that expire, clocks that go back
-/// when the leader changes, candidates and preconditions.
+/// Generates a random log that exercises the likely sources of nondeterminism: expiring request IDs, clocks that go
+/// backwards on a leader change, allocation candidates and preconditions.
 fn log(random: &mut ChaCha8Rng, length: u64) -> Vec<Entry> {
     let candidates: Vec<PeerId> = (0..4).map(|_| PeerId::random()).collect();
     let mut now = 1_700_000_000_000u64;
@@ -104,10 +104,10 @@ async fn a_request_is_forgotten_at_the_same_index_by_all() {
         ids.iter().filter(|(key, _)| key.first() == Some(&b'r')).count()
     };
     peer.apply(&[proposed(at(1), with_id(add(1, "one"), "id"), day)]).await.unwrap();
-    // The request has expired, but is deleted only at the next multiple of 64, as on every peer.
+    // The request's stored result has expired, but pruning happens only at log indexes that are multiples of 64.
     peer.apply(&[proposed(at(62), add(2, ""), later)]).await.unwrap();
     assert_eq!(outcomes(&peer), 1);
-    // The proposal's time is earlier again, but Raft's clock never goes back.
+    // This entry has an earlier timestamp, but pruning uses the latest timestamp seen so far.
     peer.apply(&[proposed(at(64), add(3, ""), day)]).await.unwrap();
     assert_eq!(outcomes(&peer), 0);
     let again = Operation { precondition: Precondition::IfAbsent, ..with_id(add(1, "one"), "id") };
@@ -118,8 +118,7 @@ async fn a_request_is_forgotten_at_the_same_index_by_all() {
     peer.stop().await;
 }
 
-/// The peer that proposed the change may have proposed it again in the later term, so the first proposal must not
-/// count.
+/// A proposal appended after its `last_term` must be ignored, because the proposer may have retried it by then.
 #[tokio::test]
 async fn a_proposal_in_an_entry_of_a_later_term_changes_nothing() {
     let mut peer = Peer::open(Arc::new(MemoryStore::new())).await;

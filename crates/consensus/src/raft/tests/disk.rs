@@ -1,10 +1,10 @@
-//! Stores in memory with one fault each.
+//! Helpers for injecting faults into an in-memory store.
 
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use cluster_datastore::MemoryStore;
 use std::path::Path;
 
-/// The methods that a faulty store changes. The default passes them on to the store in memory.
+/// The store methods that a test can override to inject a fault. By default they delegate to `inner()`.
 pub(super) trait Disk: Send + Sync + 'static {
     fn inner(&self) -> &MemoryStore;
 
@@ -17,7 +17,7 @@ pub(super) trait Disk: Send + Sync + 'static {
     }
 }
 
-/// A store on a disk that may have a fault.
+/// Adapts a [`Disk`] to the `Datastore` trait.
 pub(super) struct OnDisk<D>(pub(super) D);
 
 impl<D: Disk> Datastore for OnDisk<D> {

@@ -1,4 +1,4 @@
-//! Requests that no correct member sends are refused with a reason. They change nothing and stop nothing.
+//! Tests that a member rejects invalid Raft requests with a reason, leaves its state unchanged and keeps running.
 
 use super::{
     super::{
@@ -93,7 +93,7 @@ impl Forge {
         let made = Self { store, node, leader, other, local, cluster, run };
         let first = made.append(None, vec![made.members(at(0)), change(1), change(2)], Some(at(2)));
         let first = Request::Append(first);
-        // Repeat the request, as a leader does: this member first asks the leader whether it may join.
+        // Retry as a real leader would: a member with an empty store refuses entries until it has asked to join.
         let until = Instant::now() + Duration::from_secs(30);
         let mut refusals = 0;
         while let Answer::Failed(cause) = made.send(&first).await {
@@ -216,7 +216,7 @@ async fn impossible_entries_are_refused() {
 async fn impossible_votes_are_refused() {
     let forge = Forge::start().await;
     for voted_for in [forge.local, forge.other] {
-        // With its own ID in the vote, this peer would think that it leads.
+        // If this peer accepted a vote naming itself, it would believe that it is the leader.
         let mut forged = forge.append(Some(at(2)), vec![], None);
         forged.vote = forge.vote(3, true, voted_for);
         forge.refuses(Request::Append(forged), "names another peer").await;
@@ -231,7 +231,7 @@ async fn impossible_votes_are_refused() {
     forge.refuses(Request::Append(forged), "impossibly large").await;
     let request = VoteRequest::new(forge.vote(u64::MAX, false, forge.leader), Some(log_id(at(9))));
     forge.refuses(Request::Vote(request), "impossibly large").await;
-    // A deposed leader gets no complaint, but the higher vote.
+    // A deposed leader's request is not treated as forged; it gets the normal `HigherVote` response.
     let mut newer = forge.append(Some(at(2)), vec![changed(of_term(3, 3))], Some(of_term(3, 3)));
     newer.vote = forge.vote(3, true, forge.leader);
     assert_eq!(forge.send(&Request::Append(newer)).await, Answer::Append(AppendEntriesResponse::Success));
@@ -241,7 +241,7 @@ async fn impossible_votes_are_refused() {
     forge.node.stop().await;
 }
 
-/// A snapshot that is later than the log of the member. Tests forge parts of it.
+/// A snapshot that is ahead of the member's log, for tests to tamper with.
 struct Forged {
     chunks: Vec<Vec<u8>>,
     vote: Vote,
@@ -280,7 +280,7 @@ impl Forged {
     }
 }
 
-/// A change that makes a correct snapshot a forged one.
+/// A function that tampers with a valid snapshot.
 type Change = fn(&mut Forged, &Forge);
 
 fn chunks() -> Vec<Chunk> {
@@ -344,11 +344,11 @@ async fn a_forged_snapshot_is_refused_and_a_sound_one_is_taken_afterwards() {
 async fn parts_that_are_damaged_or_leave_something_out_are_refused() {
     let forge = Forge::start().await;
     let whole = Forged::of(&forge, &chunks());
-    // Damaged on the way.
+    // A chunk is corrupted in transit.
     let mut bytes = whole.chunks[0].clone();
     bytes[9] ^= 1;
     forge.refuses(Request::Chunk(bytes), "a part of a snapshot is damaged").await;
-    // Chunks that end too early, or that leave a gap in which old rows would stay.
+    // The chunks stop short of the end of the key space, or leave a gap in which old rows would survive.
     for short in [&chunks()[..1], &chunks()[..2], &[]] {
         let short = Forged::of(&forge, short);
         short.send(&forge).await;
@@ -366,10 +366,10 @@ async fn parts_that_are_damaged_or_leave_something_out_are_refused() {
         let answer = forge.send(&gap.install()).await;
         assert!(matches!(&answer, Answer::Failed(cause) if cause.contains("not whole")), "{answer:?}");
     }
-    // A chunk that ends where it begins would repeat for ever.
+    // A chunk with an empty key range would be its own successor, causing an infinite loop.
     let turn = Chunk { upto: Some(second.place.after.clone()), rows: Vec::new(), ..second.clone() };
     forge.refuses(Request::Chunk(turn.encode()), "a part of a snapshot cannot be read").await;
-    // Damaged on this peer's disk, before the installation begins.
+    // A chunk is corrupted on this peer's disk before the installation begins.
     let pins = replicated(&forge.store);
     for row in [Some(vec![1, 2, 3]), Some(second.encode()), None] {
         whole.send(&forge).await;

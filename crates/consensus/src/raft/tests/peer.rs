@@ -131,7 +131,8 @@ pub(super) fn with_id(operation: Operation, id: &str) -> Operation {
     Operation { request_id: RequestId::new(id), ..operation }
 }
 
-/// Returns an entry with a change that is valid in the entry's own term. Its nonce is its index.
+/// Builds a log entry for `operation`, taking the proposal's `last_term` and `nonce` from the term and index of
+/// `position`.
 pub(super) fn proposed(position: LogPosition, operation: Operation, at: UnixMillis) -> Entry {
     let ordered = Ordered { operation, replication: ReplicationFactors::EVERYWHERE };
     let bytes = Proposal { ordered, at, nonce: position.index, last_term: position.term }.encode().unwrap();

@@ -1,5 +1,5 @@
-//! After a power cut, every acknowledged vote and entry is still there, and the pinset matches the position that it
-//! names.
+//! Tests that every acknowledged vote and entry survives a power cut, and that the pinset stays consistent with its
+//! recorded last-applied position.
 
 use super::{
     super::{
@@ -35,7 +35,7 @@ fn vote(term: u64) -> Vote {
     openraft::impls::Vote::new(term, 1.into())
 }
 
-/// What was acknowledged before the power cut.
+/// The writes that were reported as successful before the power cut.
 #[derive(Default)]
 struct Acknowledged {
     vote: Option<Vote>,
@@ -56,8 +56,8 @@ fn applied_row(store: &dyn Datastore) -> AppliedRow {
     row.map(|row| AppliedRow::decode(&row).unwrap()).unwrap_or_default()
 }
 
-/// Makes random changes on `store`. Returns what was acknowledged, and what a power cut leaves of `disk`, which is the
-/// store below `store`.
+/// Makes random writes to `store`, which wraps `disk`, and then cuts the power. Returns the acknowledged writes and the
+/// surviving contents of `disk`.
 async fn work(
     random: &mut ChaCha8Rng,
     store: Arc<dyn Datastore>,
@@ -128,7 +128,8 @@ async fn work(
     (acknowledged, disk.power_cut())
 }
 
-/// Compares what is left with what was acknowledged. Returns how many applied entries the pinset has lost.
+/// Checks `left`, the store after the power cut, against the acknowledged writes. Returns how many applied entries the
+/// pinset has lost.
 async fn judge(acknowledged: &Acknowledged, left: MemoryStore) -> Result<usize, String> {
     let left: Arc<dyn Datastore> = Arc::new(left);
     let applied = applied_row(&*left).last.map_or(0, |last| last.index);
@@ -217,7 +218,8 @@ impl Disk for Slow {
     }
 }
 
-/// A majority of others may commit an entry that is not flushed here yet. The pinset must not apply it before.
+/// The other members can commit an entry before this peer has flushed it. This peer must not apply the entry until its
+/// own flush completes.
 #[tokio::test]
 async fn the_pinset_waits_for_the_log() {
     let store =
@@ -275,7 +277,7 @@ async fn nothing_is_acknowledged_after_a_failed_write() {
         store.fail_next_commit(FailMode::Unknown { survives });
         assert!(peer.log.save_vote(&vote(2)).await.is_err());
         store.recover().unwrap();
-        // The disk works again, but its content may differ from what this log has in memory.
+        // The disk works again, but the log must keep refusing writes: its in-memory state may not match the disk.
         assert!(peer.log.blocking_append([proposed(at(2), add(2, "two"), START)]).await.is_err());
         assert!(peer.log.save_vote(&vote(3)).await.is_err());
         let mut again = Peer::open(Arc::new(store.power_cut())).await;
@@ -286,7 +288,7 @@ async fn nothing_is_acknowledged_after_a_failed_write() {
     }
 }
 
-/// A group is refused when the store has lost the one before it.
+/// A group of entries must not be applied if the store has lost the preceding group.
 #[test]
 fn entries_are_not_applied_after_a_gap() {
     let store = Arc::new(MemoryStore::new());

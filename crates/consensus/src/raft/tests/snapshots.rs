@@ -35,7 +35,7 @@ fn long_log(pins: u16) -> Vec<Entry> {
     (1..).zip(adds.chain(removals)).map(|(index, operation)| proposed(at(index), operation, START)).collect()
 }
 
-/// The log of a peer before it receives the snapshot: some of the same pins, and some others.
+/// The log of the peer that will receive the snapshot. Its pins partly overlap with those of `long_log`.
 fn short_log() -> Vec<Entry> {
     let same = (1..60).map(|number| with_id(add(number, "new"), &format!("request {number}")));
     let others = (2500..2600).map(|number| with_id(add(number, "old"), &format!("old {number}")));
@@ -71,8 +71,8 @@ async fn a_peer_becomes_equal_to_the_snapshot() {
         );
         target.assert_consistent();
         assert!(super::peer::rows(&*target.store, Tree::RaftLog).is_empty(), "nothing is left of the chunks");
-        // The target continues like the source: it recognizes a repeated request of the snapshot, and has forgotten the
-        // requests that only it had.
+        // The target now deduplicates requests like the source: it knows the request IDs from the snapshot, and has
+        // forgotten its own earlier ones.
         let next = position(&snapshot.meta.last_log_id.unwrap()).index + 1;
         for (number, id, repeated) in [(1u16, "request 1", true), (2500, "old 2500", false)] {
             let next = next + u64::from(!repeated);
@@ -118,12 +118,12 @@ async fn a_large_pinset_becomes_a_small_one() {
     target.machine.install_snapshot(&snapshot.meta, snapshot.snapshot).await.unwrap();
     assert!(replicated(&*source.store) == replicated(&*target.store), "the rows differ");
     target.assert_consistent();
-    // Removing a pin also removes some index rows. All pins in one batch would exceed this limit.
+    // Removing all pins and their index rows in a single batch would exceed this limit.
     let largest = disk.0.largest.load(Ordering::SeqCst);
     assert!(largest > 0 && largest < rows * 4, "{largest} rows in one batch, for {rows} pins");
 }
 
-/// Ignores flushes of the pinset's writer, as if they had not happened yet. Flushes of other threads work.
+/// A store that ignores flushes from the pinset's writer thread, but performs those from other threads.
 struct Unhurried(MemoryStore);
 
 impl Disk for Unhurried {
@@ -176,7 +176,8 @@ impl Disk for Failing {
     }
 }
 
-/// Whichever commit is the last one, after a restart the peer has either the old state or the new one.
+/// No matter after which commit an installation is interrupted, the restarted peer has either the old or the new
+/// pinset.
 #[tokio::test]
 async fn an_interrupted_installation_leaves_the_old_or_the_new_pinset() {
     let mut source = source(1500).await;
@@ -329,7 +330,8 @@ async fn chunks_that_equal_own_rows_are_not_sent() {
     let missing = send(&mut spool, log.len() as u64, &sent);
     assert!((1..=10).contains(&missing), "{missing} of {} chunks", sent.len());
     assert!(spool.is_whole(sent.len() as u64, digest(&sent)).unwrap());
-    // A range with more rows than a chunk may have is requested, not read from the pinset.
+    // If the local rows in a chunk's range exceed the chunk size limit, the chunk is reported as missing rather than
+    // built locally.
     let all = ChunkName { place: Place::FIRST, upto: None, sum: [0; 16] };
     assert_eq!(spool.missing(at(5000), &[all]).unwrap(), [true]);
     drop(spool);

@@ -1,4 +1,4 @@
-//! openraft's own suite for stores, on every engine.
+//! Runs openraft's storage test suite against every storage engine.
 
 use super::{
     super::{RaftLogStore, RaftStateMachine, TypeConfig},
@@ -22,7 +22,7 @@ impl StoreBuilder<TypeConfig, RaftLogStore, RaftStateMachine, ()> for Memory {
     }
 }
 
-/// An engine on disk.
+/// Opens a store that uses an on-disk storage engine.
 struct OnDisk(fn(&Path) -> Result<Arc<dyn Datastore>, OpenError>);
 
 impl StoreBuilder<TypeConfig, RaftLogStore, RaftStateMachine, TempDir> for OnDisk {

@@ -1,5 +1,5 @@
-//! Applied entries are visible before they are synced. Pins start at once, unpins after the sync, and a lost group is
-//! noticed.
+//! Tests for entries that are applied but not yet synced to disk: pinning starts immediately, unpinning waits for the
+//! sync, and the loss of unsynced entries is detected.
 
 use super::{
     super::{AppliedRow, LogPosition, RaftBackend, RaftInput},
@@ -19,7 +19,7 @@ const START: UnixMillis = UnixMillis(1_700_000_000_000);
 
 #[derive(Debug, PartialEq, Eq)]
 enum Heard {
-    /// The number of tracker rows, and of the commits that a power cut would have lost at that moment.
+    /// A call to `Effects::tracked`, with the number of signals and the number of unflushed commits at that moment.
     Tracked {
         rows: usize,
         unflushed: u64,
@@ -109,7 +109,7 @@ async fn a_group_that_a_failed_flush_lost_is_noticed() {
     pinset.carry_out(group(None, 1)).await.unwrap();
     assert!(matches!(next(&mut heard).await, Heard::Tracked { rows: 1, .. }), "a pin starts at once");
     assert_eq!(next(&mut heard).await, Heard::Recovered, "nobody heard that it was lost");
-    // The number of a lost batch is used again, so it must not be reported: streams of events would skip the new batch.
+    // The lost batch's number must not be published: the next batch reuses it, and event streams would skip that batch.
     assert_eq!(*batches.borrow(), before, "its number was reported");
     assert!(rows(&store, Tree::Pins).is_empty());
     assert!(pinset.carry_out(group(Some(at(1)), 2)).await.is_err(), "it was carried out behind a gap");

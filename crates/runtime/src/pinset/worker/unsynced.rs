@@ -1,13 +1,14 @@
-//! What waits until the store is synced again, because the last commits were not.
+//! Tracks commits that are written but not yet synced to disk.
 
 use cluster_core::pinset::writer::LAZY_LIMIT;
 use tokio::time::Instant;
 
 /// The commits since the last sync.
 pub(super) struct Unsynced {
-    /// When to sync at the latest. Another commit may do it earlier.
+    /// The deadline for syncing. A later commit may sync the store sooner.
     pub(super) due: Instant,
-    /// The number of the last batch. It is reported after the sync, because the number of a lost batch is used again.
+    /// The number of the last batch. It is published only after the sync, because if the batch were lost, another batch
+    /// would reuse the number.
     pub(super) batch: u64,
 }
 
