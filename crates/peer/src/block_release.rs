@@ -1,6 +1,5 @@
-//! Added blocks are protected from garbage collection until their root is pinned. This job ends the protection once the
-//! pin is made, because the pin then protects them, or once no pin is expected any more
-//! (reference/behaviour.md#blocks-on-their-way).
+//! Uploaded blocks are protected from IPFS garbage collection until their root is pinned. This job releases that
+//! protection once the root is pinned, or after giving up on the pin (reference/behaviour.md#blocks-on-their-way).
 
 use crate::pages::read_store;
 use cluster_core::{
@@ -16,17 +15,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The shortest pause before this job looks for blocks to release again.
+/// Minimum interval between scans for blocks to release.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
-/// How long blocks wait for their pin after the stream that brought them has ended. Then they are released, unless a
-/// waiting pin may still need them.
+/// How long uploaded blocks stay protected from garbage collection after their stream ends, if their root does not get
+/// pinned. They are kept longer only if a pending pin may still need them.
 const PIN_LIMIT: Duration = Duration::from_hours(1);
 
-/// How many waiting pins are read at a time.
+/// Number of pending pins read from the store at a time.
 const PAGE: usize = 1024;
 
-/// Releases blocks that the IPFS daemon keeps from garbage collection until their pin is made.
+/// A background job that ends the temporary garbage-collection protection of uploaded blocks.
 pub struct BlockRelease {
     /// The store with the pins. It tells whether added content is pinned by now.
     pub store: Arc<dyn Datastore>,
@@ -86,10 +85,9 @@ impl BlockRelease {
         .await
     }
 
-    /// The blocks of the streams in `late` are about to be released, because no pin came in time. Removes from `late`
-    /// the streams that a waiting pin may still need: those that ended at most [`PIN_LIMIT`] before or after the pin
-    /// was created. A pin whose root the daemon lacks does not count, because it may wait forever for content that
-    /// nobody has.
+    /// Removes from `late` (the block streams that timed out and are about to be released) any stream that a pending
+    /// pin may still need, meaning that it ended within [`PIN_LIMIT`] of the pin's creation. A pin is ignored if the
+    /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content.
     async fn keep_awaited(&self, kept: &dyn KeptBlocks, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
         let waiting: Vec<TrackedState> =
             TrackedState::ALL.into_iter().filter(|state| state.wants_pin()).collect();

@@ -24,22 +24,24 @@ use std::{
 /// How many rows of the index are read at a time.
 const PAGE: usize = 256;
 
-/// The shortest pause between two looks for expired pins.
+/// Minimum interval between scans for expired pins.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// How long a peer waits for each peer that runs ipfs-cluster-rs and is closer to the CID (see [`Expiry`]).
+/// Time allowed for each ipfs-cluster-rs peer that is closer to an expired CID to unpin it, before this peer steps in
+/// (see [`Expiry`]).
 const DELAY: Duration = Duration::from_secs(1);
 
-/// For each closer Go peer, a peer waits `state_sync_interval` and this much more. Go peers look for expired pins once
-/// per `state_sync_interval`.
+/// Margin added to `state_sync_interval` when waiting for a Go peer to unpin an expired pin. Go peers scan for expired
+/// pins only once per `state_sync_interval`.
 const EXTRA_DELAY: Duration = Duration::from_secs(30);
 
-/// Unpins pins that have expired. How close a peer is to a CID is computed from their hashes. The closest trusted
-/// member unpins the CID; if it does not, the next closest does (reference/behaviour.md#repinning-and-expiry).
+/// Removes expired pins. Trusted members take turns, ordered by the hash distance between their peer ID and the CID:
+/// the closest member unpins the CID, and the next closest steps in if it fails to
+/// (reference/behaviour.md#repinning-and-expiry).
 pub struct Expiry {
     /// The store with the pins and the index by expiry time.
     pub store: Arc<dyn Datastore>,
-    /// Tells who the members are, and carries out the unpins.
+    /// Lists the cluster members and applies the unpins.
     pub consensus: Arc<dyn Consensus>,
     /// Knows which members run ipfs-cluster-rs.
     pub network: Arc<dyn Network>,

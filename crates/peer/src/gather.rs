@@ -21,7 +21,7 @@ const PAGE: usize = 1024;
 /// Limit on the CIDs in the first page. It is smaller, so that a client sees something at once.
 const FIRST_PAGE: usize = 32;
 
-/// How many finished pages may wait for a slow client. While this many wait, nothing more is read from the members.
+/// Number of merged pages buffered for a slow client. Reading from the members pauses while the buffer is full.
 const AHEAD: usize = 1;
 
 /// Pages of statuses of one member.
@@ -54,7 +54,7 @@ pub(crate) fn merge(
             let page = merging.next_page(limit).await;
             limit = PAGE;
             if page.is_empty() {
-                // An empty page means that nothing is left. That is an error if no member was read to its end.
+                // An empty page marks the end of the input. Report an error if no member sent a complete reply.
                 if let Some(error) = merging.end() {
                     let _ = sender.send(Err(error)).await;
                 }
@@ -73,7 +73,7 @@ struct Merging {
 }
 
 impl Merging {
-    /// Returns an error if no member was read to its end, because then nobody knows what is missing.
+    /// Returns an error if no member sent a complete reply, because the merged list may then be missing CIDs.
     fn end(&self) -> Option<ApiError> {
         if self.inputs.iter().any(|input| input.is_complete) {
             return None;
@@ -115,7 +115,7 @@ impl Merging {
     }
 }
 
-/// Makes the entry of a member that did not answer.
+/// Builds the error status shown for a member that did not reply.
 pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer {
     PinStatusOnPeer {
         status: TrackerStatus::ClusterError,
@@ -125,7 +125,7 @@ pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer
     }
 }
 
-/// One member's answer as it is read.
+/// The read state of one member's stream of statuses.
 struct Input {
     template: PinStatusOnPeer,
     rest: Option<Rest>,
@@ -157,7 +157,7 @@ impl Input {
         input
     }
 
-    /// Reads all statuses of a member that sends them in no order, and sorts them.
+    /// Reads the member's whole reply and sorts it by key. Needed for members that send their statuses unsorted.
     async fn sort(&mut self, scratch: PathBuf) {
         let Some(Rest::Stream(mut statuses)) = self.rest.take() else { return };
         let mut spill = Spill::new(scratch);
@@ -168,7 +168,7 @@ impl Input {
                 Err(error) => Err(error.to_string()),
             };
             if let Err(error) = taken {
-                // The statuses that came before the error still count.
+                // Keep the statuses received before the error.
                 self.failed = Some(error);
                 break;
             }

@@ -1,4 +1,4 @@
-//! Broadcasting this peer's metrics: that it is alive, and what allocation needs to know
+//! Broadcasts this peer's metrics: the liveness ping, and the values used to allocate pins
 //! (reference/behaviour.md#metrics-of-peers).
 
 mod gauge;
@@ -22,8 +22,8 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-/// The shortest time between two bursts. A burst broadcasts all metrics. If more bursts are requested within this time,
-/// a single one follows at its end.
+/// Minimum interval between bursts (unscheduled broadcasts of all metrics). Requests made during the interval are
+/// coalesced into one burst at its end.
 const BURST_GAP: Duration = Duration::from_secs(2);
 
 /// A handle to request a broadcast of all metrics (a burst). Clones notify the same worker, and no method waits.
@@ -36,7 +36,7 @@ pub struct Informers {
 }
 
 impl Informers {
-    /// Makes the handle. With 0 as `informer_trigger`, pins never trigger a burst, see [`Informers::on_pin_event`].
+    /// Creates the handle. If `informer_trigger` is 0, [`Informers::on_pin_event`] never triggers a broadcast.
     pub fn new(informer_trigger: u64) -> Self {
         Self {
             bursts: Arc::new(watch::Sender::new(())),
@@ -50,15 +50,15 @@ impl Informers {
         self.bursts.send_replace(());
     }
 
-    /// Broadcasts all metrics when another peer begins to listen to them.
+    /// Broadcasts all metrics when another peer subscribes to the metrics topic.
     pub fn on_peer(&self, event: PeerEvent) {
         if let PeerEvent::ListensToMetrics(_) = event {
             self.publish_all_now();
         }
     }
 
-    /// Call this when a pin starts or ends, and when a stream of blocks or a garbage collection ends. With
-    /// `informer_trigger` N, every N-th call requests a burst.
+    /// Counts an event that may change the metrics: a pin starts or finishes, or a block upload or garbage collection
+    /// finishes. Every `informer_trigger` events, all metrics are broadcast.
     pub fn on_pin_event(&self) {
         if self.every_pins == 0 {
             return;
@@ -78,9 +78,9 @@ pub struct InformersConfig {
     /// Time between two pings, which tell other peers that this one is alive (`monitor_ping_interval`). A ping is valid
     /// for twice this time.
     pub ping_interval: Duration,
-    /// Settings for the metric of the space in the IPFS daemon's repository.
+    /// Settings for the disk metric: free or used space in the IPFS repository.
     pub disk: Option<DiskInformer>,
-    /// Settings for the tags: names and values by which pins are placed.
+    /// Settings for this peer's tags, the key-value labels used to allocate pins.
     pub tags: Option<TagsInformer>,
     /// Settings for the metric `pinqueue`: the number of pins that wait to be pinned.
     pub pinqueue: Option<PinqueueInformer>,
@@ -100,7 +100,7 @@ impl std::fmt::Debug for InformersWorker {
 }
 
 impl InformersWorker {
-    /// Makes the worker. `informers` is the handle with which others request bursts from it.
+    /// Creates the worker. Other tasks can request an extra broadcast through clones of `informers`.
     pub fn new(config: InformersConfig, parts: InformersParts, informers: Informers) -> Self {
         Self { config, parts, informers }
     }
@@ -124,7 +124,7 @@ impl InformersWorker {
         let mut next_burst = Instant::now();
         let mut failing = false;
         loop {
-            // The measurement below also serves all bursts requested until now.
+            // Clear pending broadcast requests: the measurement below satisfies them too.
             bursts.mark_unchanged();
             let pause = match gauge.read(&self.parts).await {
                 Ok(readings) => {

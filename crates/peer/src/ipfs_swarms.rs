@@ -24,8 +24,7 @@ use tokio::{
 /// continues with the addresses after these.
 const ADDRESSES_A_LOOK: usize = 4;
 
-/// How long to wait for one address. This limit is rarely reached, because the daemon itself gives up after some
-/// seconds if nobody answers there.
+/// Timeout for connecting to one address. Rarely reached, because the IPFS daemon's own dial timeout is shorter.
 const ADDRESS_LIMIT: Duration = Duration::from_secs(15);
 
 /// Longest pause between two attempts to reach a daemon whose addresses all fail.
@@ -37,15 +36,16 @@ pub struct IpfsSwarms {
     pub local: PeerId,
     /// The IPFS daemon of this peer.
     pub ipfs: Arc<dyn IpfsConnector>,
-    /// Tells who the members are.
+    /// Provides the list of cluster members.
     pub metrics: MetricsBoard,
     /// Queries members for the addresses of their daemons.
     pub rpc: Arc<dyn Rpc>,
     /// How long to wait after the start before connecting.
     pub delay: Duration,
-    /// Notified when this peer has joined others. That ends the delay, since those others are reachable.
+    /// Notified when this peer joins a cluster. This cuts `delay` short, since other members are then known to be
+    /// reachable.
     pub joined: Arc<Notify>,
-    /// Time between two looks for new members.
+    /// Interval between checks for new members.
     pub interval: Duration,
 }
 
@@ -88,7 +88,7 @@ impl IpfsSwarms {
         if due.is_empty() {
             return;
         }
-        // While our own daemon does not answer, a failed attempt would say nothing about the others.
+        // Skip the round if our own IPFS daemon is down: every attempt would fail and be blamed on the other daemon.
         let Ok(ours) = self.ipfs.id().await else { return };
         for peer in due {
             let tried = known.missing.get(&peer).map_or(0, |missing| missing.tried);
@@ -106,7 +106,7 @@ impl IpfsSwarms {
         }
     }
 
-    /// Tries the next addresses of a member's daemon, after the first `tried` ones.
+    /// Tries to connect our IPFS daemon to `peer`'s daemon, skipping the first `tried` addresses.
     async fn connect(&self, peer: PeerId, ours: &IpfsId, tried: usize) -> Attempt {
         let Ok(info) = self.rpc.peer(peer).id().await else { return Attempt::Failed };
         let Ok(theirs) = info.ipfs else { return Attempt::Failed };
@@ -145,13 +145,13 @@ impl IpfsSwarms {
 enum Attempt {
     /// The daemons are connected, or both peers use the same daemon.
     Connected,
-    /// This many addresses failed, counted from the first one. There are more to try in the next round.
+    /// The first N addresses failed. The next round continues with the rest.
     TriedUpTo(usize),
-    /// No address works now, or the member does not send them.
+    /// All addresses failed, or the member did not report its daemon's addresses.
     Failed,
 }
 
-/// What is known of the daemons of other members. A member that is in neither collection was not tried yet.
+/// The connection state of the other members' IPFS daemons. A member in neither collection has not been tried yet.
 #[derive(Default)]
 struct Known {
     connected: BTreeSet<PeerId>,

@@ -1,4 +1,4 @@
-//! Remembers the IPFS daemon's identity, for statuses that must not wait for the daemon.
+//! Caches the IPFS daemon's identity, so that pin statuses can include it without calling the daemon.
 
 use arc_swap::ArcSwap;
 use cluster_core::ports::{
@@ -17,7 +17,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// While the daemon does not answer, only the first failure and then one in this many is logged.
 const LOG_EVERY: u32 = 10;
 
-/// The last identity that the daemon gave; `None` until it answered once.
+/// The IPFS daemon's most recently reported identity; `None` until its first reply.
 #[derive(Debug, Clone, Default)]
 pub struct IpfsWatch(Arc<ArcSwap<Option<IpfsId>>>);
 

@@ -1,6 +1,6 @@
-//! The use cases of one peer: pin, unpin, status and recover. Also the tracker's worker, which makes the IPFS daemon
-//! hold this peer's share of the pinset, and the metrics that peers broadcast of themselves, with alerts about peers
-//! that fall silent.
+//! The operations of a cluster peer: pin, unpin, status and recover. This crate also runs the tracker, which pins this
+//! peer's share of the pinset on the IPFS daemon, broadcasts this peer's metrics, and raises alerts when other peers'
+//! metrics expire.
 
 mod block_release;
 mod expiry;

@@ -17,7 +17,8 @@ use std::{
 /// Least time between two warnings about metrics of other peers.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
-/// Keeps the last metrics of all peers, and so knows who the members are. Clones share one state; no method waits.
+/// The latest metrics of all peers, from which cluster membership is derived. Clones share the same state, and all
+/// methods return immediately.
 #[derive(Debug, Clone)]
 pub struct MetricsBoard {
     me: PeerId,
@@ -32,18 +33,18 @@ struct State {
 }
 
 impl MetricsBoard {
-    /// Makes the empty board of a peer.
+    /// Creates an empty board for the local peer `me`.
     pub fn new(me: PeerId) -> Self {
         Self { me, state: Arc::default() }
     }
 
-    /// Returns the peer whose board this is.
+    /// Returns the local peer's ID.
     pub fn me(&self) -> PeerId {
         self.me
     }
 
-    /// Takes a metric that another peer broadcast. One that claims to come from this peer is ignored: this peer knows
-    /// its own metrics.
+    /// Records a metric received from another peer. Metrics that carry the local peer's ID are ignored, because local
+    /// metrics are recorded directly.
     pub fn on_metric(&self, metric: Metric) -> Verdict {
         let peer = metric.peer;
         if peer == self.me {
@@ -68,7 +69,7 @@ impl MetricsBoard {
         }
     }
 
-    /// Notes a metric of this peer.
+    /// Records one of the local peer's own metrics.
     pub fn on_own_metric(&self, metric: Metric) {
         let name = metric.name.clone();
         if let Err(error) = self.lock().monitor.insert(metric, now()) {
@@ -94,11 +95,11 @@ impl MetricsBoard {
             partitionable: false,
             received_at: UnixNanos::default(),
         };
-        // If the monitor has no room, the peer becomes a member later, by its own ping.
+        // Insertion fails if the monitor is full. The peer then has to become a member through a real ping.
         let _ = state.monitor.insert(ping, now);
     }
 
-    /// Forgets the metrics of a peer: it is no member until it is heard again, and raises no alerts.
+    /// Drops `peer`'s metrics without raising alerts. It stops counting as a member until its next ping.
     pub fn forget(&self, peer: &PeerId) {
         self.lock().monitor.forget(peer);
     }
@@ -118,12 +119,12 @@ impl MetricsBoard {
         self.lock().monitor.names()
     }
 
-    /// Returns each peer's last metric of this name if it still counts, sorted by binary peer ID.
+    /// Returns each peer's latest metric called `name`, if still valid, sorted by binary peer ID.
     pub fn metrics(&self, name: &str) -> Vec<Metric> {
         self.lock().monitor.latest(name, now())
     }
 
-    /// Returns what a peer last sent in its ping, however old; `None` when it was never heard.
+    /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
     pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
         let text = self.lock().monitor.last(PING, peer)?.value.clone();
         Some(PingValue::decode(&text))
@@ -145,8 +146,8 @@ impl MetricsBoard {
         allocation::rank(&metrics, placement, admit)
     }
 
-    /// Counts metrics since the start: those refused, those that claimed to be valid for too long and were cut short,
-    /// and those that had expired when they arrived. Each number comes with its name.
+    /// Returns named counters of the metrics that were refused, had an excessive TTL capped, or arrived already
+    /// expired, since startup.
     pub fn drops(&self) -> [(&'static str, u64); 3] {
         let MonitorCounts { refused, shortened, late } = self.lock().monitor.counts();
         [("metrics refused", refused), ("metrics cut short", shortened), ("metrics too late", late)]
@@ -251,7 +252,7 @@ mod tests {
         assert_eq!(verdicts[..64], [Verdict::Accept; 64]);
         assert_eq!(verdicts[64], Verdict::Ignore);
         assert_eq!(board.metric_names().len(), 64);
-        // A wrong clock is no reason to stop forwarding a metric to others.
+        // An implausible expiry time may be clock skew, so the metric is still accepted for forwarding.
         let other = PeerId::random();
         assert_eq!(board.on_metric(ping(other, "", 100 * HOUR)), Verdict::Accept);
         let old = Metric { expires: UnixNanos(1), ..ping(PeerId::random(), "", HOUR) };

@@ -1,4 +1,4 @@
-//! Notices peers that fell silent.
+//! Detects peers that have stopped sending metrics.
 
 use crate::MetricsBoard;
 use cluster_core::{metric::PING, ports::cluster_api::Alert};
@@ -28,9 +28,8 @@ impl Rounds for MonitorWorker {
 }
 
 impl MonitorWorker {
-    /// Makes the worker and a channel. The channel reports each peer whose ping expired, except this peer itself. A
-    /// peer is reported again only if it was heard in between. If nobody needs these reports, the receiver can be
-    /// dropped.
+    /// Creates the worker, and a receiver that gets an alert whenever another peer's ping expires. Each outage is
+    /// reported once. The receiver may be dropped if the alerts are not needed.
     pub fn new(board: MetricsBoard, check_interval: Duration) -> (Self, mpsc::Receiver<Alert>) {
         let (silent, receiver) = mpsc::channel(SILENT_PEERS);
         (Self { board, check_interval, silent }, receiver)

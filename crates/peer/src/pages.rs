@@ -1,4 +1,4 @@
-//! Reads the store on threads that may block, either once or as a stream of pages.
+//! Helpers that read the store on the blocking thread pool, either in one call or as a stream of pages.
 
 use cluster_core::ports::{BoxStream, Datastore, cluster_api::ApiError};
 use futures_util::stream::poll_fn;
@@ -17,8 +17,8 @@ pub(crate) async fn read_store<T: Send + 'static>(
     tokio::task::spawn_blocking(move || read(&*store)).await.unwrap_or(Err(ApiError::Stopping))
 }
 
-/// Streams what `next` returns, page by page, until it returns `None` or an error. The reading stops when the stream is
-/// dropped. There are few blocking threads, so none is used until the reader has room for a page.
+/// Streams the pages returned by `next` until it returns `None` or an error, or the stream is dropped. Blocking threads
+/// are scarce, so `next` is only called once the channel has room for its page.
 pub(crate) fn stream<T, F>(mut next: F) -> BoxStream<'static, Result<Vec<T>, ApiError>>
 where
     T: Send + 'static,
@@ -74,7 +74,7 @@ mod tests {
             assert_eq!(all, [[0], [2], [3]]);
         };
         let read = runtime.block_on(async { tokio::time::timeout(LIMIT, reading).await });
-        // Do not wait for blocking threads here: one that never ends is what this test looks for.
+        // Do not join the blocking threads: if one is stuck, this test should fail rather than hang.
         runtime.shutdown_background();
         read.unwrap();
     }

@@ -1,4 +1,4 @@
-//! One peer: its settings, the parts that it works with, and the reads and writes that its APIs share.
+//! The `Peer` type: its settings, its dependencies, and the pinset access shared by its APIs.
 
 mod adding;
 mod anti_entropy;
@@ -34,7 +34,7 @@ use cluster_core::{
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::watch;
 
-/// The peers that may get pins.
+/// Which peers are eligible when pins are allocated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum PlaceOn {
     /// All peers.
@@ -68,19 +68,19 @@ pub struct PeerConfig {
     /// Time between two pings. A peer that has just joined counts as a member for twice this time, even before its
     /// first ping.
     pub ping_interval: Duration,
-    /// Folder for temporary files, which hold what is too large for memory.
+    /// Directory for temporary files, used when data is too large for memory.
     pub scratch: PathBuf,
 }
 
-/// What a peer works with.
+/// The components that a `Peer` depends on.
 pub struct PeerParts {
-    /// How changes are agreed on.
+    /// Replicates pinset changes across the cluster (Merkle-CRDT or Raft).
     pub consensus: Arc<dyn Consensus>,
     /// The list of members, if the consensus keeps one, as Raft does.
     pub members: Option<Arc<dyn Members>>,
     /// Whether the pinset can be read yet.
     pub ready: watch::Receiver<bool>,
-    /// Who is trusted.
+    /// The set of trusted peers.
     pub trust: Arc<TrustSet>,
     /// The store with the pinset.
     pub store: Arc<dyn Datastore>,
@@ -88,9 +88,9 @@ pub struct PeerParts {
     pub ipfs: Arc<dyn IpfsConnector>,
     /// The daemon's last known identity.
     pub watch: IpfsWatch,
-    /// Hands new states of tracked pins to the writer of the store.
+    /// Submits changes of a pin's tracking state to the store's writer thread.
     pub tracker: Arc<dyn TrackerPort>,
-    /// The tracker's requests to the IPFS daemon that run now.
+    /// The tracker's in-flight requests to the IPFS daemon.
     pub in_flight: InFlight,
     /// Connections to other peers.
     pub network: Arc<dyn Network>,
@@ -103,7 +103,7 @@ pub struct PeerParts {
     pub informers: Informers,
     /// Answers peers that request the heads of the DAG.
     pub heads: Arc<dyn HeadsExchange>,
-    /// Number of the last batch of changes in the store. It tells readers of the changes when there are new ones.
+    /// Sequence number of the last batch committed to the store. Change streams watch it to learn of new changes.
     pub batches: watch::Receiver<u64>,
 }
 
@@ -147,13 +147,13 @@ impl Peer {
         if self.config().follower { vec![self.config().id] } else { self.parts().consensus.members() }
     }
 
-    /// Returns the members if the consensus keeps a list of them. Peers that are not on this list may broadcast metrics
-    /// too, but get no pins.
+    /// Returns the consensus's explicit member list, if it has one (Raft). Unlisted peers are never allocated pins,
+    /// even if they broadcast metrics.
     fn listed_members(&self) -> Option<Vec<PeerId>> {
         self.parts().members.as_ref().map(|_| self.parts().consensus.members())
     }
 
-    /// Makes the status entry of a member that sends none itself, from the member's last ping.
+    /// Builds a placeholder status for `peer` from its last ping, for use when `peer` does not report a status.
     fn template(&self, peer: PeerId) -> PinStatusOnPeer {
         if peer == self.config().id {
             let known = self.parts().watch.last();
@@ -180,7 +180,7 @@ impl Peer {
         })
     }
 
-    /// Submits an operation, with the peers that could hold the pin.
+    /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
     async fn submit(&self, operation: Operation) -> Result<(Pin, Etag), ApiError> {
         if self.config().follower {
             return Err(ApiError::FollowerMode);
@@ -189,8 +189,8 @@ impl Peer {
             OperationKind::Pin(pin) if !self.is_everywhere(pin) => {
                 (Some(pin.cid), self.candidates(&pin.options.user_allocations, &[]))
             }
-            // No candidates are needed: a pin for all peers chooses none, an update copies allocations, and an unpin
-            // drops them.
+            // These operations need no candidate peers: a pin-everywhere has no allocations, an update copies the
+            // existing allocations, and an unpin drops them.
             OperationKind::Pin(_) | OperationKind::PinUpdate { .. } | OperationKind::Unpin(_) => {
                 (None, Vec::new())
             }

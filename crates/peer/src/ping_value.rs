@@ -1,4 +1,5 @@
-//! The value of the ping, the metric that makes a peer a member (reference/behaviour.md#metrics-of-peers).
+//! The payload of the `ping` metric, the heartbeat that marks a peer as a member
+//! (reference/behaviour.md#metrics-of-peers).
 
 use cluster_core::{Multiaddr, PeerId, ports::ipfs_connector::IpfsId};
 use multiaddr::Protocol;
@@ -9,7 +10,7 @@ use std::net::IpAddr;
 /// would be too large for other peers.
 const MAX_ADDRESSES: usize = 128;
 
-/// What a peer says of itself in its ping.
+/// The information about itself that a peer includes in its ping.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PingValue {
     /// Its display name.
@@ -33,8 +34,8 @@ struct PingJson {
 }
 
 impl PingValue {
-    /// Makes the value of this peer. Of the daemon's addresses, it takes only those that other peers may reach: DNS
-    /// names and global-unicast IPs, including private ones.
+    /// Builds this peer's ping payload. Includes only the IPFS addresses that other peers might reach: DNS names and
+    /// global-unicast IPs, including private ranges.
     pub fn new(peername: &str, ipfs: Option<&IpfsId>) -> Self {
         let addresses = ipfs.map(|ipfs| ipfs.addresses.as_slice()).unwrap_or_default();
         Self {
@@ -56,7 +57,7 @@ impl PingValue {
             ipfs_id: self.ipfs_id.map(|id| id.to_string()).unwrap_or_default(),
             ipfs_addresses: self.ipfs_addresses.iter().map(Multiaddr::to_string).collect(),
         };
-        // This cannot fail, because the struct contains only texts.
+        // Serialization cannot fail, because the struct contains only strings.
         serde_json::to_string(&json).unwrap_or_default()
     }
 

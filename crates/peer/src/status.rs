@@ -18,7 +18,7 @@ pub(crate) const FRESH: Duration = Duration::from_secs(5);
 /// How many checked CIDs are remembered; the oldest is forgotten first.
 const REMEMBERED: usize = 4096;
 
-/// When single CIDs were last checked on the daemon.
+/// Records when each CID was last verified with the IPFS daemon, to avoid repeating the check.
 #[derive(Debug, Default)]
 pub(crate) struct RecentChecks(Mutex<(BTreeMap<PinKey, UnixMillis>, VecDeque<PinKey>)>);
 
@@ -42,8 +42,8 @@ impl RecentChecks {
     }
 }
 
-/// Returns the stored states whose status passes the filter. This misses pins with a running request, because their
-/// rows still have a queued or waiting state. Callers add these pins from the list of running requests.
+/// Returns the stored states that match `filter`. Pins with an in-flight IPFS request are still stored as queued or
+/// waiting, so callers must look them up separately in `InFlight`.
 pub(crate) fn states_of(filter: StatusFilter) -> Vec<TrackedState> {
     TrackedState::ALL.into_iter().filter(|state| filter.matches(state.status())).collect()
 }
@@ -55,7 +55,7 @@ pub(crate) fn is_in_pinset(status: TrackerStatus) -> bool {
     !matches!(status, UnpinError | UnpinQueued | Unpinned | Unpinning)
 }
 
-/// Error text in the status of a running pin that the daemon cannot begin yet.
+/// The error text shown in a pin's status while garbage collection blocks its IPFS request.
 const WAITS: &str = "waiting: the IPFS daemon pins nothing while it collects garbage";
 
 /// Makes the status of one pin on this peer.

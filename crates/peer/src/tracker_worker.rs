@@ -1,5 +1,5 @@
-//! Carries out what the tracker's state machine decides: calls the IPFS daemon and hands the results to the writer of
-//! the store.
+//! Executes the commands of the tracker's state machine: calls the IPFS daemon and passes the results to the store's
+//! writer thread.
 
 mod listing;
 
@@ -37,19 +37,19 @@ use tokio_util::{sync::CancellationToken, task::JoinMap};
 /// How often the tracker looks for retries and checks that are due.
 const TICK: Duration = Duration::from_secs(1);
 
-/// How long transitions wait for a place in the writer's full queue before they are offered again.
+/// Delay before resubmitting state transitions when the store writer's queue is full.
 const OFFER_AGAIN: Duration = Duration::from_millis(10);
 
-/// What the tracker needs of the store's writer.
+/// The tracker's interface to the store's writer thread.
 pub trait TrackerPort: Send + Sync + 'static {
-    /// Hands in a transition (a new state of a tracked pin) and waits until readers see it, or it is dropped.
+    /// Submits a pin's state transition, and waits until it is either visible in the store or discarded.
     fn transition(&self, input: TrackerInput) -> BoxFuture<'static, TrackerOutcome>;
 
-    /// Hands in a transition without waiting. Later a signal reports the new state. If the store fails, the signal may
-    /// be missing; the tracker is then told to read all rows again.
+    /// Submits a pin's state transition without waiting. The writer later signals the new state to the tracker. If the
+    /// store fails, that signal may be lost, and the tracker is told to reload all rows instead.
     ///
     /// # Errors
-    /// If the writer's queue is full. The error is the transition itself, to be handed in again.
+    /// Returns `input` back if the writer's queue is full, so that the caller can retry.
     fn try_transition(&self, input: TrackerInput) -> Result<(), TrackerInput>;
 }
 
@@ -64,7 +64,7 @@ impl<I: Send + 'static> TrackerPort for Pinset<I> {
     }
 }
 
-/// What the tracker works with.
+/// The components that the tracker's worker depends on.
 pub struct TrackerParts {
     /// The store with the pins and the tracker's rows.
     pub store: Arc<dyn Datastore>,
@@ -72,7 +72,7 @@ pub struct TrackerParts {
     pub ipfs: Arc<dyn IpfsConnector>,
     /// The writer of the store, which takes the tracker's transitions.
     pub port: Arc<dyn TrackerPort>,
-    /// The requests to the IPFS daemon that run now. The worker keeps this list for statuses.
+    /// The in-flight requests to the IPFS daemon. Updated by the worker and read by status queries.
     pub in_flight: InFlight,
     /// Notified of the start and the end of each pin.
     pub informers: Informers,
@@ -84,18 +84,18 @@ pub struct TrackerWorker {
     store: Arc<dyn Datastore>,
     jobs: Jobs,
     listing: Listing,
-    /// Events for the machine, in order. They wait here while the store cannot be read.
+    /// Pending events for the state machine. They accumulate while the store is unreadable.
     events: VecDeque<TrackerEvent>,
-    /// Whether the store has failed, and not all rows have been read again since.
+    /// Set when the store fails, and cleared once all rows have been reloaded.
     failing: bool,
 }
 
 impl TrackerWorker {
-    /// Starts the worker on a thread of its own, because reads of the store block it. Requests to the daemon run on
-    /// that thread as well: to pass a request between threads costs more than to make it.
+    /// Starts the worker on a dedicated thread, because store reads block. IPFS requests run on the same thread, since
+    /// handing one to another thread would cost more than the request itself.
     ///
     /// # Errors
-    /// When the system refuses a thread.
+    /// If the thread cannot be spawned.
     pub fn start(
         config: TrackerConfig,
         parts: TrackerParts,
@@ -135,7 +135,7 @@ impl TrackerWorker {
                     self.events.push_back(event);
                 }
                 () = tokio::time::sleep(OFFER_AGAIN), if !self.jobs.outbox.is_empty() => {}
-                // No ticks while events wait for the store.
+                // Skip ticks while earlier events are still queued because the store is unreadable.
                 _ = tick.tick(), if self.events.is_empty() => {
                     self.events.extend(self.failing.then_some(TrackerEvent::Resync));
                     self.events.push_back(self.tick());
@@ -160,7 +160,7 @@ impl TrackerWorker {
             let snapshot = self.store.snapshot()?;
             states.iter().map(|state| Counters::read(&*snapshot, Counter::State(*state))).sum()
         };
-        // If the counts cannot be read, nothing is checked or listed until the next tick.
+        // On a read error, use 0, which postpones verifying pins against the IPFS daemon until the next tick.
         TrackerEvent::Tick {
             pinned: count(&[TrackedState::Pinned]).unwrap_or(0),
             waiting: count(&[TrackedState::PinQueued, TrackedState::PinQueuedPriority]).unwrap_or(0),
@@ -219,18 +219,17 @@ impl TrackerWorker {
     }
 }
 
-/// The running requests to the IPFS daemon, and their results on the way to the writer.
+/// The running IPFS requests, and the results that are yet to be committed to the store.
 struct Jobs {
     ipfs: Arc<dyn IpfsConnector>,
     port: Arc<dyn TrackerPort>,
     in_flight: InFlight,
     informers: Informers,
-    /// Each request is found by its pin, and by the revision of the pin's row when the request started.
+    /// The running requests, keyed by pin and by the revision of the pin's row when the request started.
     running: JoinMap<(PinKey, u64), JobResult>,
-    /// Transitions for the writer. The machine limits their number.
+    /// State transitions not yet sent to the store's writer. The state machine bounds their number.
     outbox: VecDeque<TrackerInput>,
-    /// Pins whose transitions are on the way to the writer. The value is the revision of the request that led to the
-    /// transition.
+    /// Pins whose request has finished but whose new state is not committed yet, each with the request's revision.
     settling: HashMap<PinKey, u64>,
 }
 
@@ -250,7 +249,7 @@ impl Jobs {
 
     fn start(&mut self, job: Job, view: &dyn Snapshot) {
         let pin = read::pin(view, &job.key).map(|found| found.map(|(pin, _)| pin));
-        // A pin counts as running only once the daemon begins to make it; `perform` notes that.
+        // Only unpins are marked in flight here. `perform` marks a pin once the IPFS daemon starts on it.
         if job.action == Action::Unpin {
             self.in_flight.start(job.key.clone(), running(&job));
         }
@@ -320,13 +319,13 @@ fn traced(job: &Job) -> Context {
     Context::new().with_span(span)
 }
 
-/// Returns what the status of a pin shows about a request that begins now.
+/// Builds the `InFlightPin` entry for a job that is starting now.
 fn running(job: &Job) -> InFlightPin {
     let progress = PinProgress::default();
     InFlightPin { action: job.action, revision: job.revision, since: now(), progress, is_pinned: false }
 }
 
-/// Returns what the status of a pin shows when the daemon has just made the pin.
+/// Builds the `InFlightPin` entry for a pin that the IPFS daemon has just completed.
 fn pinned(revision: u64) -> InFlightPin {
     let progress = PinProgress::default();
     InFlightPin { action: Action::Pin, revision, since: now(), progress, is_pinned: true }
@@ -362,7 +361,7 @@ async fn perform(
     let cid = job.key.cid();
     let result = match (job.action, pin) {
         (Action::Unpin, _) => ipfs.unpin(cid).await.map(|()| JobResult::Done { size: 0 }),
-        // The pin was removed while its job was being started; a signal about that is on its way.
+        // The pin was removed while this job was starting. The tracker is notified of the removal separately.
         (_, None) => Ok(JobResult::Cancelled),
         (Action::Check, Some(pin)) => ipfs.pin_status(cid, pin.depth).await.map(|status| {
             if status.satisfies(pin.depth) { JobResult::Done { size: 0 } } else { JobResult::Missing }

@@ -1,4 +1,4 @@
-//! Notices members that do not trust this peer: what is pinned here would never reach them.
+//! Detects members that do not trust this peer, and would therefore ignore pins submitted through it.
 
 use crate::MetricsBoard;
 use cluster_core::{
@@ -23,11 +23,11 @@ pub struct TrustWatch {
     pub local: PeerId,
     /// Whom this peer trusts.
     pub trust: Arc<TrustSet>,
-    /// Tells who the members are.
+    /// Provides the list of cluster members.
     pub metrics: MetricsBoard,
     /// Makes the calls to the members.
     pub rpc: Arc<dyn Rpc>,
-    /// Time between two looks for new members.
+    /// Interval between checks for new members.
     pub interval: Duration,
 }
 
@@ -75,20 +75,20 @@ impl TrustWatch {
     async fn probe(&self, peer: PeerId) -> Answer {
         match self.rpc.peer(peer).status(PinKey::from_cid(&nothing())).await {
             Err(CallError::Refused { .. }) => Answer::Refuses,
-            // If the method failed, the member had allowed the call.
+            // `Failed` means that the method ran, so the call passed the member's trust check.
             Ok(_) | Err(CallError::Failed { .. }) => Answer::Trusts,
             Err(_) => Answer::None,
         }
     }
 }
 
-/// Returns the CID whose status a probe asks for: that of empty content, which nobody pins.
+/// Returns the CID of empty content, used as a dummy argument for the probe's status call.
 fn nothing() -> Cid {
     const RAW: u64 = 0x55;
     Cid::new_v1(RAW, *Cid::default().hash())
 }
 
-/// What is known about the members. `answered` also holds those that were given up after [`ATTEMPTS`] probes.
+/// The probe state of each member. `answered` also includes members that failed to answer [`ATTEMPTS`] probes.
 #[derive(Debug, Default)]
 struct Probes {
     answered: BTreeSet<PeerId>,

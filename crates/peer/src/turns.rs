@@ -9,13 +9,13 @@ use cluster_core::{
 };
 use std::{collections::HashSet, time::Duration};
 
-/// How long to wait for each peer that is closer to the CID.
+/// How long each peer that is closer to a CID is given to repin or unpin it, before this peer steps in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TurnDelay {
     /// For a peer that runs ipfs-cluster-rs. It acts as soon as it is its turn.
     pub(crate) ours: Duration,
-    /// For any other peer. It acts only at its next regular check, so it gets more time. This also applies to a peer
-    /// that is not connected, because nobody knows what it runs.
+    /// The longer delay for Go peers, which act only at their next periodic check. Also used for disconnected peers,
+    /// whose implementation is unknown.
     pub(crate) other: Duration,
 }
 
@@ -37,7 +37,7 @@ impl Turns {
         turns
     }
 
-    /// Finds out when it is the turn of `local` among the members that it trusts now.
+    /// Computes the turn order of `local` and the members that it currently trusts.
     pub(crate) fn of(
         local: &PeerId,
         consensus: &dyn Consensus,
@@ -75,7 +75,7 @@ mod tests {
     fn the_closest_acts_at_once_and_each_other_waits_for_those_that_are_closer() {
         let delay = TurnDelay { ours: Duration::from_secs(1), other: Duration::from_secs(330) };
         let peers: Vec<PeerId> = (0..6).map(|_| PeerId::random()).collect();
-        // Half of them are Go peers.
+        // The first three peers run ipfs-cluster-rs; the rest are Go peers.
         let ours: HashSet<PeerId> = peers[..3].iter().copied().collect();
         let cid: Cid = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy".parse().unwrap();
         let mut waits: Vec<(Duration, PeerId)> = peers

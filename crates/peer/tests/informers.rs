@@ -49,7 +49,7 @@ impl Broadcast for Recorder {
     }
 }
 
-/// A daemon that reports its space, fails, or does not answer (`None`); and reports when it was queried.
+/// A fake IPFS daemon that records when it is queried. It replies with `answer`, or hangs if that is `None`.
 struct Daemon {
     answer: Mutex<Option<Result<RepoStat, IpfsError>>>,
     queries: UnboundedSender<Instant>,
@@ -149,7 +149,7 @@ fn only_ping() -> InformersConfig {
     InformersConfig { peername: "me".to_owned(), ping_interval: PING_INTERVAL, disk, tags, pinqueue }
 }
 
-/// A running worker with everything around it.
+/// A running `InformersWorker` and its fake dependencies.
 struct Running {
     informers: Informers,
     board: MetricsBoard,
@@ -220,7 +220,7 @@ impl Running {
         times
     }
 
-    /// Returns when the daemon was queried the next `n` times, in milliseconds since the start.
+    /// Waits for the next `n` queries to the daemon, and returns their times in milliseconds since the start.
     async fn query_times(&mut self, n: usize) -> Vec<u128> {
         let mut times = Vec::new();
         for _ in 0..n {
@@ -229,7 +229,7 @@ impl Running {
         times
     }
 
-    /// Lets the worker do what is due.
+    /// Yields so that the worker can run its pending work.
     async fn settle(&self) {
         for _ in 0..20 {
             tokio::task::yield_now().await;
@@ -282,7 +282,7 @@ async fn space_is_broadcast_twice_per_ttl_and_retried_twice_as_often() {
     assert_eq!(r.query_times(3).await, [30_000, 37_500, 45_000]);
     r.daemon.becomes(Some(Ok(space(7))));
     assert_eq!(r.query_times(2).await, [52_500, 67_500]);
-    // A full repository is no failure, but there is nothing to broadcast.
+    // A full repository yields no metric, but is not an error, so the normal query interval applies.
     r.daemon.becomes(Some(Ok(space(0))));
     assert_eq!(r.query_times(2).await, [82_500, 97_500]);
     r.daemon.becomes(Some(Ok(space(8))));
@@ -360,7 +360,7 @@ async fn a_new_listener_gets_all_metrics_and_many_listeners_share_a_burst() {
     r.informers.on_peer(PeerEvent::Connected(PeerId::random()));
     r.settle().await;
     assert_eq!(r.published.try_recv(), Err(TryRecvError::Empty));
-    // For the first listener, everything is broadcast at once.
+    // The first subscriber triggers an immediate broadcast of all metrics.
     r.informers.on_peer(PeerEvent::ListensToMetrics(PeerId::random()));
     let mut names = Vec::new();
     for _ in 0..3 {
@@ -370,13 +370,13 @@ async fn a_new_listener_gets_all_metrics_and_many_listeners_share_a_burst() {
     }
     names.sort();
     assert_eq!(names, ["freespace", PING, "tag:group"]);
-    // The next thousand listeners share one burst.
+    // A thousand more subscribers trigger only one more broadcast.
     for _ in 0..1000 {
         r.informers.on_peer(PeerEvent::ListensToMetrics(PeerId::random()));
         r.settle().await;
     }
     assert_eq!(r.times(PING, 2).await, [2_100, 17_100]);
-    // What was broadcast in a burst is not broadcast again before its next interval.
+    // An on-demand broadcast restarts the metric's regular interval.
     r.informers.publish_all_now();
     assert_eq!(r.times(PING, 2).await, [17_100, 32_100]);
 }
@@ -405,7 +405,7 @@ async fn nothing_is_broadcast_after_the_stop() {
     r.next(PING).await;
     r.tasks.stopping().cancel();
     r.informers.publish_all_now();
-    // The worker is gone, and with it the sender.
+    // The channel closes because the worker, which owned the sender, was dropped.
     assert!(r.published.recv().await.is_none());
 }
 
@@ -436,7 +436,7 @@ async fn silent_peers_are_reported_once_and_this_one_is_never_among_them() {
     let alert = silent.recv().await.unwrap();
     assert_eq!((alert.metric.name.as_str(), alert.metric.peer), (PING, a));
     assert_eq!(began.elapsed(), Duration::from_secs(15));
-    // All three are listed as alerts, but only one silent peer is reported.
+    // All three expired metrics raise alerts, but only another peer's expired ping is sent on the channel.
     assert_eq!(board.alerts().len(), 3);
     advance(Duration::from_secs(60)).await;
     board.on_metric(expired(PING, b));
@@ -457,7 +457,7 @@ async fn alerts_continue_even_if_nobody_handles_them() {
         }
         let tasks = Tasks::new();
         tasks.repeat("monitor", Duration::from_secs(15), worker);
-        // Paused time goes on by itself when the worker has nothing else to do.
+        // Tokio auto-advances the paused clock once the worker is idle.
         tokio::time::sleep(Duration::from_secs(16)).await;
         board.on_metric(expired(PING, PeerId::random()));
         tokio::time::sleep(Duration::from_secs(15)).await;

@@ -1,4 +1,4 @@
-//! The tracker's worker with the writer's real thread, over a store that cannot always be read.
+//! Tests the tracker's worker with the real writer thread and a store with injected read failures.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
@@ -156,7 +156,7 @@ impl Datastore for Flaky {
     }
 }
 
-/// A daemon that pins when it is allowed to, and does nothing else.
+/// A fake IPFS daemon that only supports pinning. Each pin waits for a permit from the semaphore.
 struct Gate(Arc<Semaphore>);
 
 impl IpfsConnector for Gate {
@@ -286,7 +286,7 @@ async fn requests_that_end_while_the_store_cannot_be_read_are_not_forgotten() {
         switch.set(kind);
         gate.add_permits(3);
         until("the three end", || gate.available_permits() == 0).await;
-        // Wait for more than one refusal, so that the worker has started its next try.
+        // Wait for at least two more failed reads, which proves that the worker has retried.
         let refused = switch.refused();
         until("the worker tries again", || switch.refused() > refused + 1).await;
         switch.set(Trouble::None);

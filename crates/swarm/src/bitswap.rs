@@ -1,10 +1,10 @@
 //! The exchange of blocks (reference/wire-protocol.md#bitswap).
 //!
 //! A *want* is a request for a block. Two state machines, each behind its own lock, decide what to send: [`want_list`]
-//! the wants of this peer, and [`ledger`] the answers to the wants of other peers. Three kinds of tasks do the rest.
-//! Each inbound stream has a reader. Each connected peer has a writer of wants and a writer of answers, with one stream
-//! each that stays open. A writer takes what is queued only when it can write. So wants that arise together share a
-//! message, and no messages pile up for a peer that does not read.
+//! tracks this peer's wants, and [`ledger`] tracks the wants of other peers. Tasks do the I/O: one reader per inbound
+//! stream, and two writers per connected peer (for wants and for answers), each with a long-lived stream. A writer
+//! dequeues entries only when it is ready to write. This batches concurrent wants into one message, and keeps messages
+//! from piling up for a stalled peer.
 
 mod answer_writer;
 mod answers;

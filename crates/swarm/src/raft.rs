@@ -39,11 +39,11 @@ use cluster_core::ports::raft::{MAX_RAFT_MESSAGE, RaftLane};
 use libp2p::StreamProtocol;
 use std::time::Duration;
 
-/// Limit on the unanswered requests in one lane from one peer to another. At the limit, the sender sends no further
-/// request, and the other peer reads none.
+/// Maximum number of unanswered requests on one stream. At the limit, the client stops sending requests and the server
+/// stops reading them.
 const MAX_IN_FLIGHT: usize = 1024;
 
-/// As [`MAX_IN_FLIGHT`], but a limit on the bytes of these requests.
+/// Like [`MAX_IN_FLIGHT`], but limits the total size of the unanswered requests.
 const MAX_IN_FLIGHT_BYTES: usize = 16 * 1024 * 1024;
 
 /// As [`MAX_IN_FLIGHT_BYTES`], but for the snapshot lane: one message of the largest size. The limit is low so that
@@ -58,7 +58,7 @@ fn max_in_flight_bytes(lane: RaftLane) -> usize {
     }
 }
 
-/// How long the other side may read nothing while we are writing. After that, the stream is closed.
+/// A stream is closed if a write makes no progress for this long.
 const STALL_LIMIT: Duration = Duration::from_secs(30);
 
 /// How long a frame may take from its header to its last byte. After that, the stream is closed.

@@ -22,13 +22,13 @@ use libp2p::StreamProtocol;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio_util::sync::CancellationToken;
 
-/// Limit on the calls that wait until this peer can answer. Further calls are dropped: their streams close.
+/// Maximum number of inbound RPCs queued before `Swarm::serve` is called. Further calls are dropped.
 const MAX_EARLY: usize = 64;
 
 /// Tells whether a peer is trusted.
 pub type Trusted = Arc<dyn Fn(&PeerId) -> bool + Send + Sync>;
 
-/// What the swarm needs from the rest of the peer.
+/// The callbacks and peer lists needed to start a `Swarm`.
 pub struct SwarmParts {
     /// Gets events about peers, and the heads and metrics that others broadcast.
     pub listener: Arc<dyn SwarmListener>,
@@ -38,7 +38,7 @@ pub struct SwarmParts {
     pub trusted: Trusted,
     /// Peers whose connections are refused from the start, because they were removed from the cluster earlier.
     pub forgotten: Vec<PeerId>,
-    /// Peers whose connections stay open when others are closed because there are too many.
+    /// Peers that are exempt from connection trimming.
     pub protected: Vec<PeerId>,
 }
 
@@ -53,7 +53,7 @@ pub struct Swarm {
     tasks: Tasks,
 }
 
-/// Raft's requests, in both directions.
+/// The client and the server for Raft requests.
 #[derive(Clone)]
 struct Raft {
     client: Arc<RaftClient>,
@@ -142,7 +142,7 @@ impl Swarm {
         self.raft.client.clone()
     }
 
-    /// Starts to answer Raft's requests of other members. Until then, this peer does not offer Raft's protocols.
+    /// Starts serving Raft requests from other members. Until then, this peer does not advertise the Raft protocols.
     pub fn serve_raft(&self, answers: Arc<dyn RaftAnswers>) {
         self.raft.server.serve(answers);
     }
@@ -152,8 +152,7 @@ impl Swarm {
         self.host.counters().dropped_publishes.get()
     }
 
-    /// Returns what this peer has refused or dropped since it started, and how much of each. The names are texts for
-    /// the log.
+    /// Returns the counters of refused or dropped traffic since startup, each with a label for logging.
     pub fn drops(&self) -> Vec<(&'static str, u64)> {
         let (host, blocks) = (self.host.counters(), self.bitswap.counters());
         let calls = self.calls.server.get().map_or(0, |server| server.dropped_calls());
@@ -186,7 +185,7 @@ impl Swarm {
         self.host.mark_ready();
     }
 
-    /// Waits until `stop` is cancelled, or until a task that the swarm cannot work without has ended.
+    /// Waits until `stop` is cancelled or one of the swarm's essential tasks exits.
     pub fn ended(&self, stop: CancellationToken) -> impl Future<Output = ()> + Send + use<> {
         let tasks = self.tasks.clone();
         async move {

@@ -18,14 +18,14 @@ use std::{
 /// Once this many rows are in memory, they are sorted and written to a file, as a run. A row takes about 400 bytes.
 const RUN: usize = 50_000;
 
-/// Rows of a page.
+/// Maximum number of rows per page.
 const PAGE: usize = 1024;
 
 const VERSION: u8 = 1;
 
 type Entry = (PinKey, Vec<u8>);
 
-/// The statuses of one peer while they are sorted. Disk work runs on threads that may block.
+/// An external sorter for one peer's statuses. File I/O runs on the blocking thread pool.
 pub(super) struct Spill {
     scratch: PathBuf,
     rows: Vec<Entry>,

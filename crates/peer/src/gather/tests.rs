@@ -58,12 +58,12 @@ async fn members_are_merged_by_cid_in_key_order() {
 async fn unordered_answers_are_sorted_whatever_their_number() {
     let [a, b] = [PeerId::random(), PeerId::random()];
     let count = 120_000u32;
-    // An order that jumps about: 7 and the count have no common factor.
+    // Shuffle the keys: 7 is coprime to `count`, so each key appears exactly once.
     let jumping: Vec<_> = (0..count)
         .map(|n| status(a, (u64::from(n) * 7 % u64::from(count)) as u32, TrackerStatus::Pinned))
         .collect();
     let mut pages: Vec<_> = jumping.chunks(1000).map(|page| Ok(page.to_vec())).collect();
-    // One is sent twice; the later one counts.
+    // Send a second status for pin 17, which must replace the first.
     pages.push(Ok(vec![status(a, 17, TrackerStatus::PinError)]));
     let sources =
         vec![source(a, false, pages), source(b, true, vec![Ok(vec![status(b, 3, TrackerStatus::Remote)])])];
@@ -97,7 +97,7 @@ async fn a_failed_member_is_an_error_from_then_on_and_a_refusing_one_is_left_out
     assert_eq!(of(0, d), Some((TrackerStatus::ClusterError, "no")));
     assert_eq!(of(2, d), Some((TrackerStatus::Pinned, "why")));
     assert!((0..3).all(|index| of(index, c).is_none() && of(index, a).is_some()));
-    // If no member is read to its end, the result is an error: nobody knows what is missing.
+    // If no member sends a complete reply, CIDs may be missing, so the merge must fail.
     let scratch = tempfile::tempdir().unwrap();
     let refuses = || Err(CallError::Refused { method: "PinTracker.StatusAll" });
     let sources = vec![source(a, true, vec![one(a, 1), failed()]), source(c, true, vec![refuses()])];

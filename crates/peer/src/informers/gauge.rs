@@ -14,19 +14,19 @@ use cluster_core::{
 };
 use std::{collections::BTreeMap, time::Duration};
 
-/// Least time between two measurements, whatever is configured.
+/// Lower bound on the interval between measurements, regardless of the configuration.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
 
-/// Settings for the metric of the space in the IPFS daemon's repository.
+/// Settings for the disk metric: free or used space in the IPFS repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DiskInformer {
-    /// How long a value is good for.
+    /// How long a broadcast value stays valid.
     pub metric_ttl: Duration,
     /// Whether the free or the used space is broadcast.
     pub metric: DiskMetric,
 }
 
-/// Which number about the repository's space is broadcast.
+/// Whether the disk metric reports free or used space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskMetric {
     /// Bytes left, the more the better.
@@ -35,10 +35,11 @@ pub enum DiskMetric {
     RepoSize,
 }
 
-/// Settings for the tags: names and values by which pins are placed. Each tag is broadcast as the metric `tag:<name>`.
+/// Settings for this peer's tags, the key-value labels used to allocate pins. Each tag is broadcast as the metric
+/// `tag:<name>`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TagsInformer {
-    /// How long a value is good for.
+    /// How long a broadcast value stays valid.
     pub metric_ttl: Duration,
     /// The tags.
     pub tags: BTreeMap<String, String>,
@@ -47,7 +48,7 @@ pub struct TagsInformer {
 /// Settings for the metric `pinqueue`: the number of pins that wait to be pinned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinqueueInformer {
-    /// How long a value is good for.
+    /// How long a broadcast value stays valid.
     pub metric_ttl: Duration,
     /// The number of waiting pins is divided by this before allocation compares peers, so that small differences do not
     /// count. With 0, it is not divided.
@@ -62,7 +63,7 @@ pub(super) enum Gauge<'a> {
     Pinqueue(&'a PinqueueInformer),
 }
 
-/// A measured value and how much it weighs in allocation.
+/// A measured value, and the weight by which the allocator ranks this peer.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Reading {
     pub(super) name: String,
@@ -90,7 +91,7 @@ impl Gauge<'_> {
         (self.ttl() / 4).max(SHORTEST_PAUSE)
     }
 
-    /// Measures the metric now. Returns nothing for the free space of a full repository.
+    /// Takes a measurement. The free-space metric yields no reading when the IPFS repository is full.
     ///
     /// # Errors
     /// When the daemon or the store does not answer.
@@ -112,8 +113,8 @@ impl Gauge<'_> {
 }
 
 impl DiskMetric {
-    /// Returns `None` for the free space of a full repository. Peers that allocate by free space then give this one no
-    /// pins.
+    /// Converts repository statistics to a reading. `FreeSpace` yields `None` when the repository is full, so that
+    /// allocation by free space skips this peer.
     fn reading(self, RepoStat { repo_size, storage_max }: RepoStat) -> Option<Reading> {
         let (name, bytes) = match self {
             Self::FreeSpace => ("freespace", storage_max.checked_sub(repo_size).filter(|free| *free > 0)?),

@@ -1,4 +1,4 @@
-//! The parts that the informers work with.
+//! The dependencies of the informers, which measure and broadcast this peer's metrics.
 
 use crate::{IpfsWatch, MetricsBoard};
 use cluster_core::{
@@ -7,7 +7,7 @@ use cluster_core::{
 };
 use std::sync::Arc;
 
-/// What the informers work with.
+/// The components needed to measure and broadcast this peer's metrics.
 pub struct InformersParts {
     /// Keeps this peer's own metrics, next to those of others.
     pub board: MetricsBoard,
@@ -19,6 +19,6 @@ pub struct InformersParts {
     pub watch: IpfsWatch,
     /// The store, for the number of queued pins.
     pub store: Arc<dyn Datastore>,
-    /// Requests in progress: their pins no longer count as queued.
+    /// The running IPFS requests. Their pins are subtracted from the number of queued pins.
     pub in_flight: InFlight,
 }

@@ -1,4 +1,4 @@
-//! In which order the addresses of another IPFS daemon are tried.
+//! Sorts the addresses of another IPFS daemon by how likely they are to be reachable.
 
 use multiaddr::{Multiaddr, Protocol};
 use std::{

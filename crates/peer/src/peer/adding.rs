@@ -1,5 +1,5 @@
-//! Adding content: this peer turns files into blocks and sends these, while it still reads the files, to the peers that
-//! will hold the pin (reference/behaviour.md#adding-content).
+//! Adding content: splits uploaded files into blocks as they arrive, and streams the blocks to the peers that will hold
+//! the pin (reference/behaviour.md#adding-content).
 
 mod car_upload;
 mod delivery;
@@ -23,8 +23,8 @@ use import_options::ImportOptions;
 use tokio::sync::mpsc;
 use upload::Upload;
 
-/// How many reports of progress and added entries may wait for the client. While this many wait, nothing more is read
-/// from the client.
+/// Number of reports (progress updates and added entries) buffered for the client. The upload pauses while the buffer
+/// is full.
 const REPORTS: usize = 256;
 
 impl AddApi for Peer {
@@ -42,10 +42,10 @@ impl AddApi for Peer {
         let options = ImportOptions::new(&wish.import)?;
         let (reports, receiver) = mpsc::channel(REPORTS);
         let upload = Upload::new(self.clone(), wish, reports.clone());
-        // The upload runs only while the client reads the reports, and is dropped with them.
+        // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
             if let Err(error) = upload.run(options, pieces).await {
-                // Nobody reads the error if the client is gone.
+                // Sending fails only if the client has disconnected.
                 let _ = reports.send(Err(error)).await;
             }
         };

@@ -1,4 +1,4 @@
-//! Anti-entropy: finding and sending what Go peers lack after they came back.
+//! Anti-entropy: detects and repairs differences in a Go peer's pinset after it reconnects.
 //!
 //! A Go peer can end up with a wrong pinset in two ways. If it was killed during its first walk through the DAG, it
 //! believes that the part it has is complete, and never fetches the rest (reference/wire-protocol.md#receiving). If it
@@ -30,14 +30,13 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-/// Limit on the pins that are published again at a time because a peer lacks them. The same limit applies to removed
-/// pins that a peer still has.
+/// Maximum number of missing pins republished for a Go peer at a time. Also limits the number of missed removals.
 const MAX_REPUBLISHED: usize = 20_000;
 
-/// Limit on the peers that wait to be compared.
+/// Maximum number of peers queued for a pinset comparison.
 const MAX_PEERS: usize = 256;
 
-/// A peer's pins are first compared with the pinset this many rebroadcast intervals after the peer connects.
+/// Delay between a peer connecting and its first pinset comparison, in rebroadcast intervals.
 const FIRST: u32 = 2;
 
 /// How many rebroadcast intervals a peer gets to catch up. Three are enough, because every peer announces the heads
@@ -49,22 +48,22 @@ const SETTLE: u32 = 3;
 struct Difference {
     /// Number of pins that the peer lacks, or has in an older version.
     lacks: usize,
-    /// The keys of these pins, but at most [`MAX_REPUBLISHED`].
+    /// The keys of the pins counted in `lacks`, capped at [`MAX_REPUBLISHED`].
     lacking: Vec<PinKey>,
     /// Pins that the peer has but the pinset does not, at most [`MAX_REPUBLISHED`].
     kept: BTreeSet<PinKey>,
 }
 
 impl Difference {
-    /// Counts the differences. Removed pins count only if the peer had them at the last comparison as well: a removal
-    /// may still be on its way.
+    /// Counts the differences. An extra pin (`kept`) is ignored if the previous comparison, `before`, did not show it,
+    /// because its removal may still be propagating.
     fn lasting(&self, before: Option<&Self>) -> usize {
         let kept = before.map_or(self.kept.len(), |before| self.kept.intersection(&before.kept).count());
         self.lacks + kept
     }
 }
 
-/// How far a peer that came back has caught up.
+/// The catch-up progress of a reconnected peer.
 #[derive(Default)]
 struct Progress {
     /// The differences at the last comparison.
@@ -73,10 +72,10 @@ struct Progress {
     republished: bool,
 }
 
-/// What to do about a peer.
+/// The action to take after comparing a Go peer's pins with the local pinset.
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
-    /// Nothing: at the second comparison or later, the peer has the right pins.
+    /// Stop: the pinsets match, and this was not the first comparison.
     Same,
     /// Compare again later: this was the first comparison, or the peer is catching up.
     Wait,
@@ -102,12 +101,12 @@ impl Step {
 }
 
 impl Peer {
-    /// Whenever a Go peer connects, compares its pins with the pinset, and sends it what it lacks.
+    /// Compares the pins of each Go peer that connects with the local pinset, and republishes the changes it missed.
     ///
-    /// The first comparison comes after two `interval`s, in which heads are announced again. At least one more follows,
-    /// because a walk through the DAG takes time. The peer is compared again as long as it catches up. If it stops
-    /// before it has everything, or keeps removed pins, a new delta publishes these pins again. If that does not help
-    /// either, a log line tells the operator what to do.
+    /// `interval` is the rebroadcast interval of the DAG heads. The first comparison runs after two intervals, and at
+    /// least one more follows, because syncing the DAG takes time. Comparisons continue while the Go peer makes
+    /// progress. If it stalls with pins missing or not removed, those pins are republished in a new delta. If that
+    /// fails too, a log message tells the operator what to do.
     ///
     /// Of the peers that run ipfs-cluster-rs, only the one with the lowest ID does this.
     pub async fn anti_entropy(self, mut arrivals: mpsc::Receiver<PeerId>, interval: Duration) {
@@ -164,8 +163,8 @@ impl Peer {
                 None
             }
             Step::Wait => {
-                // If the first comparison shows differences, compare again soon, to learn whether the peer is fetching
-                // what it lacks.
+                // If the first comparison shows differences, recheck soon to see whether the peer is catching up by
+                // itself.
                 let soon = progress.before.is_none() && seen.lasting(None) > 0;
                 Some((Progress { before: Some(seen), republished: false }, if soon { 1 } else { SETTLE }))
             }
@@ -180,8 +179,8 @@ impl Peer {
             Step::Republish => {
                 let pins = seen.lacking.iter().chain(&seen.kept).cloned().collect();
                 let republished = match parts.consensus.republish(pins).await {
-                    // Nothing was published: this peer does not know the pins that the Go peer has in addition. So they
-                    // are not removed pins, but new ones that have not arrived here yet.
+                    // Nothing was republished, so we have no record of the Go peer's extra pins. They are not missed
+                    // removals, but new pins that have yet to reach us.
                     Ok(0) if lacks == 0 => return None,
                     Ok(sent) => {
                         tracing::warn!(
@@ -213,7 +212,7 @@ impl Peer {
 
     /// Compares the pins that a peer lists with the pinset, except for pins younger than `interval`.
     async fn difference(&self, peer: PeerId, interval: Duration) -> Result<Difference, ApiError> {
-        // If the peer's list breaks off, the rest would look like pins that it lacks. So note the error and return it.
+        // Capture any stream error and return it. Otherwise a truncated listing would look like missing pins.
         let broken = Arc::new(OnceLock::new());
         let note = broken.clone();
         let statuses = self.calls(peer).status_all(StatusFilter::ALL).inspect(move |page| {
@@ -251,7 +250,8 @@ impl Peer {
 struct TheirPins {
     pages: BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>,
     ahead: VecDeque<GlobalPinStatus>,
-    /// Pins that the peer lists, but for which [`TheirPins::has`] was not called; at most [`MAX_REPUBLISHED`].
+    /// The remote peer's extra pins: listed by it, but never looked up with [`TheirPins::has`]. Capped at
+    /// [`MAX_REPUBLISHED`].
     others: BTreeSet<PinKey>,
 }
 
@@ -274,7 +274,7 @@ impl TheirPins {
         Ok(false)
     }
 
-    /// Returns the pins that the peer lists, but for which [`TheirPins::has`] was not called; at most
+    /// Returns the remote peer's extra pins: listed by it, but never looked up with [`TheirPins::has`]. Capped at
     /// [`MAX_REPUBLISHED`].
     async fn others(mut self) -> Result<BTreeSet<PinKey>, ApiError> {
         while let Some(status) = self.next().await? {
@@ -319,15 +319,16 @@ mod tests {
     fn pins_are_published_again_once_for_a_peer_that_stops_catching_up() {
         let new = Progress::default();
         let after = |lacks, progress: &Progress| Step::after(&seen(lacks, &[]), progress);
-        // The peer may not have begun its walk.
+        // One matching comparison is not enough: the peer may not have started syncing the DAG.
         assert_eq!(after(0, &new), Step::Wait);
         assert_eq!(after(0, &before(0, &[], false)), Step::Same);
-        // The peer may be in the middle of a walk.
+        // The peer may still be syncing the DAG.
         assert_eq!(after(9, &new), Step::Wait);
         assert_eq!(after(8, &before(9, &[], false)), Step::Wait);
         assert_eq!(after(8, &before(8, &[], false)), Step::Republish);
         assert_eq!(after(9, &before(8, &[], false)), Step::Republish);
-        // One delta can only link to so many heads: the peer catches up in part, and more deltas follow.
+        // A delta links to a limited number of heads, so one republish may fix only some pins. Give up only if it fixes
+        // none.
         assert_eq!(after(3, &before(8, &[], true)), Step::Wait);
         assert_eq!(after(3, &before(3, &[], true)), Step::GiveUp);
         assert_eq!(after(0, &before(3, &[], true)), Step::Same);

@@ -1,4 +1,4 @@
-//! The use cases that Go IPFS Cluster does not have: search, pages, totals and the stream of changes.
+//! Extensions over Go IPFS Cluster: search, pagination, totals and the pinset change stream.
 
 use super::{Peer, totals::count};
 use cluster_core::{

@@ -1,4 +1,4 @@
-//! Answers the calls of other peers, and those of this peer itself when it calls every member.
+//! Handles RPCs from other peers. The same handlers serve the local part of a call to all members.
 
 use super::Peer;
 use cluster_core::{

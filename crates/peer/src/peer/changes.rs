@@ -1,4 +1,4 @@
-//! The stream of changes of the pins: those that the store still has, and those to come.
+//! The pinset change stream: replays the stored history, then follows new changes.
 
 use super::Peer;
 use cluster_core::{
@@ -24,15 +24,14 @@ const CHANGES: usize = 4096;
 /// Limit on the batches in a page, however few changes they have.
 const BATCHES_A_PAGE: usize = 64;
 
-/// If there are no changes for this long, an empty page is sent. It tells the reader its position, and that it is still
-/// connected.
+/// Idle time after which an empty page is sent as a keep-alive. The page carries the client's current position.
 const QUIET: Duration = Duration::from_secs(15);
 
-/// How long to wait for more changes after the first one, so that one read serves them all.
+/// Delay after a change notification, so that a burst of changes is fetched in one read.
 const GATHER: Duration = Duration::from_millis(10);
 
 impl Peer {
-    /// Streams the changes that the store still has and, with `follow`, those to come.
+    /// Streams the stored history of pinset changes and, if `follow` is set, new changes as they happen.
     pub(super) async fn changes(
         &self,
         start: EventStart,
@@ -57,7 +56,7 @@ impl Peer {
     }
 }
 
-/// A client that reads the stream of changes, and how far it has come.
+/// One client's cursor into the change stream.
 struct Reader {
     peer: Peer,
     position: EventPosition,
@@ -120,7 +119,7 @@ fn changes_behind(
     Ok(changes)
 }
 
-/// Which changes a store keeps.
+/// The range of change history that the store still retains.
 #[derive(Clone, Copy)]
 struct Kept {
     history: u32,
@@ -139,7 +138,7 @@ impl Kept {
 }
 
 fn check_kept(kept: Kept, position: EventPosition) -> Result<(), ApiError> {
-    // A reader inside the last deleted batch may have missed the rest of it, so its position no longer counts as kept.
+    // Reject a position in the middle of the last trimmed batch: the remaining changes of that batch are gone.
     let is_kept = position >= kept.oldest() || kept.trimmed == 0;
     if position.history == kept.history && is_kept {
         Ok(())

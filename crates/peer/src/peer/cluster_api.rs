@@ -1,4 +1,4 @@
-//! The use cases around pins.
+//! The cluster API's pin operations.
 
 use super::Peer;
 use crate::{
@@ -19,9 +19,9 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all};
 
-/// Rows of a page that is streamed.
+/// Maximum number of rows per streamed page.
 const PAGE: usize = 1024;
-/// Rows of the first page. It is small, so that the first byte comes at once.
+/// Number of rows in the first page, kept small to reduce the time to first byte.
 const FIRST_PAGE: usize = 32;
 
 /// A call to members about one CID.
@@ -32,7 +32,7 @@ pub(super) enum PinCall {
 }
 
 impl Peer {
-    /// Calls the members that should hold a CID. The status of every other member is `remote`, without a call
+    /// Sends `call` to the members allocated to the pin. Other members are reported as `remote` without being contacted
     /// (reference/rest-api.md#endpoints).
     pub(super) async fn call_members(&self, key: PinKey, call: PinCall) -> Result<GlobalPinStatus, ApiError> {
         let Some((pin, _)) = self.pin_of(key.clone()).await? else {
@@ -73,8 +73,8 @@ impl Peer {
         PinStatusOnPeer { status: TrackerStatus::Remote, ..self.template(peer) }
     }
 
-    /// Makes the answer for a CID that is not in the pinset. Other members count as unpinned without a call. This peer
-    /// looks up its own status, because it may still be unpinning the CID.
+    /// Builds the status of a CID that is not in the pinset. Other members are reported as unpinned without being
+    /// contacted. The local status is looked up, because this peer may still be unpinning the CID.
     async fn unpinned_everywhere(&self, key: &PinKey) -> Result<GlobalPinStatus, ApiError> {
         let local = self.local_status(key).await?;
         let others = self.peers_to_call().into_iter().filter(|peer| *peer != self.config().id);
@@ -194,8 +194,8 @@ impl ClusterApi for Peer {
             match scope {
                 Scope::Local => self.local_recover(&key).await?.map(alone).ok_or(ApiError::NotPinned),
                 Scope::Cluster => {
-                    // If the CID is no longer in the pinset, no member is called about it. But this peer may still have
-                    // to unpin it, so retry that here.
+                    // `call_members` contacts nobody about a CID that has left the pinset, but a failed local unpin may
+                    // still need retrying.
                     if self.pin_of(key.clone()).await?.is_none() {
                         self.local_recover(&key).await?;
                     }

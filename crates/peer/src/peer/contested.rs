@@ -1,10 +1,8 @@
-//! Finds pins that Go peers have wrong because the pins were added and removed within moments, and publishes them
-//! again.
+//! Repairs pins that Go peers merged incorrectly because they were added and removed in quick succession.
 //!
-//! If a Go peer merges the addition and the removal of a pin at the same time, it may end up with or without the pin,
-//! because each merge reads the old state first and writes later. This can happen at any time, not only after a
-//! restart. So this peer notes the pins for which it may have happened. Once nobody has changed such a pin for a while,
-//! this peer asks the Go peers about it.
+//! A Go peer's merge is a non-atomic read-modify-write, so merging a pin's addition and removal concurrently can leave
+//! the pin either present or absent. This race can occur at any time, not only after a restart. This module records the
+//! pins at risk and, once they stop changing, checks their status on the Go peers.
 
 use super::Peer;
 use crate::status::is_in_pinset;
@@ -20,7 +18,7 @@ use tokio::time::{Instant, sleep};
 /// within milliseconds, but a busy peer may only get to the first change when the second has arrived.
 const CLOSE: Duration = Duration::from_secs(10);
 
-/// How often changes are read. None is lost in between, because they are stored.
+/// Polling interval for pinset changes. Changes are persisted, so none are missed between polls.
 const READ_EVERY: Duration = Duration::from_secs(1);
 
 /// Batches of changes read at a time.
@@ -34,8 +32,8 @@ const MAX_PINS: usize = 4096;
 /// Limit on the pins that are checked between two reads of the changes.
 const MAX_LOOKS: usize = 64;
 
-/// After this many checks in a row that find a pin wrong at some peer, the pin is published again. After as many more,
-/// this peer gives up and logs a warning.
+/// Number of consecutive checks that must find a Go peer disagreeing about a pin before the pin is republished. After
+/// the same number again, this peer gives up and logs a warning.
 const LOOKS: u32 = 2;
 
 /// Recent changes of one pin.
@@ -44,7 +42,7 @@ struct Touched {
     last: Instant,
     added: Option<Instant>,
     removed: Option<Instant>,
-    /// How many checks have found the pin wrong at some peer. Publishing the pin again resets this to 0.
+    /// Number of checks in which a Go peer disagreed about this pin. Reset when the pin is republished.
     mismatches: u32,
     /// Whether the pin was published again.
     republished: bool,
@@ -67,8 +65,8 @@ impl Pins {
         *if removal { &mut pin.removed } else { &mut pin.added } = Some(now);
     }
 
-    /// Forgets pins whose addition and removal are too far apart to be merged at the same time. If there are still too
-    /// many, also forgets those changed longest ago.
+    /// Drops pins whose addition and removal were too far apart to race on a Go peer. If too many pins remain, also
+    /// drops the least recently changed.
     fn tidy(&mut self, now: Instant) {
         self.0.retain(|_, pin| match (pin.added, pin.removed) {
             (Some(added), Some(removed)) => added.max(removed) - added.min(removed) <= CLOSE,
@@ -84,9 +82,9 @@ impl Pins {
         }
     }
 
-    /// Returns the pins that were added and removed within moments and are due for a check. The first check comes when
-    /// nobody has changed a pin for one and a half intervals, in which every peer announces the heads again. Each
-    /// further check comes half an interval later, so that what is on its way can arrive.
+    /// Returns the contested pins (added and removed in quick succession) that are due for a check. The first check is
+    /// due 1.5 `interval`s after the pin's last change, giving peers time to rebroadcast their heads. Further checks
+    /// are half an `interval` apart, so that in-flight changes can arrive.
     fn quiet(&self, now: Instant, interval: Duration) -> Vec<PinKey> {
         let is_quiet = |pin: &Touched| {
             let halves = 3 + pin.mismatches + if pin.republished { 2 } else { 0 };
@@ -97,9 +95,9 @@ impl Pins {
 }
 
 impl Peer {
-    /// Watches for pins that are added and removed within moments. When nobody has changed such a pin for more than an
-    /// `interval`, in which heads are announced again, this peer asks the Go peers about the pin. If one of them has it
-    /// wrong, this peer publishes the pin again.
+    /// Watches for pins that are added and removed in quick succession. Once such a pin has been unchanged for longer
+    /// than `interval` (the rebroadcast interval of the DAG heads), checks its status on the Go peers, and republishes
+    /// it if any of them disagrees with the local pinset.
     ///
     /// Of the peers that run ipfs-cluster-rs, only the one with the lowest ID does this.
     pub async fn watch_contested(self, interval: Duration) {
@@ -143,7 +141,7 @@ impl Peer {
         parts.consensus.members().into_iter().filter(is_theirs).collect()
     }
 
-    /// Asks the Go peers about one pin. If some of them have it wrong repeatedly, publishes it again.
+    /// Checks one pin's status on the Go peers `others`, and republishes the pin after repeated mismatches.
     async fn look_at_pin(&self, key: PinKey, others: &[PeerId], pins: &mut Pins) {
         let mut mismatched = Vec::new();
         for peer in others {
@@ -201,7 +199,7 @@ impl Peer {
     }
 }
 
-/// The pins that were added (false) or removed (true), up to the batch `upto`.
+/// The pinset changes up to batch number `upto`. The `bool` is `true` for a removal and `false` for an addition.
 struct Changes {
     pins: Vec<(PinKey, bool)>,
     upto: u64,
@@ -252,7 +250,7 @@ mod tests {
         sleep(interval).await;
         pins.tidy(Instant::now());
         assert_eq!(pins.quiet(Instant::now(), interval), [key(1)]);
-        // Added again long after the removal, the pin is no longer contested.
+        // Re-adding the pin long after its removal cannot race with that removal, so the pin needs no check.
         touch(&mut pins, 1, false);
         pins.tidy(Instant::now());
         assert_eq!(pins.quiet(Instant::now(), interval), []);

@@ -1,4 +1,4 @@
-//! Removing a peer for good, and accepting it again.
+//! Removing a peer permanently (`peers rm --forget`), and readmitting it.
 
 use super::{Peer, reallocating::Loss};
 use cluster_core::{PeerId, ports::cluster_api::ApiError};
@@ -20,8 +20,8 @@ impl Peer {
         self.reallocate(Loss::Forgotten(peer), |_| true).await.map(drop)
     }
 
-    /// Reallocates the pins of a member that is about to be removed, unless repinning is switched off. A pin that only
-    /// that member holds stays with it if no other peer can take the pin.
+    /// Reallocates `peer`'s pins before it is removed, unless repinning is disabled. A pin stays allocated to `peer` if
+    /// it has no other holder and no replacement is available.
     pub(super) async fn hand_over(&self, peer: PeerId) -> Result<(), ApiError> {
         if self.config().repinning {
             self.reallocate(Loss::Forgotten(peer), |_| true).await.map(drop)
@@ -30,9 +30,8 @@ impl Peer {
         }
     }
 
-    /// Finishes what a stop or a crash interrupted in [`Peer::forget`]: reallocates the pins that forgotten peers still
-    /// hold. It first waits until the other peers have broadcast their metrics, without which none of them can take a
-    /// pin.
+    /// Reallocates any pins still allocated to permanently removed peers, in case a shutdown or crash interrupted
+    /// [`Peer::forget`]. Waits for the other peers' metrics first, because allocation needs them.
     pub async fn reallocate_from_forgotten(self) {
         tokio::time::sleep(2 * self.config().ping_interval).await;
         for lost in self.parts().trust.forgotten() {
@@ -42,7 +41,7 @@ impl Peer {
         }
     }
 
-    /// Accepts a peer again that had been removed for good.
+    /// Readmits a permanently removed peer.
     pub(super) async fn take_back(&self, peer: PeerId) -> Result<(), ApiError> {
         if self.parts().trust.is_forgotten(&peer) {
             self.set_forgotten(peer, false).await?;

@@ -10,9 +10,8 @@ use multiaddr::Protocol;
 use std::collections::BTreeMap;
 
 impl Peer {
-    /// Connects to a peer of the cluster and asks it to add this one. `address` ends in `/p2p/<id>`, or is
-    /// `/dnsaddr/<domain>` to try the peers that this domain names. The peer that answers counts as a member at once,
-    /// before its first ping.
+    /// Joins a cluster through the peer at `address`, which either ends in `/p2p/<id>` or is a `/dnsaddr/<domain>`
+    /// listing peers to try. The contacted peer counts as a member immediately, even before its first ping.
     ///
     /// # Errors
     /// If no peer can be reached, or none takes this peer in.
@@ -30,8 +29,8 @@ impl Peer {
         }
     }
 
-    /// Tries the peers that a domain names, one after the other. Skips peers that were removed for good: a name server
-    /// must not bring them back.
+    /// Tries to join through each peer in `domain`'s dnsaddr records in turn. Permanently removed peers are skipped, so
+    /// that a DNS record cannot readmit them.
     async fn join_through_one_of(&self, domain: Multiaddr) -> Result<PeerId, ApiError> {
         let mut failure = None;
         for peer in self.parts().network.peers_at(domain.clone()).await? {
@@ -55,14 +54,14 @@ impl Peer {
         self.parts().network.connect(peer, addresses).await?;
         self.calls(peer).add_peer(self.config().id).await?;
         if self.parts().members.is_some() {
-            // Connect to the other members as well, in case the peer that was joined fails.
+            // Connect to the other members too, in case `peer` goes down.
             self.meet_members_of(peer).await?;
         }
         self.parts().metrics.count_as_member(peer, 2 * self.config().ping_interval);
         Ok(peer)
     }
 
-    /// Connects to the members that a peer has addresses of. Skips members that cannot be reached now.
+    /// Asks `peer` for the other members' addresses and connects to them, skipping any that are unreachable.
     async fn meet_members_of(&self, peer: PeerId) -> Result<(), ApiError> {
         let known = self.calls(peer).id().await?.cluster_peers_addresses;
         let mut members: BTreeMap<PeerId, Vec<Multiaddr>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Returns the status of pins on this peer, and recovers them here. Other peers are not asked.
+//! The local `status` and `recover` operations, which do not contact other peers.
 
 use super::Peer;
 use crate::{
@@ -16,17 +16,17 @@ use cluster_core::{
 use cluster_runtime::now;
 use std::{collections::BTreeSet, time::Duration};
 
-/// Rows of a page that is streamed.
+/// Maximum number of rows per streamed page.
 const PAGE: usize = 1024;
 
-/// Rows of the first page. It is small, so that the first byte comes at once.
+/// Number of rows in the first page, kept small to reduce the time to first byte.
 const FIRST_PAGE: usize = 32;
 
 /// How much memory a page may take, in bytes. How many statuses fit is estimated from the page before. The limit is low
 /// because each reader that stops reading keeps two pages in memory, and there may be many such readers.
 const PAGE_BYTES: usize = 128 * 1024;
 
-/// How long the status of a single CID waits for the IPFS daemon before the stored state is returned.
+/// Timeout for verifying a single pin with the IPFS daemon. On timeout, the stored status is returned.
 const CHECK_LIMIT: Duration = Duration::from_secs(1);
 
 impl Peer {
@@ -85,7 +85,8 @@ impl Peer {
             cursor = cursor.after(after);
         }
         stream(move || {
-            // Read the running requests before the rows: if one ends in between, its row already has the result.
+            // Read `in_flight` before the store. In the opposite order, a pin that finishes between the two reads would
+            // be reported as queued.
             let running = in_flight.all();
             let page = cursor.next_page(&*store, limit)?;
             if page.is_empty() {
@@ -145,7 +146,7 @@ impl Peer {
     }
 }
 
-/// Starts reading the rows whose status may pass the filter.
+/// Opens a cursor over the tracker rows that may match `filter`.
 pub(super) fn tracked(
     filter: StatusFilter,
     running: impl FnOnce() -> BTreeSet<PinKey>,
@@ -157,13 +158,13 @@ pub(super) fn tracked(
     }
 }
 
-/// Returns how many statuses like these fit into a page.
+/// Estimates how many statuses fit in the next page, from the average size of `statuses`.
 fn next_limit(statuses: &[LocalPinStatus]) -> usize {
     let bytes: usize = statuses.iter().map(size_in_memory).sum();
     (PAGE_BYTES * statuses.len()).checked_div(bytes).unwrap_or(PAGE).clamp(1, PAGE)
 }
 
-/// Estimates the memory of a status: its fixed part, the addresses, and the texts that users choose.
+/// Estimates the memory used by a status: the struct itself, its addresses and its user-supplied strings.
 fn size_in_memory(status: &LocalPinStatus) -> usize {
     let options = &status.pin.options;
     let metadata: usize = options.metadata.iter().map(|(key, value)| key.len() + value.len()).sum();

@@ -1,4 +1,4 @@
-//! The use cases around the members and their health.
+//! The cluster API's membership and health operations.
 
 use super::Peer;
 use cluster_core::{
@@ -16,12 +16,12 @@ use cluster_core::{
 use futures_util::{Stream, StreamExt, TryFutureExt, future::join_all, stream::FuturesUnordered};
 use std::{sync::Arc, time::Duration};
 
-/// How long to wait for the IPFS daemon. A peer that asks this one for its ID gives up after 15 s, and would then
-/// report the whole peer as failed.
+/// Timeout for querying the IPFS daemon's identity. It must be below the 15 s RPC timeout, or a hung daemon would make
+/// this whole peer look down to a remote caller.
 const DAEMON_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long to wait until a member reports the size of its daemon's repository. Calls to other peers end after 15 s
-/// anyway. This limit gives this peer's own daemon the same time.
+/// Timeout for fetching a member's IPFS repository size. It matches the 15 s RPC timeout, so that the local daemon gets
+/// as long as remote ones.
 const REPO_LIMIT: Duration = Duration::from_secs(15);
 
 impl Peer {
@@ -50,8 +50,8 @@ impl Peer {
         }
     }
 
-    /// Asks every member for its description. A member that does not answer gets an error; one that refuses is left
-    /// out.
+    /// Requests every member's `PeerInfo`. Unreachable members yield an entry with an error; members that refuse the
+    /// call are omitted.
     pub(super) fn describe_members(&self) -> impl Stream<Item = PeerInfo> + Send + use<> {
         let descriptions: FuturesUnordered<_> = self
             .parts()
@@ -72,8 +72,8 @@ impl Peer {
         descriptions.filter_map(std::future::ready)
     }
 
-    /// Asks a peer that joins or is added for its description, and adds this peer to the members in that description,
-    /// because the other peer may not know this one yet.
+    /// Fetches the `PeerInfo` of a joining peer. Adds the local peer to the member list in the result, because the
+    /// newcomer may not know about it yet.
     pub(super) async fn greet(&self, peer: PeerId) -> Result<PeerInfo, CallError> {
         let mut info = self.calls(peer).id().await?;
         if !info.cluster_peers.contains(&self.config().id) {
@@ -133,7 +133,7 @@ impl MembershipApi for Peer {
                 }
                 self.hand_over(peer).await?;
                 members.change(MemberChange::Remove(peer)).await?;
-                // A peer that removes itself stops afterwards, and need not forget itself.
+                // Ignore `forget` when this peer removes itself: it is about to shut down anyway.
                 if !forget || peer == self.config().id {
                     return Ok(());
                 }
@@ -236,8 +236,8 @@ impl MembershipApi for Peer {
                 return Ok(vec![PeerCalls::collect_garbage(self).await?]);
             }
             let mut outcomes = Vec::new();
-            // One peer after another: a daemon answers slowly while it collects garbage. If all did so at once, no peer
-            // would answer well.
+            // Collect on one peer at a time. Garbage collection slows an IPFS daemon down, so running it everywhere at
+            // once would slow the whole cluster.
             for peer in self.peers_to_call() {
                 match self.calls(peer).collect_garbage().await {
                     Ok(outcome) => outcomes.push(outcome),

@@ -13,19 +13,20 @@ use cluster_core::{
     },
 };
 
-/// How many rows of the index of pins by peer are read at a time.
+/// Number of rows read at a time from the pins-by-peer index.
 const PAGE: usize = 256;
 
 /// How many times the reallocation of one pin is tried. An attempt fails if somebody changes the pin meanwhile.
 const ATTEMPTS: usize = 5;
 
-/// A peer whose pins need other peers.
+/// A peer whose pins must be reallocated, and the reason.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Loss {
-    /// The peer was removed for good. It loses all its pins, except those that no other peer holds or can take.
+    /// The peer was removed permanently. It is dropped from every pin's allocations, unless it is the only holder and
+    /// no replacement is available.
     Forgotten(PeerId),
-    /// The peer is silent and may come back. A pin is taken from it only if too few other peers hold that pin, and
-    /// another one can take it.
+    /// The peer stopped sending pings but may return. A pin is moved only if it is now under-replicated and a
+    /// replacement peer is available.
     Silent(PeerId),
 }
 
@@ -37,7 +38,7 @@ impl Loss {
     }
 }
 
-/// What was done with the pins of a lost peer.
+/// The outcome of reallocating a lost peer's pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Reallocated {
     /// The number of pins that went to other peers.
@@ -47,8 +48,8 @@ pub(super) struct Reallocated {
 }
 
 impl Peer {
-    /// Reallocates the pins of a lost peer, but only those for which `our_turn` says that it is this peer's turn. A pin
-    /// for which there are not enough peers keeps those it has. Ends early when a silent peer is heard again.
+    /// Reallocates each pin of a lost peer for which `our_turn` returns `true`. A pin keeps its current holders if
+    /// there are too few candidates. Stops early if a silent peer starts pinging again.
     pub(super) async fn reallocate(
         &self,
         loss: Loss,

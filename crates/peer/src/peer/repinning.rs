@@ -13,21 +13,22 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval},
 };
 
-/// A peer that fell silent.
+/// A peer whose ping has expired.
 struct Silent {
     peer: PeerId,
     since: Instant,
-    /// The members that were heard at the last attempt. Set once every peer has had its turn to reallocate: from then
-    /// on there is nothing to do until these members change.
+    /// The live members at the last reallocation attempt; `None` until every peer has had its turn to reallocate. Once
+    /// set, no further attempt is made until the live members change.
     settled_with: Option<Vec<PeerId>>,
 }
 
 impl Peer {
-    /// Takes alerts about missing pings and reallocates the pins of the silent peers: at once if this peer is the
-    /// trusted one closest to the CID, otherwise after the closer ones had time to do it. Tries again whenever peers
-    /// come or go, until the silent peer is heard again. Ends when the channel of alerts closes.
+    /// Reallocates the pins of peers whose ping expired, as reported on `alerts`. For each pin, the trusted peer
+    /// closest to the CID by hash distance acts immediately, and the others wait their turn. Retries on every
+    /// membership change until the silent peer returns. Runs until `alerts` closes.
     pub async fn repin(self, mut alerts: mpsc::Receiver<Alert>, check_interval: Duration) {
-        // Peers notice the same silence up to one interval apart, so give each closer peer more time than that.
+        // Peers detect an expired ping up to one `check_interval` apart, so each peer's turn must last longer than
+        // that.
         let delay = TurnDelay { ours: 2 * check_interval, other: 4 * check_interval };
         let mut silent: Vec<Silent> = Vec::new();
         let mut ticks = interval(check_interval);

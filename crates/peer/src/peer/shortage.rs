@@ -1,4 +1,5 @@
-//! Logs why too few peers can take a pin: the error that the client gets says only how many, and points to the log.
+//! Logs why a pin could not be allocated to enough peers. The client's error gives only the counts and refers to this
+//! log.
 
 use super::Peer;
 use cluster_core::{

@@ -1,4 +1,4 @@
-//! Pages of statuses: of this peer, of all members, and of what a search found.
+//! Paginated pin statuses: local, cluster-wide, and for search results.
 
 use super::{
     Peer,
@@ -21,7 +21,7 @@ use cluster_core::{
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-/// How many statuses of found pins are requested at the same time.
+/// Maximum number of concurrent status requests for search results.
 const STATUSES_AT_ONCE: usize = 32;
 
 impl Peer {
@@ -34,7 +34,8 @@ impl Peer {
     ) -> Result<FoundStatuses, ApiError> {
         let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
         self.read(move |store| {
-            // Read the running requests before the rows: if one ends in between, its row already has the result.
+            // Read `in_flight` before the store. In the opposite order, a pin that finishes between the two reads would
+            // be reported as queued.
             let running = in_flight.all();
             let mut cursor = tracked(statuses, || running.keys().cloned().collect());
             if let Some(after) = &after {
@@ -72,7 +73,7 @@ impl Peer {
             let pages = match &after {
                 None => calls.status_all(statuses),
                 Some(after) if is_ours => calls.statuses_after(statuses, after.clone()),
-                // A Go peer cannot start after a key: it always sends everything, in no order.
+                // Go peers do not paginate and always send all statuses unsorted, so filter the reply here.
                 Some(after) => behind(calls.status_all(statuses), after.clone()),
             };
             Source { template: self.template(peer), ordered: is_ours, statuses: pages }

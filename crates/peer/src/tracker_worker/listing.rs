@@ -19,8 +19,8 @@ const PAGE: usize = 1024;
 /// How many pages may wait for the tracker. While that many wait, no more are read from the daemon.
 const PAGES_AHEAD: usize = 2;
 
-/// A daemon lists its pins in an order of its own. This many at a time are sorted into the order of the store's rows,
-/// because neighbouring rows are read and written faster.
+/// Number of listed pins to buffer and sort by key at a time. The IPFS daemon lists pins in arbitrary order, but the
+/// store is faster when accessed in key order.
 const SORTED: usize = 32 * PAGE;
 
 type Page = Result<Vec<IpfsPin>, IpfsError>;
@@ -51,7 +51,7 @@ impl Listing {
         self.running = Some(Running { pages, _reader: AbortOnDropHandle::new(reader) });
     }
 
-    /// Waits for the next event of the running listing. If this wait is dropped, no event is lost.
+    /// Waits for the next event of the running listing. This method is cancel safe.
     pub(super) async fn next(&mut self) -> TrackerEvent {
         let page = match &mut self.running {
             Some(running) => running.pages.recv().await,

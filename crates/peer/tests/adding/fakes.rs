@@ -1,5 +1,4 @@
-//! The surroundings of a peer that adds content: daemons that take blocks as told, and a consensus that records the
-//! pins.
+//! Fakes for the add tests: IPFS daemons that accept blocks, hang or fail, and a consensus that records pins.
 
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
@@ -32,7 +31,7 @@ fn unexpected<T>() -> T {
     panic!("adding content needs nothing else")
 }
 
-/// How a daemon takes blocks.
+/// How a fake IPFS daemon responds to a stream of blocks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) enum Behaviour {
     #[default]
@@ -50,7 +49,7 @@ pub(crate) struct Receiver {
     pub(crate) blocks: Mutex<Vec<ContentBlock>>,
     /// Streams that ended without an error.
     pub(crate) ended: Mutex<usize>,
-    /// Streams whose blocks are kept.
+    /// The streams whose blocks are protected from garbage collection.
     pub(crate) kept: Mutex<Vec<KeptStream>>,
 }
 
@@ -221,7 +220,7 @@ impl Rpc for Others {
     }
 }
 
-/// Records what is pinned; refuses a CID if told to.
+/// A fake consensus that records pins and can be set to reject a CID.
 #[derive(Debug, Default)]
 pub(crate) struct Pins {
     pub(crate) pinned: Mutex<Vec<Pin>>,
@@ -278,7 +277,7 @@ impl Consensus for Pins {
     }
 }
 
-/// Stands for the parts that adding never calls.
+/// A stub for the dependencies that adding content never calls.
 pub(crate) struct Unused;
 
 impl Network for Unused {

@@ -27,7 +27,7 @@ use futures_util::{StreamExt, stream};
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::{sync::watch, time::Instant};
 
-/// The peer that adds content, and the other peers. When peers are chosen for a pin, they rank in this order.
+/// A test cluster: the peer under test and fake remote peers. Allocation prefers them in that order.
 struct Cluster {
     peer: Peer,
     ids: Vec<PeerId>,
@@ -41,7 +41,7 @@ impl Cluster {
         Self::with_ipfs(receivers.clone(), receivers[0].clone())
     }
 
-    /// Makes a cluster whose first peer adds, through `ipfs`.
+    /// Creates a cluster whose first peer handles the uploads and uses `ipfs` as its daemon.
     fn with_ipfs(receivers: Vec<Arc<Receiver>>, ipfs: Arc<dyn IpfsConnector>) -> Self {
         let ids: Vec<PeerId> = receivers.iter().map(|_| PeerId::random()).collect();
         let metrics = MetricsBoard::new(ids[0]);
@@ -183,7 +183,7 @@ async fn every_top_level_entry_is_pinned_or_none() {
     let roots: Vec<String> = pinned.iter().map(|pin| pin.cid.to_string()).collect();
     assert_eq!(roots, [3, 4, 5].map(|place: usize| entries[place].cid.clone()));
     assert!(pinned.iter().all(|pin| pin.options.name == "mine" && pin.allocations.is_empty()));
-    // The last block must not be a root: a peer that stores the stream would take it for the only one.
+    // The last block must not be a root, or receivers would treat it as the stream's only root.
     let last = cluster.receivers[0].blocks.lock().unwrap().last().unwrap().cid;
     assert!(pinned.iter().all(|pin| pin.cid != last));
 
@@ -202,7 +202,7 @@ async fn a_peer_that_hangs_is_left_behind_and_one_that_is_needed_is_not() {
     let entries = cluster.entries(factors(2, 3), long_file(20)).await;
     assert!(began.elapsed() < Duration::from_secs(15), "{:?}", began.elapsed());
     assert_eq!((entries[0].copies, entries[0].allocations.len()), (Some(2), 3));
-    // The peer that hangs keeps its allocation. Its tracker fetches the rest.
+    // The hung peer stays allocated: it can fetch the missing blocks when it pins the content.
     assert_eq!(cluster.pinned()[0].allocations, cluster.ids);
     let waits = cluster.add(factors(3, 3), long_file(20));
     assert!(tokio::time::timeout(Duration::from_secs(3600), waits).await.is_err());

@@ -37,7 +37,7 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     let small = (0..3000).flat_map(|number| file(&format!("d/{number}"), format!("small {number}")));
     pieces.extend(small);
     let entries = cluster.entries(AddWish { wrap: true, ..AddWish::default() }, pieces).await;
-    // Let two more collections run, as if the tracker were late.
+    // Let two more garbage collections run, to simulate a tracker that is slow to pin.
     let before = rounds.load(Ordering::SeqCst);
     while rounds.load(Ordering::SeqCst) < before + 2 {
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -64,7 +64,7 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     assert!(stream.ended > UnixMillis(0) && daemon.pins("recursive").unwrap().len() > 5);
     ipfs.release(stream).await.unwrap();
     assert_eq!(ipfs.ended().await.unwrap(), []);
-    // These are the root and the empty folder that every repository has.
+    // Two pins remain: the added root, and the empty directory that every repository has.
     assert_eq!(daemon.pins("recursive").unwrap().len(), 2);
     daemon.ipfs(&["repo", "gc", "--quiet"]).unwrap();
     assert_eq!(daemon.read_offline(&format!("{root}/d/0")).unwrap(), b"small 0");

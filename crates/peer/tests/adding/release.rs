@@ -1,4 +1,4 @@
-//! When added blocks are released to garbage collection.
+//! Tests for when uploaded blocks lose their protection from garbage collection.
 
 use super::*;
 use cluster_core::{
@@ -52,7 +52,7 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     keep("long ago", UnixMillis(hour_ago.0 - hour), None);
     ipfs.blocks.lock().unwrap().push(ContentBlock { cid: waiting.cid, data: Default::default() });
     assert_eq!(left().await, ["root waits", "no root", "hour ago"]);
-    // The daemon no longer has the root of the waiting pin, so that pin holds back no blocks.
+    // Once the daemon lacks a pending pin's root block, that pin no longer keeps any stream protected.
     ipfs.blocks.lock().unwrap().clear();
     assert_eq!(left().await, ["root waits", "no root"]);
 

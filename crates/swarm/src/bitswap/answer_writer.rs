@@ -18,8 +18,8 @@ const ATTEMPTS: u32 = 4;
 /// Pauses between the attempts to open a stream.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_millis(800) };
 
-/// Answers the wants of a peer until the future is dropped. To save memory, makes a few answers at a time, and the next
-/// ones only when the peer has read those.
+/// Answers a peer's wants until the future is dropped. To bound memory use, answers are built in small batches, each
+/// only after the previous batch has been written.
 pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
     let mut stream = OutStream::default();
     loop {
@@ -49,7 +49,7 @@ async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut Ou
     };
     for frame in frames {
         let mut written = stream.write(&frame).await;
-        // The stream may have been dead for long without anybody noticing. Try once more on a new one.
+        // An idle stream may have broken unnoticed, so retry once on a new stream.
         if written == Err(WriteError::Broken) && open(shared, session, stream).await == Some(dialect) {
             written = stream.write(&frame).await;
         }

@@ -13,20 +13,18 @@ use super::{
 use cid::Cid;
 use std::collections::VecDeque;
 
-/// A peer that only asks whether we have a block gets the block itself if it has at most this many bytes. For a larger
-/// block, the answer is HAVE.
+/// Blocks up to this size are sent in full in reply to a WANT_HAVE. For larger blocks, the reply is HAVE.
 const MAX_BLOCK_FOR_HAVE: usize = 1024;
 
-/// Limit on the total bytes of the blocks in one message. A single block that is larger gets a message of its own. Once
-/// the blocks of all messages being built reach this limit together, the messages are written before further wants are
-/// answered.
+/// Maximum block bytes per message; a larger block gets a message of its own. Also the flush threshold: once the
+/// pending messages hold this much in total, they are written before more wants are answered.
 const MAX_ANSWER: usize = 512 * 1024;
 
 /// At most this many wants are answered before the messages are written.
 const MAX_ANSWERED: usize = 1024;
 
-/// Once this many bytes of blocks were read from the store, the messages are written. [`MAX_ANSWER`] does not limit the
-/// reading, because a block is read even if the answer is only HAVE.
+/// Pending messages are flushed after this many bytes have been read from the store. [`MAX_ANSWER`] alone does not
+/// bound reads, because a HAVE reply reads a block without sending it.
 const MAX_READ: usize = 4 * 1024 * 1024;
 
 /// The messages being built. They hold at most [`MAX_ANSWER`] bytes, plus one more block and the blocks that
@@ -64,7 +62,7 @@ impl Answers {
     }
 }
 
-/// Answers due wants of a peer until one of the limits above is reached. Returns the encoded messages.
+/// Answers a peer's pending wants, up to `MAX_ANSWER`, `MAX_ANSWERED` or `MAX_READ`. Returns the encoded messages.
 pub(super) fn make_answers(shared: &Shared, session: &Session, dialect: Dialect) -> Vec<Vec<u8>> {
     let mut answers = Answers::default();
     for _ in 0..MAX_ANSWERED {

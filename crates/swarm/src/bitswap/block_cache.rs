@@ -4,13 +4,13 @@
 use super::ordered_map::OrderedMap;
 use cid::Cid;
 
-/// Limit on the bytes kept, with [`OVERHEAD`]. Beyond that, the oldest blocks are dropped.
+/// Maximum cache size in bytes, including [`OVERHEAD`] per block. The oldest blocks are evicted first.
 pub(super) const MAX_CACHE: usize = 4 * 1024 * 1024;
 
 /// Bytes that are counted for each block in addition to its length.
 const OVERHEAD: usize = 256;
 
-/// Blocks in order of arrival, limited in bytes.
+/// A FIFO cache of blocks, bounded by total size.
 #[derive(Debug, Default)]
 pub(super) struct BlockCache {
     blocks: OrderedMap<Cid, Vec<u8>>,
@@ -38,7 +38,7 @@ impl BlockCache {
         Some(data)
     }
 
-    /// Returns the bytes kept, with [`OVERHEAD`].
+    /// Returns the cache size in bytes, including [`OVERHEAD`] per block.
     #[cfg(test)]
     pub(super) fn bytes(&self) -> usize {
         self.bytes

@@ -2,18 +2,18 @@
 
 use crate::counter::Counter;
 
-/// What the block exchange has done since it started.
+/// Bitswap statistics since startup.
 #[derive(Debug, Default)]
 pub struct BitswapCounters {
     /// Requested blocks that arrived.
     pub blocks_received: Counter,
     /// Blocks that arrived without being requested and were kept for later.
     pub blocks_kept: Counter,
-    /// Fetches that were served from the blocks kept.
+    /// Fetches served from the cache of unsolicited blocks.
     pub blocks_kept_used: Counter,
     /// Blocks dropped because they were not requested, or no longer wanted.
     pub blocks_unwanted: Counter,
-    /// Blocks dropped because the DAG does not use their kind of hash.
+    /// Blocks dropped because their CID type is not the one used by the pinset's DAG.
     pub blocks_foreign: Counter,
     /// Blocks sent because they were requested.
     pub blocks_sent: Counter,

@@ -1,4 +1,4 @@
-//! What may be written in each version of bitswap.
+//! The bitswap protocol versions and the message features that each supports.
 
 use libp2p::StreamProtocol;
 
@@ -18,11 +18,11 @@ pub static PROTOCOLS: [StreamProtocol; 4] = [
 /// understood.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Dialect {
-    /// Blocks have no prefix, and there are no HAVE requests.
+    /// Bitswap 1.0: blocks are sent without a CID prefix, and WANT_HAVE is not supported.
     Oldest,
-    /// Each block has a prefix: the version, codec and kind of hash of its CID. There are no HAVE requests.
+    /// Bitswap 1.1: blocks carry a CID prefix (version, codec and hash type), but WANT_HAVE is not supported.
     Old,
-    /// Blocks have a prefix, and there are HAVE requests, which only ask whether a peer has a block.
+    /// Bitswap 1.2: blocks carry a CID prefix, and WANT_HAVE is supported.
     Current,
 }
 

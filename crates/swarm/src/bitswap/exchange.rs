@@ -80,7 +80,7 @@ impl Bitswap {
         &self.shared.counters
     }
 
-    /// Returns the size in bytes of the blocks kept for later.
+    /// Returns the size in bytes of the cache of unsolicited blocks.
     #[cfg(test)]
     pub(super) fn cached_bytes(&self) -> usize {
         self.shared.lock_fetches().cached_bytes()
@@ -94,7 +94,7 @@ impl Bitswap {
 
     fn on_connected(&self, peer: PeerId) {
         let shared = &self.shared;
-        // A second event for a connected peer would be a bug of the caller. If it happens, start a new session.
+        // The caller should never report a peer as connected twice. If it does, replace the old session.
         shared.end_session(peer);
         let session = Arc::new(Session::new(peer, shared.stop.child_token()));
         shared.lock_sessions().insert(peer, Arc::clone(&session));
@@ -144,8 +144,8 @@ impl Blocks for Bitswap {
     }
 }
 
-/// A fetch that waits for its block. Dropping this value ends the fetch. If no other fetch waits for the block, it is
-/// no longer requested from other peers.
+/// A guard that cancels a pending fetch when dropped. Cancelling the last fetch for a block also withdraws the want
+/// from other peers.
 struct Waiting<'a> {
     shared: &'a Shared,
     cid: Cid,

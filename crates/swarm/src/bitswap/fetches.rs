@@ -12,26 +12,26 @@ use tokio::sync::oneshot;
 /// Limit on the fetches that wait at the same time. Further ones are refused with [`FetchError::Full`].
 pub(super) const MAX_FETCHES: usize = 8192;
 
-/// What [`Fetches::start`] returns: the block, or a channel that will bring it.
+/// The result of [`Fetches::start`]: either the block, or a channel on which it will arrive.
 #[derive(Debug)]
 pub(super) enum Started {
     /// The block was in the cache.
     Kept(Vec<u8>),
-    /// The fetch waits for its block. The number identifies it.
+    /// The fetch is pending. Holds the fetch's ID and the receiver for the block.
     Waiting(u64, oneshot::Receiver<Vec<u8>>),
 }
 
-/// A waiting fetch: its number, and the channel for its block.
+/// A pending fetch: its ID and the sender for its block.
 type Waiting = (u64, oneshot::Sender<Vec<u8>>);
 
-/// What became of the blocks that a peer sent.
+/// The outcome of processing the blocks in a received message.
 #[derive(Debug, Default)]
 pub(super) struct Taken {
-    /// Peers that must be sent requests for blocks, or cancels of earlier requests.
+    /// The peers that now have wants or cancels queued for sending.
     pub(super) ready: Vec<PeerId>,
-    /// Blocks that fetches were waiting for, each with the fetches that get it.
+    /// The requested blocks, each with the fetches waiting for it.
     wanted: Vec<(Vec<Waiting>, Vec<u8>)>,
-    /// Number of blocks kept for later.
+    /// Number of unsolicited blocks that were cached.
     pub(super) kept: usize,
     /// Number of blocks dropped.
     pub(super) unwanted: usize,
@@ -57,8 +57,8 @@ impl Taken {
         self.wanted.len()
     }
 
-    /// Gives the blocks to the waiting fetches. Call this without holding the lock on [`Fetches`]: the tasks that get a
-    /// block take it at once for their next fetch.
+    /// Delivers the blocks to the waiting fetches. Release the [`Fetches`] lock first, because the woken tasks
+    /// immediately need that lock for their next fetch.
     pub(super) fn deliver(self) {
         for (mut waiting, data) in self.wanted {
             let last = waiting.pop();
@@ -126,8 +126,8 @@ impl Fetches {
         now: Instant,
     ) -> Taken {
         let mut taken = Taken::default();
-        // First put the blocks that nobody waits for into the cache. As soon as a caller gets its block, it fetches the
-        // linked blocks, and must find them in the cache.
+        // Cache the unsolicited blocks first. A caller that receives its block immediately fetches the linked blocks,
+        // which must be in the cache by then.
         let (wanted, others): (Vec<_>, Vec<_>) =
             blocks.into_iter().partition(|(cid, _)| self.waiting.contains_key(cid));
         for (cid, data) in others {
@@ -157,7 +157,7 @@ impl Fetches {
         self.waiting.clear();
     }
 
-    /// Returns the size in bytes of the blocks kept for later.
+    /// Returns the size in bytes of the cache of unsolicited blocks.
     #[cfg(test)]
     pub(super) fn cached_bytes(&self) -> usize {
         self.cache.bytes()

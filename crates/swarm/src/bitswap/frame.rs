@@ -40,8 +40,8 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         self.stream.into_inner()
     }
 
-    /// Waits without limit for the next message and reads it; `None` at the end of the stream. Before the message is
-    /// read, `admit` gets its length and may wait until there is room. The result of `admit` is returned with the
+    /// Reads the next message, waiting indefinitely for it to start; returns `None` at EOF. `admit` is called with the
+    /// message's length before the body is read, so that it can reserve memory. Its result is returned with the
     /// message.
     ///
     /// # Errors
@@ -65,8 +65,8 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         timeout(FRAME_DEADLINE, rest).await.unwrap_or(Err(FrameError::Slow))
     }
 
-    /// Reads the rest of a message's length, a varint that begins with the byte `first`. It may be longer than
-    /// necessary, because some programs write such varints.
+    /// Reads the rest of the varint length prefix that starts with the byte `first`. Non-minimal encodings are
+    /// accepted, because some implementations send them.
     async fn length(&mut self, first: u8) -> Result<usize, FrameError> {
         let (mut byte, mut length, mut shift) = (first, 0u64, 0u32);
         loop {

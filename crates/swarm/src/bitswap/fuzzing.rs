@@ -8,7 +8,7 @@ use super::{
 use crate::fuzzing::stream::run;
 use futures_util::{future::ready, io::Cursor};
 
-/// Reads the bytes both as a stream of messages with their lengths, and as a single message.
+/// Parses `bytes` both as a single message and as a stream of length-prefixed messages.
 pub(crate) fn messages(bytes: &[u8]) {
     one(bytes);
     let mut reader = FrameReader::new(Cursor::new(bytes));
@@ -23,11 +23,10 @@ fn one(bytes: &[u8]) {
     let Ok(mut message) = Message::decode(bytes) else { return };
     (message.foreign, message.skipped) = (0, 0);
     let frame = message.encode(Dialect::Current);
-    // Skip the length in front: all its bytes but the last have the top bit set.
+    // Skip the varint length prefix.
     let start = frame.iter().take_while(|byte| **byte >= 0x80).count() + 1;
     let body = frame.get(start..).unwrap_or_default();
-    // The message may now be too long to be read: in the oldest dialect, blocks have no prefix, but here they are
-    // written with one.
+    // Re-encoding adds a CID prefix to bitswap 1.0 blocks, which can push the message over the size limit.
     if body.len() <= MAX_MESSAGE {
         assert_eq!(Message::decode(body).as_ref(), Ok(&message));
     }

@@ -75,8 +75,8 @@ async fn read_messages(
     Ok(())
 }
 
-/// Waits until there is room for a long message: first within the limit of its peer, then within the limit of all peers
-/// together. A short message needs no room.
+/// Reserves memory for a large message, first from the per-peer budget and then from the global one, waiting if
+/// necessary. Small messages are exempt.
 async fn room(
     shared: &Shared,
     session: &Session,

@@ -1,5 +1,4 @@
-//! Keeps the wants of other peers, which are their requests for blocks. This is the server's half of bitswap, without
-//! input and output.
+//! Tracks other peers' wants (requests for blocks). This is the server side of bitswap, as a sans-I/O state machine.
 //!
 //! A want is *due* until it is answered. If this peer lacks the block, the want is kept as *missing*, and becomes due
 //! again when the block arrives.
@@ -17,11 +16,11 @@ use std::collections::HashMap;
 /// again.
 pub(super) const MAX_DUE: usize = 8192;
 
-/// Limit on the wants of one peer for missing blocks. Beyond that, its oldest such want is forgotten.
+/// Per-peer limit on remembered wants for blocks that we do not have. The oldest want is evicted first.
 pub(super) const MAX_MISSING: usize = 1024;
 
-/// Limit on the wants of all peers together for missing blocks. Beyond that, a peer that adds such wants loses its
-/// oldest ones.
+/// Global limit on remembered wants for blocks that we do not have. At the limit, a peer's new wants evict its own
+/// oldest wants.
 pub(super) const MAX_MISSING_TOTAL: usize = 64 * 1024;
 
 /// An event that changes the wants of other peers.
@@ -42,15 +41,15 @@ pub(super) enum LedgerInput<'a> {
         /// The wants and cancels in the list.
         wants: &'a [Want],
     },
-    /// A block was stored here. Wants that waited for it become due.
+    /// A block was added to the local store, so earlier wants for it can now be answered.
     Announced(Cid),
-    /// A block that is stored here is about to be announced to other peers. Those that lack it will request it. So it
-    /// is sent right away to all peers that run ipfs-cluster-rs.
+    /// A local block is about to be announced. It is pushed to all ipfs-cluster-rs peers right away, to save them
+    /// requesting it.
     Offered(Cid),
     /// A peer does not read its answers: its wants are forgotten.
     Stuck(PeerId),
-    /// The store was searched for all wants that [`Ledger::next`] returned for a peer. If too many blocks are missing,
-    /// the peer's oldest wants are forgotten now.
+    /// The caller has looked up every want that [`Ledger::next`] returned for this peer. If too many wants remain
+    /// unsatisfied, the peer's oldest are evicted.
     Answered(PeerId),
 }
 
@@ -63,10 +62,10 @@ pub(super) struct LedgerOutput {
     pub(super) dropped: usize,
 }
 
-/// A want that is due.
+/// A want that is waiting to be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Due {
-    /// Whether the peer requests the block itself, and does not only ask whether we have it.
+    /// `true` for WANT_BLOCK, `false` for WANT_HAVE.
     pub(super) block: bool,
     /// Whether to answer DONT_HAVE if the block is missing.
     pub(super) dont_have: bool,
@@ -142,8 +141,8 @@ impl Ledger {
         self.accounts.get(peer).is_some_and(|account| !account.due.is_empty())
     }
 
-    /// Takes the oldest due want of a peer. The want counts as missing at once, even before the store is searched. So
-    /// if the block arrives during the search, [`LedgerInput::Announced`] makes the want due again.
+    /// Pops `peer`'s oldest unanswered want. The want is marked as missing before the caller looks up the block, so
+    /// that [`LedgerInput::Announced`] requeues it if the block arrives during the lookup.
     pub(super) fn next(&mut self, peer: &PeerId) -> Option<(Cid, Due)> {
         let account = self.accounts.get_mut(peer)?;
         let (cid, due) = account.due.pop_oldest()?;
@@ -159,7 +158,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the record of blocks sent ahead to a peer; `None` unless it runs ipfs-cluster-rs.
+    /// Returns the state for pushing unrequested blocks to `peer`; `None` unless `peer` runs ipfs-cluster-rs.
     pub(super) fn read_ahead(&mut self, peer: &PeerId) -> Option<&mut ReadAhead> {
         self.accounts.get_mut(peer)?.read_ahead.as_mut()
     }
@@ -183,7 +182,7 @@ impl Ledger {
 }
 
 impl Account {
-    /// Adds a list of wants. Returns how many had no room.
+    /// Queues `wants`, and returns how many were dropped because the queue was full.
     fn on_wants(&mut self, full: bool, wants: &[Want]) -> usize {
         if full {
             self.due.clear();

@@ -60,8 +60,8 @@ pub(super) struct Message {
     pub(super) blocks: Vec<(Cid, Vec<u8>)>,
     /// Blocks that the sender has (HAVE, true) or lacks (DONT_HAVE, false).
     pub(super) presences: Vec<(Cid, bool)>,
-    /// Number of blocks that were left out because the DAG does not use their kind of hash. Not part of the encoded
-    /// message.
+    /// Number of blocks skipped during decoding because their CID type is not the one used by the pinset's DAG. Not
+    /// sent on the wire.
     pub(super) foreign: usize,
     /// Number of entries that were left out because there were too many. Not part of the encoded message.
     pub(super) skipped: usize,
@@ -129,7 +129,7 @@ impl Message {
         bytes_len(bytes_len(4) + bytes_len(data.len()))
     }
 
-    /// Encodes the message with its length in front. Leaves out what the dialect does not have.
+    /// Encodes the message with a length prefix, omitting anything that `dialect` does not support.
     pub(super) fn encode(&self, dialect: Dialect) -> Vec<u8> {
         let mut list = Vec::with_capacity(self.wants.len() * 52);
         for want in &self.wants {
@@ -171,7 +171,7 @@ fn read_want(mut input: &[u8]) -> Result<Want, Malformed> {
     while let Some((field, value)) = next_field(&mut input)? {
         match field {
             1 => cid = Some(read_cid(value)?),
-            // The varint has 64 bits. The lower half is the int32.
+            // The priority is a protobuf `int32`: keep the low 32 bits of the varint.
             2 => priority = value.number()? as u32 as i32,
             3 => cancel = value.number()? != 0,
             4 => have = value.number()? == 1,

@@ -51,7 +51,7 @@ impl OutStream {
         Ok(dialect)
     }
 
-    /// Writes a message that has its length in front. After an error, the stream is dropped.
+    /// Writes a message that is already length-prefixed. Drops the stream on error.
     ///
     /// # Errors
     /// When writing failed. The peer may have received the message nevertheless.

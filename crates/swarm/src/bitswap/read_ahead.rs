@@ -4,27 +4,27 @@
 use super::ordered_map::OrderedMap;
 use cid::Cid;
 
-/// At most this many blocks are sent ahead along with the answer to one want, which is a request for a block.
+/// Maximum number of unrequested blocks sent along with one requested block.
 pub(super) const MAX_STRIDE: usize = 64;
 
-/// At most this many bytes are sent ahead along with the answer to one want.
+/// Maximum total size of the unrequested blocks sent along with one requested block.
 pub(super) const MAX_STRIDE_BYTES: usize = 256 * 1024;
 
-/// How many blocks are sent ahead when a peer's wants first show that it is walking down the DAG.
+/// Initial number of read-ahead blocks, used when a peer starts traversing the DAG.
 const MIN_STRIDE: usize = 4;
 
 /// Number of blocks remembered as sent. Older ones may be sent ahead again.
 const MAX_SENT: usize = 8192;
 
-/// How many blocks are remembered as likely to be requested next. Older ones are forgotten: a want of such a block does
-/// not count as part of a walk down the DAG.
+/// Maximum number of CIDs remembered as a peer's likely next requests. Only a request for a remembered CID triggers
+/// read-ahead.
 const MAX_EXPECTED: usize = 2048;
 
 /// Which blocks a peer got, and which it will probably request next.
 ///
-/// A peer that has the history requests only a new head, and sending it more would be a waste. A peer that lacks the
-/// history walks down the DAG: it gets a block, then requests the blocks that this block links to. Only such a want
-/// makes us send further blocks ahead: few at first, and twice as many with every further want of the walk.
+/// An up-to-date peer requests only new heads, so sending it extra blocks would be wasteful. A peer that is catching up
+/// traverses the DAG, requesting the links of each block it receives. Only requests for such links trigger read-ahead,
+/// which starts with a few blocks and doubles with each further request.
 #[derive(Debug)]
 pub(super) struct ReadAhead {
     sent: OrderedMap<Cid, ()>,

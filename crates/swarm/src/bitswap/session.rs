@@ -12,8 +12,8 @@ use tokio_util::sync::CancellationToken;
 /// answer, and up to five at the same time.
 pub(super) const MAX_STREAMS: usize = 64;
 
-/// Limit on the memory, in bytes, for messages of one peer that are being read. Short messages do not count. A further
-/// long message waits for room; if that takes too long, its stream is closed.
+/// Per-peer memory budget for inbound messages, in bytes. Small messages are exempt. A message that does not fit waits,
+/// and its stream is closed if the wait times out.
 const MAX_INBOUND_BYTES: usize = 8 * 1024 * 1024;
 
 /// A connected peer, from connect to disconnect.
@@ -22,9 +22,9 @@ pub(super) struct Session {
     pub(super) peer: PeerId,
     /// Cancelled when the peer disconnects or the exchange stops.
     pub(super) gone: CancellationToken,
-    /// Wakes the writer of wants, which are our requests for blocks, when there is something to write.
+    /// Wakes the task that sends our wants to this peer.
     pub(super) wants_ready: Notify,
-    /// Wakes the writer of answers when the peer waits for some.
+    /// Wakes the task that answers this peer's wants.
     pub(super) answers_ready: Notify,
     /// A permit for each inbound stream that may be open.
     pub(super) streams: Arc<Semaphore>,

@@ -23,11 +23,11 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// For how many peers the store is read at the same time. Further ones wait.
+/// Maximum number of peers whose wants are looked up in the store concurrently.
 const MAX_READS: usize = 8;
 
-/// Limit on the memory, in bytes, for messages of all peers together that are being read. Short messages do not count.
-/// A further long message waits for room; if that takes too long, its stream is closed.
+/// Memory budget for inbound messages across all peers, in bytes. Small messages are exempt. A message that does not
+/// fit waits, and its stream is closed if the wait times out.
 const MAX_INBOUND_BYTES: usize = 64 * 1024 * 1024;
 
 /// The shared state. Never take two of its locks at once, and never hold one across an await.
@@ -66,7 +66,7 @@ impl Shared {
         }
     }
 
-    /// Passes an event from a task of a session to the want list. Does nothing once the session has ended.
+    /// Passes `input` to the want list, unless `session` has ended.
     pub(super) fn update_want_list(&self, session: &Session, input: WantInput) {
         let ready = {
             let mut fetches = self.lock_fetches();
@@ -100,19 +100,19 @@ impl Shared {
         taken.deliver();
     }
 
-    /// Lets a task of a session use the ledger. Does nothing once the session has ended, because the ledger may then
-    /// hold wants of the peer's next session.
+    /// Runs `act` on the ledger, unless `session` has ended. The peer may have reconnected by then, and a stale task
+    /// must not touch the new session's wants.
     pub(super) fn with_ledger<R: Default>(&self, session: &Session, act: impl FnOnce(&mut Ledger) -> R) -> R {
         let mut ledger = self.lock_ledger();
         if session.gone.is_cancelled() { R::default() } else { act(&mut ledger) }
     }
 
-    /// Passes an event from a task of a session to the ledger.
+    /// Passes `input` to the ledger, unless `session` has ended.
     pub(super) fn update_ledger(&self, session: &Session, input: LedgerInput<'_>) {
         self.after_ledger(self.with_ledger(session, |ledger| ledger.handle(input)));
     }
 
-    /// Uses the record of blocks sent ahead to a peer. Returns the default value if the peer is not known to run
+    /// Runs the closure on the peer's `ReadAhead` state. Returns `R::default()` if the peer is not known to run
     /// ipfs-cluster-rs.
     pub(super) fn read_ahead<R: Default>(
         &self,
@@ -158,7 +158,8 @@ impl Shared {
         self.after_wants(ready);
     }
 
-    /// Wakes the writers of wants for the peers in `ready`. Wakes the timer too if it would sleep past the next alarm.
+    /// Wakes the `write_wants` task of each peer in `ready`. Also wakes the timer task if the want list's next deadline
+    /// has moved earlier.
     pub(super) fn after_wants(&self, ready: Vec<PeerId>) {
         let is_earlier = {
             let fetches = self.lock_fetches();

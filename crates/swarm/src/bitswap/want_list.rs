@@ -1,5 +1,5 @@
-//! Decides which peers a block is requested from, and when: the client's half of bitswap, without input and output. A
-//! *want* is a request for a block, or the question whether a peer has it.
+//! Decides which peers to request a block from, and when. This is the client side of bitswap, as a sans-I/O state
+//! machine. A *want* is either a WANT_BLOCK or a WANT_HAVE request.
 //!
 //! 1. A fetch may name the peer that should have the block. Only that peer gets a want at first, for the block itself.
 //! 2. If that peer lacks the block or does not send it within [`FIRST_PEER_WAIT`], other peers are asked whether they
@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long to wait for the peer that should have a block before other peers get the want.
+/// How long to wait for a block's expected provider before asking other peers.
 pub(super) const FIRST_PEER_WAIT: Duration = Duration::from_secs(1);
 
 /// How long to wait for a peer that said HAVE before the block is requested from the next one.
@@ -28,7 +28,7 @@ pub(super) const ROUND: Duration = Duration::from_secs(10);
 /// Number of further peers that get the want in one round, as many as in Go.
 pub(super) const PEERS_PER_ROUND: usize = 64;
 
-/// Pauses before a peer gets wants again after its stream broke.
+/// Backoff before resending wants to a peer whose stream broke.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(10) };
 
 /// An event that changes the wants, or what is known about a peer.
@@ -38,7 +38,7 @@ pub(super) enum WantInput {
     Want {
         /// The block's CID.
         cid: Cid,
-        /// The peer that should have the block, and gets the want before all others.
+        /// The block's expected provider, which is asked before any other peer.
         first: Option<PeerId>,
     },
     /// A block is no longer wanted.
@@ -69,11 +69,11 @@ pub(super) enum WantInput {
     Unreachable(PeerId),
     /// A peer does not speak bitswap.
     Unsupported(PeerId),
-    /// An alarm may be due.
+    /// The timer fired: process any expired deadlines.
     Tick,
 }
 
-/// What an alarm is for.
+/// The subject of a scheduled timeout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Alarm {
     Want(Cid),
@@ -82,18 +82,17 @@ enum Alarm {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reachability {
-    /// Gets wants. The number counts the failures since the peer's last message: streams that broke or could not be
-    /// opened.
+    /// Wants are sent to the peer. Holds the number of stream failures since the peer's last message.
     Reachable(u32),
-    /// Gets no wants until its alarm. The number counts failures as in `Reachable`.
+    /// No wants are sent to the peer until its backoff expires. Holds the same failure count as `Reachable`.
     BackingOff(u32),
-    /// Does not speak bitswap. It gets wants again once it sends something.
+    /// The peer does not support bitswap. No wants are sent to it until it sends us a message.
     Unsupported,
 }
 
 #[derive(Debug)]
 struct Peer {
-    /// What the next messages to the peer carry: for each block one entry, a want or its cancel.
+    /// The wants and cancels queued for this peer, at most one per block.
     outbox: OrderedMap<Cid, WantKind>,
     reachability: Reachability,
 }
@@ -114,14 +113,14 @@ enum RequestState {
 struct Request {
     peer: PeerId,
     state: RequestState,
-    /// Whether the peer may know of the want. If so, it must get a cancel when the want ends.
+    /// Whether the peer may have received the want, and so needs a cancel once the block is no longer wanted.
     needs_cancel: bool,
 }
 
 #[derive(Debug)]
 struct Want {
     requests: Vec<Request>,
-    /// When the next round begins; `None` while only the peer that the fetch named was asked for the block.
+    /// When the want is next rebroadcast; `None` while only the block's expected provider has been asked.
     round: Option<Instant>,
     alarm: Instant,
 }
@@ -135,7 +134,7 @@ pub(super) struct WantList {
 }
 
 impl WantList {
-    /// Handles an event. Returns the peers that something must be sent to.
+    /// Handles an event, and returns the peers that now have wants or cancels queued.
     pub(super) fn handle(&mut self, input: WantInput, now: Instant) -> Vec<PeerId> {
         let mut ready = Vec::new();
         match input {
@@ -168,7 +167,7 @@ impl WantList {
         self.alarms.first().map(|(at, _)| *at)
     }
 
-    /// Says whether something must be sent to a peer.
+    /// Returns whether any wants or cancels are queued for `peer`.
     pub(super) fn has_outgoing(&self, peer: &PeerId) -> bool {
         self.peers.get(peer).is_some_and(|peer| !peer.outbox.is_empty())
     }
@@ -224,8 +223,8 @@ impl WantList {
         }
     }
 
-    /// Marks a peer as reachable, and queues the wants for it. Leaves out wants that are still reserved for the peer
-    /// that the fetch named.
+    /// Marks a peer as reachable and queues the current wants for it, except wants that are still waiting on their
+    /// expected provider alone.
     fn on_reachable(
         &mut self,
         id: PeerId,
@@ -290,8 +289,8 @@ impl WantList {
     fn on_stream_lost(&mut self, id: PeerId, now: Instant, ready: &mut Vec<PeerId>) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         match peer.reachability {
-            // After the first failure, send the wants again at once: most likely only one of two connections to the
-            // peer ended.
+            // On the first failure, resend the wants without backoff. Most likely a duplicate connection was closed and
+            // the peer is still reachable.
             Reachability::Reachable(0) => {
                 peer.reachability = Reachability::Reachable(1);
                 for (cid, want) in &mut self.wants {
@@ -376,7 +375,7 @@ impl WantList {
         }
 
         let awaited_until = want.waits_until().filter(|until| *until > now);
-        // The default is never used: if no peer is expected to send the block, a round has begun, so `round` is set.
+        // `unwrap_or` never applies: `want.round` is always set when `awaited_until` is `None`.
         want.alarm = awaited_until.into_iter().chain(want.round).min().unwrap_or(now + ROUND);
         self.alarms.insert((want.alarm, Alarm::Want(cid)));
     }
@@ -387,7 +386,7 @@ impl Want {
         self.requests.iter_mut().find(|request| request.peer == *peer)
     }
 
-    /// Returns until when to wait for the peer that the block was requested from.
+    /// Returns the deadline of the outstanding WANT_BLOCK request, if any.
     fn waits_until(&self) -> Option<Instant> {
         let until = |request: &Request| {
             if let RequestState::BlockRequested(until) = request.state { Some(until) } else { None }
@@ -410,8 +409,8 @@ impl Want {
     }
 }
 
-/// Queues an entry for a peer. Returns true if it replaces a cancel that was not sent yet. The peer then still knows of
-/// an earlier want, which must be cancelled later.
+/// Queues a want or cancel for a peer. Returns `true` if it overwrote an unsent cancel, in which case the peer still
+/// holds the earlier want and will need a cancel later.
 fn enqueue(cid: Cid, id: PeerId, peer: &mut Peer, kind: WantKind, ready: &mut Vec<PeerId>) -> bool {
     ready.push(id);
     peer.outbox.insert(cid, kind) == Some(WantKind::Cancel)

@@ -1,4 +1,4 @@
-//! What the fuzzer's entry points share: a stream of the fuzzer's bytes, and a runtime that reads it.
+//! Helpers shared by the fuzz targets: a stream over the fuzz input, and a runtime to read it on.
 
 use futures_util::io::{AsyncRead, AsyncWrite, Cursor};
 use std::{
@@ -8,7 +8,7 @@ use std::{
     task::{Context, Poll},
 };
 
-/// Runs a future that never waits for anything but the fuzzer's bytes.
+/// Runs `work` to completion. It must not wait on anything other than the fuzz input.
 pub(crate) fn run(work: impl Future<Output = ()>) {
     thread_local! {
         static RUNTIME: Option<tokio::runtime::Runtime> =

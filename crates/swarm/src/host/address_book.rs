@@ -10,8 +10,8 @@ use std::collections::{HashMap, HashSet};
 /// book, because other limits bound the number of connections.
 const MAX_PEERS: usize = 1000;
 
-/// At most this many addresses of a peer are dialled. The book keeps at most this many that the peer advertises (the
-/// first ones), and at most this many from other sources (the newest ones).
+/// Maximum number of addresses dialled per peer. Also caps each stored list: the first N addresses that the peer
+/// advertises, and the newest N from other sources.
 pub(super) const MAX_ADDRESSES: usize = 16;
 
 /// The rank of peers that are dialled last: those that were given no rank, and those that could not be reached.
@@ -23,7 +23,7 @@ pub(super) const LAST_RANK: u32 = 9999;
 pub(super) struct AddressBook {
     peers: HashMap<PeerId, Entry>,
     protected: HashSet<PeerId>,
-    /// Counts sightings, to order peers by when they were seen last.
+    /// A logical clock, incremented whenever a peer is seen. Used to find the least recently seen peer.
     clock: u64,
 }
 
@@ -39,9 +39,9 @@ struct Entry {
     rank: u32,
     configured: bool,
     connected: bool,
-    /// Whether the peer runs ipfs-cluster-rs; `None` until it has said so.
+    /// Whether the peer runs ipfs-cluster-rs; `None` until it has identified itself.
     runs_this_suite: Option<bool>,
-    /// The book's clock at the last sighting.
+    /// The value of `AddressBook::clock` when the peer was last seen.
     seen: u64,
 }
 
@@ -108,7 +108,7 @@ impl AddressBook {
         }
     }
 
-    /// Notes whether a connected peer runs ipfs-cluster-rs; returns whether that is new.
+    /// Records whether a connected peer runs ipfs-cluster-rs. Returns `true` if this is new information.
     pub(super) fn identified(&mut self, peer: &PeerId, runs_this_suite: bool) -> bool {
         match self.peers.get_mut(peer) {
             Some(entry) if entry.connected => {
@@ -154,7 +154,7 @@ impl AddressBook {
         self.protected.extend(peers);
     }
 
-    /// Says whether connections to a peer stay open when there are too many connections.
+    /// Returns whether `peer` is exempt from connection trimming.
     pub(super) fn is_kept(&self, peer: &PeerId) -> bool {
         self.protected.contains(peer) || self.peers.get(peer).is_some_and(|entry| entry.configured)
     }
@@ -163,13 +163,13 @@ impl AddressBook {
         self.peers.get(peer).is_some_and(|entry| entry.connected)
     }
 
-    /// Says whether a connected peer runs ipfs-cluster-rs; `None` until it has said so.
+    /// Returns whether a connected peer runs ipfs-cluster-rs; `None` until it has identified itself.
     pub(super) fn runs_this_suite(&self, peer: &PeerId) -> Option<bool> {
         self.peers.get(peer)?.runs_this_suite
     }
 
-    /// Returns the addresses to dial for a peer, without `/p2p/`: the one that worked last, then given, then
-    /// advertised ones.
+    /// Returns the addresses to dial for `peer`, without `/p2p/`. The last successful address comes first, then locally
+    /// supplied addresses, then the addresses that the peer advertises.
     pub(super) fn dial_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let Some(entry) = self.peers.get(peer) else { return Vec::new() };
         let mut ways: Vec<Multiaddr> = Vec::new();

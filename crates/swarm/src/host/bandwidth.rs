@@ -63,8 +63,8 @@ impl Bandwidth {
 
     /// Returns the total bytes of libp2p's own traffic, then those of each of our protocols, with their names.
     fn totals(&self) -> Vec<(&str, [u64; 2])> {
-        // libp2p's own traffic is the sum of all streams without our protocols. Read the sum last: otherwise bytes that
-        // are counted in between could make the difference negative.
+        // libp2p's own traffic is the grand total minus our protocols' totals. Read the grand total last, so that
+        // concurrent traffic cannot make the difference negative.
         let own: Vec<_> =
             self.own.iter().map(|(protocol, counter)| (protocol.as_ref(), counter.totals())).collect();
         let of_own = own.iter().fold([0, 0], |[i, o], (_, [received, sent])| [i + received, o + sent]);

@@ -76,7 +76,7 @@ impl Behaviour {
                 config.resource_limits,
                 max_open_files,
             )));
-        // Send no signed address record: Go peers do not accept the form that this library signs.
+        // Do not send a signed peer record: Go peers reject rust-libp2p's record format.
         let identify = identify::Config::new(String::new(), config.keypair.public())
             .with_agent_version(config.agent_version.clone())
             // Hide the listen addresses, because only the announce settings decide which addresses are advertised.
@@ -111,7 +111,7 @@ impl Behaviour {
     }
 }
 
-/// Makes a relay that stays off until others can reach this peer.
+/// Creates a relay server that stays disabled until this peer is known to be publicly reachable.
 fn idle_relay(own: PeerId) -> relay::Behaviour {
     let mut relay = relay::Behaviour::new(own, relay::Config::default());
     relay.set_status(Some(relay::Status::Disable));

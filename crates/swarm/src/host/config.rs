@@ -7,7 +7,7 @@ use std::{net::Ipv4Addr, path::PathBuf, time::Duration};
 /// Settings of the host, already validated (reference/configuration.md#cluster).
 #[derive(Clone)]
 pub struct SwarmConfig {
-    /// The key whose public half is the peer's ID.
+    /// The peer's keypair, from which its peer ID is derived.
     pub keypair: Keypair,
     /// The secret of the private network. Without one, anybody can join.
     pub secret: Option<ClusterSecret>,
@@ -19,31 +19,30 @@ pub struct SwarmConfig {
     pub no_announce: Vec<Multiaddr>,
     /// Whether to relay for peers that cannot reach each other.
     pub enable_relay_hop: bool,
-    /// When to close connections.
+    /// Thresholds for closing excess connections.
     pub connection_manager: ConnectionManagerConfig,
-    /// When to refuse incoming connections. With `None`, memory has no limit, and the limit for connections follows
-    /// from how many files the process may open.
+    /// Limits above which incoming connections are refused. With `None`, memory is unlimited and the connection limit
+    /// is derived from the process's open-file limit.
     pub resource_limits: Option<ResourceLimits>,
-    /// Parameters of the gossip.
+    /// Gossipsub parameters.
     pub pubsub: PubsubConfig,
-    /// How long an address may take to accept a connection. Connecting and the handshake together may take one second
-    /// more, but are always given at least ten seconds.
+    /// Timeout for connecting to one address. The timeout for connecting plus the handshake is one second longer, and
+    /// at least ten seconds.
     pub dial_timeout: Duration,
     /// Whether to find peers on the local network by mDNS.
     pub mdns: bool,
     /// Whether to request a port from the router, so that others can connect to this peer.
     pub port_mapping: bool,
-    /// Addresses of peers that are always remembered, and dialled first. Each ends in `/p2p/<id>`, or is
-    /// `/dnsaddr/<domain>` for a domain that names such peers.
+    /// Peers that are never evicted from the address book and are dialled first. Each address either ends in
+    /// `/p2p/<id>` or is a `/dnsaddr/<domain>` that lists peers.
     pub peer_addresses: Vec<Multiaddr>,
     /// The file that keeps addresses of peers between runs. With `None`, none are kept.
     pub peerstore_file: Option<PathBuf>,
-    /// Name of the cluster, from which the topic of the heads is derived (reference/wire-protocol.md#topics).
+    /// The cluster name, which determines the gossip topic for CRDT heads (reference/wire-protocol.md#topics).
     pub cluster_name: String,
     /// The agent version that this peer sends in identify.
     pub agent_version: String,
-    /// Whether the peer is a follower. When a follower removes a peer from its gossip mesh, it does not suggest other
-    /// peers to it.
+    /// Whether this peer is a follower. Followers disable gossipsub peer exchange when pruning their mesh.
     pub follower: bool,
 }
 
@@ -72,12 +71,12 @@ impl SwarmConfig {
     }
 }
 
-/// When connections are closed because there are too many.
+/// Thresholds for trimming excess connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionManagerConfig {
-    /// Closing stops at this number of connections.
+    /// Trimming stops once this many connections are left.
     pub low_water: usize,
-    /// Closing starts above this number of connections.
+    /// Trimming starts when there are more connections than this.
     pub high_water: usize,
     /// Connections younger than this are not closed.
     pub grace_period: Duration,
@@ -92,9 +91,9 @@ impl Default for ConnectionManagerConfig {
 /// Above these limits, the host refuses incoming connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ResourceLimits {
-    /// Bytes of memory that the process may use, without those of the store; 0 means a quarter of the machine's memory.
+    /// Memory limit for the process in bytes, excluding `store_bytes`; 0 means a quarter of the machine's memory.
     pub memory_bytes: u64,
-    /// Bytes of memory that the store may use in addition.
+    /// Memory allowed for the datastore in bytes, on top of `memory_bytes`.
     pub store_bytes: u64,
     /// Limit on the incoming connections, because each needs a file descriptor; 0 means half of the files that the
     /// process may open.
@@ -108,13 +107,13 @@ pub struct PubsubConfig {
     pub seen_messages_ttl: Duration,
     /// Time between two heartbeats, in which the gossip maintains its mesh.
     pub heartbeat_interval: Duration,
-    /// Multiplies the number of peers in the mesh; at least 1.
+    /// Scale factor for gossipsub's mesh degree; at least 1.
     pub d_factor: usize,
-    /// For how many heartbeats messages are offered to other peers.
+    /// Number of heartbeats for which a message is advertised in IHAVE gossip.
     pub history_gossip: usize,
-    /// For how many heartbeats messages are kept; at least `history_gossip`.
+    /// Number of heartbeats for which a message stays cached; at least `history_gossip`.
     pub history_length: usize,
-    /// Whether own messages go to every peer of the topic, not only to the mesh.
+    /// Whether this peer publishes to all of a topic's subscribers, rather than only to its mesh peers.
     pub flood_publish: bool,
 }
 

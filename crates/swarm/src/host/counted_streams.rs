@@ -76,8 +76,8 @@ impl StreamMuxer for CountedMuxer {
     }
 }
 
-/// A stream that counts its bytes. It may also hold its place in the limit on open streams, which becomes free when the
-/// stream is dropped.
+/// A stream that counts the bytes read and written. `H` is an optional guard, such as a permit from the open-stream
+/// limit, that is released when the stream is dropped.
 pub(super) struct Counted<S, H = ()> {
     stream: S,
     counter: Arc<ByteCounter>,

@@ -1,9 +1,9 @@
-//! Counts of what the host refused or dropped, and of successful hole punching.
+//! Event counters of the libp2p host.
 
 use super::bandwidth::Bandwidth;
 use crate::counter::Counter;
 
-/// Counts since the start: everything that was refused or dropped, and direct connections that replaced a relay.
+/// Counts of refused or dropped connections, streams and messages, and of successful hole punches, since startup.
 #[derive(Debug, Default)]
 pub struct SwarmCounters {
     /// Connections refused by a limit, inbound and outbound.
@@ -18,7 +18,7 @@ pub struct SwarmCounters {
     pub handshake_failures: Counter,
     /// Log lines about failed handshakes.
     pub handshake_warnings: Counter,
-    /// Peers that have our secret but do not subscribe to the heads of our cluster.
+    /// Peers that have the cluster secret but do not subscribe to this cluster's heads topic.
     pub foreign_topics: Counter,
     /// Inbound streams that were dropped because too many were open.
     pub dropped_inbound_streams: Counter,
@@ -30,7 +30,7 @@ pub struct SwarmCounters {
     pub rejected_metrics: Counter,
     /// Gossip that was neither accepted nor rejected, for example because a queue was full.
     pub ignored_gossip: Counter,
-    /// Own messages that were not sent: they were too large, nobody had subscribed, or a queue was full.
+    /// Outgoing gossip messages dropped because they were too large, the topic had no subscribers, or a queue was full.
     pub dropped_publishes: Counter,
     /// Peers found by mDNS that were dropped because the host was busy.
     pub dropped_discoveries: Counter,

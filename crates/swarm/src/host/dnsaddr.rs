@@ -1,4 +1,4 @@
-//! The peers that a domain names by its TXT records.
+//! Resolves `/dnsaddr/` addresses to peers, using DNS TXT records.
 
 use super::{names, peerstore, routing};
 use cluster_core::{Multiaddr, PeerId};
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 /// How long one lookup may take, with all its queries.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Limit on the queries in one lookup, because records may lead to other domains, even in a circle.
+/// Maximum number of DNS queries per lookup. Records can refer to other domains, and may form a cycle.
 const MAX_QUERIES: usize = 32;
 
 /// At most this many records are read from one answer.
@@ -22,7 +22,7 @@ const MAX_FOUND: usize = 256;
 /// Peers, each with one of its addresses, without `/p2p/`.
 pub(super) type PeerAddresses = Vec<(PeerId, Multiaddr)>;
 
-/// Why a domain gave no peers.
+/// An error resolving a `/dnsaddr/` address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DomainError {
     /// The name servers gave no records.
@@ -41,8 +41,8 @@ pub enum DomainError {
     NobodyNamed,
 }
 
-/// Looks up the peers that an address beginning with `/dnsaddr/<domain>` names now, with their addresses. If more
-/// follows the domain, such as the ID of one peer, only records that end in it count.
+/// Resolves a `/dnsaddr/<domain>` address to peers and their addresses. If `address` has a suffix after the domain,
+/// such as `/p2p/<id>`, only records ending in that suffix are used.
 ///
 /// # Errors
 /// When there are no such peers, or the name servers do not answer.
@@ -50,7 +50,7 @@ pub async fn look_up(address: &Multiaddr) -> Result<Vec<(PeerId, Multiaddr)>, Do
     timeout(LIMIT, search(address)).await.unwrap_or(Err(DomainError::Late))
 }
 
-/// Follows records that name further domains; collects those that name a peer.
+/// Resolves `start` recursively, following nested `/dnsaddr/` records and collecting peer addresses.
 async fn search(start: &Multiaddr) -> Result<PeerAddresses, DomainError> {
     let resolver = names::resolver()
         .map_err(|error| DomainError::Unresolved { domain: start.to_string(), cause: error.to_string() })?;

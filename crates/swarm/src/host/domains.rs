@@ -1,4 +1,4 @@
-//! The known `/dnsaddr/` domains, and the peers that each of them named last.
+//! The known `/dnsaddr/` domains, and the peers that each last resolved to.
 
 use super::{address_book::MAX_ADDRESSES, dnsaddr::PeerAddresses};
 use cluster_core::{Multiaddr, PeerId};
@@ -6,8 +6,8 @@ use cluster_core::{Multiaddr, PeerId};
 /// How many domains to remember; further ones are looked up once and forgotten.
 const MAX_DOMAINS: usize = 64;
 
-/// The known domains. For each, the peers of its last answer are kept until the next answer comes. So no peer is lost
-/// when a name server does not reply.
+/// The known `/dnsaddr/` domains. Each keeps the peers from its last successful lookup, so that a DNS outage does not
+/// lose their addresses.
 #[derive(Debug, Default)]
 pub(super) struct Domains(Vec<Domain>);
 
@@ -33,7 +33,7 @@ impl Domains {
         is_taken
     }
 
-    /// Replaces the peers that a domain names.
+    /// Replaces the peers that the domain `address` resolves to.
     pub(super) fn set_peers(&mut self, address: &Multiaddr, named: &[(PeerId, Multiaddr)]) {
         if let Some(known) = self.0.iter_mut().find(|known| known.address == *address) {
             known.named = named.to_vec();
@@ -46,20 +46,20 @@ impl Domains {
         named.filter(move |(named, _)| named == peer).map(|(_, place)| place).take(MAX_ADDRESSES)
     }
 
-    /// Lists the domains that name a peer.
+    /// Returns the domains whose dnsaddr records list `peer`.
     pub(super) fn naming(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let names = |domain: &&Domain| domain.named.iter().any(|(named, _)| named == peer);
         self.0.iter().filter(names).map(|domain| domain.address.clone()).collect()
     }
 
-    /// Says whether any configured domain names the peer.
+    /// Returns whether `peer` is listed by a domain from the configuration.
     pub(super) fn is_configured(&self, peer: &PeerId) -> bool {
         let configured = self.0.iter().filter(|domain| domain.configured);
         configured.flat_map(|domain| &domain.named).any(|(named, _)| named == peer)
     }
 
-    /// Lists the domains to query: those that have named no peer yet, and those that name a peer for which `is_missing`
-    /// returns true.
+    /// Returns the domains that need a DNS lookup: they have not resolved to any peer yet, or they list a peer for
+    /// which `is_missing` returns `true`.
     pub(super) fn to_query(
         &self,
         only_configured: bool,
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(domains.to_query(false, |peer| *peer == b), std::slice::from_ref(&ours));
         assert_eq!(domains.dial_addresses(&b).collect::<Vec<_>>(), [&place]);
         assert_eq!(domains.naming(&a), [ours.clone(), other]);
-        // The domain no longer names `b`.
+        // The domain's records no longer list `b`.
         domains.set_peers(&ours, &[(a, place)]);
         assert!(domains.naming(&b).is_empty() && !domains.is_configured(&b) && domains.is_configured(&a));
         assert_eq!(domains.peerstore_lines(), ["/dnsaddr/other.example"]);

@@ -21,7 +21,7 @@ pub enum SwarmError {
     Listen {
         /// The address.
         address: Multiaddr,
-        /// What the system said.
+        /// The underlying error message.
         cause: String,
     },
     /// The HTTP host cannot listen on its address.
@@ -29,13 +29,13 @@ pub enum SwarmError {
     ListenHttp {
         /// The address.
         address: Multiaddr,
-        /// What the system said.
+        /// The underlying error message.
         cause: String,
     },
     /// A part of the host cannot be set up.
     #[error("cannot set up {part}: {cause}")]
     Setup {
-        /// Which part.
+        /// The name of the component that failed.
         part: &'static str,
         /// What went wrong.
         cause: String,

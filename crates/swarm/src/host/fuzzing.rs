@@ -1,4 +1,4 @@
-//! Fuzz targets: what the host learns about other peers.
+//! Fuzz targets for the sources of peer addresses: identify, mDNS and the peerstore file.
 
 use super::{
     address_book::{AddressBook, MAX_ADDRESSES},
@@ -9,8 +9,8 @@ use super::{
 use cluster_core::{Multiaddr, PeerId};
 use prost::encoding::decode_varint;
 
-/// Filters and stores the addresses in a peer's identify message, as the host does. Only the parser differs: here it is
-/// `listed_addresses`, in the host it is libp2p's.
+/// Runs the addresses in an identify message through the host's filtering and address book. The message is parsed with
+/// `listed_addresses` instead of libp2p's parser.
 pub(crate) fn identify(bytes: &[u8]) {
     let Some(listed) = listed_addresses(bytes) else { return };
     let peer = peer(1);
@@ -49,7 +49,7 @@ pub(crate) fn peerstore(bytes: &[u8]) {
     check_round_trip(&book);
 }
 
-/// Checks that every line of the peerstore file for an address book can be read again.
+/// Formats `book` as a peerstore file, and checks that every line parses back.
 fn check_round_trip(book: &AddressBook) {
     let text = peerstore::format(book, &peer(2), &[]);
     let mut again = AddressBook::default();

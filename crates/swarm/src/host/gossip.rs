@@ -27,7 +27,7 @@ const QUEUE_PER_PEER: usize = 128;
 /// Limit on the subscriptions in one frame. A frame with more is ignored.
 const MAX_SUBSCRIPTIONS_PER_FRAME: usize = 100;
 
-/// What precedes the digest in an MD5 multihash: code and length.
+/// The prefix of an MD5 multihash: hash code and digest length.
 const MD5_MULTIHASH: [u8; 3] = [0xd5, 0x01, 0x10];
 
 /// Returns the name of the topic on which the peers of a cluster announce heads (reference/wire-protocol.md#topics).
@@ -49,8 +49,7 @@ fn setup(cause: impl std::fmt::Display) -> SwarmError {
     SwarmError::Setup { part: "gossip", cause: cause.to_string() }
 }
 
-/// Builds the gossipsub settings. A follower does no peer exchange: when it removes a peer from its mesh, it does not
-/// suggest other peers to it (reference/behaviour.md#followers).
+/// Builds the gossipsub configuration. Followers disable peer exchange on PRUNE (reference/behaviour.md#followers).
 fn parameters(config: &PubsubConfig, follower: bool) -> Result<Config, SwarmError> {
     let d = config.d_factor.max(1);
     let mut builder = ConfigBuilder::default();

@@ -55,7 +55,7 @@ pub(super) enum Command {
     /// The router now forwards these external addresses to this peer. They replace all earlier ones.
     #[cfg(feature = "port-mapping")]
     Mapped(Vec<Multiaddr>),
-    /// Write the peerstore file, because there is a new domain.
+    /// Rewrite the peerstore file to include a newly added `/dnsaddr/` domain.
     Save,
 }
 
@@ -80,7 +80,7 @@ impl Host {
         self.shared.state().listening.clone()
     }
 
-    /// Returns the counts of what was refused and dropped.
+    /// Returns the counters of refused or dropped connections, streams and messages.
     pub fn counters(&self) -> &SwarmCounters {
         &self.shared.counters
     }
@@ -201,8 +201,7 @@ impl Broadcast for Host {
     }
 }
 
-/// If the peer is not connected, [`OpenStreams::open`] dials it first, at its known addresses and those that the swarm
-/// finds.
+/// If the peer is not connected, [`OpenStreams::open`] dials it first, using known addresses and then peer discovery.
 impl OpenStreams for Host {
     fn open(
         &self,
@@ -236,8 +235,8 @@ impl OpenStreams for Host {
     }
 }
 
-/// A cell for a host that starts later. Parts of the peer that are made before the host hold the cell. Until the host
-/// is in it, no stream can be opened.
+/// Lets components that are created before the host open streams through it later. Opening a stream fails until the
+/// `OnceLock` is set.
 impl OpenStreams for OnceLock<Host> {
     fn open(
         &self,

@@ -43,12 +43,12 @@ const DIAL_LIMIT: Duration = Duration::from_secs(10);
 /// connection closes.
 const PING_EVERY: Duration = Duration::from_secs(15);
 
-/// How long the host may take to close its connections when it stops. It first sends what was written last.
+/// Timeout for flushing and closing connections at shutdown.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);
 
-/// Who the host is and where it listens.
+/// The HTTP host's identity and listen addresses.
 pub struct HttpHostConfig {
-    /// The key whose public half is the host's ID.
+    /// The host's keypair, from which its peer ID is derived.
     pub keypair: Keypair,
     /// The secret of the private network that the host is in, if any.
     pub secret: Option<ClusterSecret>,
@@ -91,8 +91,8 @@ impl InboundStreams for NoInbound {
     fn on_stream(&self, _: PeerId, _: StreamProtocol, _: BoxedStream) {}
 }
 
-/// Takes a stream; returns false when there is no room for it. It must not block, because it runs on the connection's
-/// own task.
+/// A callback that accepts an inbound stream, or returns `false` if the server is at capacity. It runs on the
+/// connection's task, so it must not block.
 pub type TakeStream = Arc<dyn Fn(BoxedStream) -> bool + Send + Sync>;
 
 /// Hands incoming streams to the HTTP server.
@@ -111,8 +111,8 @@ impl InboundStreams for ToServer {
 }
 
 impl HttpHost {
-    /// Starts a host that offers [`HTTP_PROTOCOL`]. It passes every stream to `take`, and drops the stream if there is
-    /// no room. Returns when the host listens.
+    /// Starts a host that serves [`HTTP_PROTOCOL`] by passing each inbound stream to `take`. Streams that `take`
+    /// refuses are dropped. Returns once the host is listening.
     ///
     /// # Errors
     /// When the host cannot listen on an address. The error says on which.
@@ -216,7 +216,7 @@ impl Worker {
         }
     }
 
-    /// Closes the connections. Dropping them instead would lose what their streams have written but not yet sent.
+    /// Closes all connections gracefully. Just dropping them would lose buffered stream data.
     async fn close(&mut self) {
         let peers: Vec<PeerId> = self.swarm.connected_peers().copied().collect();
         for peer in peers {

@@ -1,4 +1,4 @@
-//! Keeps one machine from using up the limit on connections whose handshake is not finished.
+//! Limits pending handshakes per source IP, so that one machine cannot exhaust the global limit.
 
 use cluster_core::{Multiaddr, PeerId};
 use libp2p::{
@@ -16,11 +16,11 @@ use std::{
     task::{Context, Poll},
 };
 
-/// Limit on the connections whose handshake is not finished, from one IPv4 address or one /56 network of IPv6. Further
-/// ones are refused. This may also hit honest peers that share an address, but they try again.
+/// Maximum number of pending handshakes per IPv4 address or IPv6 /56 prefix. Legitimate peers that share an address may
+/// be refused too, but they will retry.
 const MAX_PENDING_PER_SOURCE: usize = 64;
 
-/// Refuses a connection if its source has too many connections whose handshake is not finished.
+/// Refuses a connection if its source IP has too many pending handshakes.
 #[derive(Default)]
 pub(super) struct InboundGate {
     pending: HashMap<ConnectionId, IpAddr>,
@@ -43,7 +43,7 @@ impl InboundGate {
     }
 }
 
-/// Returns what [`MAX_PENDING_PER_SOURCE`] counts by: an IPv4 address, or the /56 network of an IPv6 address.
+/// Returns the key for the [`MAX_PENDING_PER_SOURCE`] limit: the IPv4 address, or the /56 prefix of an IPv6 address.
 fn source(address: &Multiaddr) -> Option<IpAddr> {
     match address.iter().next()? {
         Protocol::Ip4(ip) => Some(ip.into()),

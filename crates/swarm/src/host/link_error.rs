@@ -1,4 +1,4 @@
-//! Why a connection failed, and whether a different cluster secret at the other side explains it.
+//! Classifies connection failures, in particular to detect a mismatched cluster secret.
 
 use libp2p::core::transport::TransportError;
 use std::{fmt::Display, io, time::Duration};
@@ -35,15 +35,14 @@ impl LinkError {
         }
     }
 
-    /// Says whether a different secret at the other side may explain why an incoming connection failed.
+    /// Returns whether this failure of an incoming connection could be due to a mismatched cluster secret.
     pub(super) fn suggests_other_secret(&self) -> bool {
         matches!(self, Self::HandshakeFailed(_) | Self::Silent)
     }
 
-    /// Like [`Self::suggests_other_secret`], for an outgoing connection. A dial from the port that this peer listens on
-    /// may reach this peer itself, or meet a dial that the other peer makes at the same moment. Then the handshake
-    /// fails although the secrets match. So a failed handshake counts only if the dial came from a fresh port, where
-    /// neither can happen.
+    /// Like [`Self::suggests_other_secret`], but for an outgoing connection. A dial that reuses the listening port can
+    /// fail its handshake even with matching secrets, through a TCP self-connect or simultaneous open. A failed
+    /// handshake therefore counts only if the dial used an ephemeral port (`fresh_port`).
     pub(super) fn dial_suggests_other_secret(&self, fresh_port: bool) -> bool {
         matches!(self, Self::Silent) || (fresh_port && self.suggests_other_secret())
     }
@@ -56,8 +55,8 @@ impl LinkError {
         Self::HandshakeFailed(error.to_string())
     }
 
-    /// Classifies a failed exchange of nonces, which is the first step on a connection with a secret. Somebody who
-    /// connects to us and hangs up during this step is a probe.
+    /// Classifies an error in the nonce exchange that starts a private-network connection. An inbound connection that
+    /// closes at this stage is treated as a health-check probe.
     pub(super) fn from_nonce_exchange(error: io::Error, inbound: bool) -> Self {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
         if inbound && matches!(error.kind(), UnexpectedEof | ConnectionReset | BrokenPipe) {

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-/// Shortest time between two lines.
+/// Minimum interval between log messages.
 const MIN_PAUSE: Duration = Duration::from_secs(60);
 
-/// Lets one line a minute into the log, and counts those that it suppresses.
+/// Rate-limits a log message to once a minute, and counts the suppressed occurrences.
 #[derive(Debug, Default)]
 pub(super) struct LogPace {
     last: Option<Instant>,

@@ -52,7 +52,7 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
     };
     let name: String = rand::rng().sample_iter(Alphanumeric).take(32).map(char::from).collect();
     let mut changes = shared.addresses_changed.subscribe();
-    // The first addresses were set before this subscription: handle them now.
+    // The initial addresses were set before we subscribed, so force a first change notification.
     changes.mark_changed();
     let mut discovery =
         Discovery { shared, socket, commands, name, interfaces: BTreeSet::new(), answered: None };
@@ -65,7 +65,7 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
             Ok(()) = changes.changed() => {
                 discovery.join();
                 discovery.answer();
-                // No query went out on new interfaces yet, so start again with short pauses.
+                // There may be new interfaces to query, so reset the backoff.
                 (pause, next_query) = (FIRST_PAUSE, Instant::now());
             }
             () = sleep_until(next_query) => {

@@ -28,7 +28,7 @@ impl MemoryGate {
             Ok(0) => Behaviour::with_max_percentage(SHARE).max_allowed_bytes(),
             bytes => bytes.unwrap_or(usize::MAX),
         };
-        // libp2p compares the limit with the memory of the whole process. So add what the store may use.
+        // libp2p checks the memory of the whole process against this limit, so include the datastore's allowance.
         let store = usize::try_from(limits.store_bytes).unwrap_or(usize::MAX);
         Self(Behaviour::with_max_bytes(network.saturating_add(store)))
     }

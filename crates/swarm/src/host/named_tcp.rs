@@ -12,10 +12,11 @@ use std::{
     task::{Context, Poll},
 };
 
-/// TCP that makes a new resolver for each dial to a host name, so that it uses the system's current settings.
+/// A TCP transport that creates a new DNS resolver for each dial to a host name, to pick up changes in the system's DNS
+/// configuration.
 pub(super) struct NamedTcp {
     tcp: SharedTcp,
-    /// Listens, and dials addresses without host names.
+    /// The transport used for listening, and for dialling addresses that need no DNS lookup.
     plain: Resolving,
 }
 
@@ -63,7 +64,8 @@ impl Transport for NamedTcp {
     }
 }
 
-/// The TCP transport that all resolvers use. They share it because it knows the listening port, from which it dials.
+/// The TCP transport underneath all the per-dial DNS transports. It is shared so that every dial can reuse its
+/// listening port.
 #[derive(Clone, Default)]
 pub(super) struct SharedTcp(Arc<Mutex<OwnPortTcp>>);
 

@@ -1,7 +1,7 @@
 //! The system's current settings for resolving host names.
 //!
-//! A resolver is used once and caches nothing. Otherwise a wrong answer would be used for as long as its name server
-//! allows, and a change of the system's name servers would never be noticed.
+//! Each resolver is used once and has no cache. Otherwise a stale DNS record would be used until its TTL expired, and
+//! changes to the system's name servers would go unnoticed.
 
 use hickory_resolver::{
     TokioResolver,

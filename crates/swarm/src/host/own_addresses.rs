@@ -5,8 +5,7 @@ use cluster_core::Multiaddr;
 use libp2p::multiaddr::Protocol;
 use std::{collections::VecDeque, net::IpAddr};
 
-/// At most this many observed addresses are kept. An observed address is one at which another peer sees this peer.
-/// Beyond the limit, a new one replaces the oldest.
+/// Maximum number of observed addresses (our address as seen by other peers) to keep. The oldest is evicted first.
 const MAX_OBSERVED: usize = 8;
 
 /// The addresses of this peer (reference/behaviour.md#the-network).
@@ -57,7 +56,7 @@ impl OwnAddresses {
         self.mapped = addresses;
     }
 
-    /// Notes an address at which another peer sees this one. It is advertised even if no second peer confirms it.
+    /// Records our address as observed by another peer. One observation is enough for the address to be advertised.
     pub(super) fn add_observed(&mut self, address: Multiaddr) {
         let address = without_peer(&address);
         let unusable =

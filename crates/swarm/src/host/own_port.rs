@@ -1,4 +1,4 @@
-//! TCP that dials from its listening port, or from any other port if that one cannot be used.
+//! A TCP transport that dials from its listening port, falling back to an ephemeral port.
 
 use futures_util::{FutureExt, future::BoxFuture};
 use libp2p::{
@@ -12,10 +12,10 @@ use std::{
     task::{Context, Poll},
 };
 
-/// TCP that dials again from any port if it cannot bind its listening port.
+/// A TCP transport that retries a dial from an ephemeral port if it cannot reuse its listening port.
 ///
-/// libp2p binds that port on every address of the machine. This fails if the peer listens on a single address and
-/// another program uses the same port on a different address. Then libp2p alone would give up the dial.
+/// To reuse the port, libp2p binds it on the wildcard address. That fails if this peer listens on a single address and
+/// another program uses the same port on a different address, and libp2p would then abandon the dial.
 #[derive(Default)]
 pub(super) struct OwnPortTcp {
     tcp: tcp::tokio::Transport,

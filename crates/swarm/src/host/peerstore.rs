@@ -14,7 +14,7 @@ use std::{
 /// How many bytes to read of the file; the rest is ignored.
 const MAX_FILE: u64 = 4 << 20;
 
-/// Splits an address into the peer at its end and the rest.
+/// Splits an address into the peer ID of its trailing `/p2p/<id>` and the remaining address.
 pub(super) fn split(address: &Multiaddr) -> Option<(PeerId, Multiaddr)> {
     let mut rest = address.clone();
     match rest.pop() {
@@ -30,7 +30,7 @@ pub(super) fn parse(text: &str) -> Vec<(PeerId, Multiaddr)> {
     lines.filter_map(|line| split(&line.parse().ok()?)).collect()
 }
 
-/// Parses the lines that name a domain instead of a peer.
+/// Parses the `/dnsaddr/<domain>` lines of the peerstore file.
 pub(super) fn domains(text: &str) -> Vec<Multiaddr> {
     let lines = text.lines().map(str::trim).filter(|line| line.starts_with('/'));
     lines
@@ -60,11 +60,11 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
     };
     let mut bytes = Vec::new();
     file.take(MAX_FILE).read_to_end(&mut bytes)?;
-    // A file in a legacy code page is read too: its addresses are ASCII, and all other lines are skipped.
+    // Decode lossily if the file uses a legacy code page. Addresses are ASCII, so they are unaffected.
     Ok(text::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes)).into_owned())
 }
 
-/// Replaces the file as a whole, so that after a crash either the old or the new file is there. Blocks the thread.
+/// Atomically replaces the peerstore file. This call blocks.
 pub(super) fn write(path: &Path, text: &str) -> io::Result<()> {
     replace_file(path, READABLE, text.as_bytes())
 }

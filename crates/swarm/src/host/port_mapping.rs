@@ -1,4 +1,4 @@
-//! Asks the router of a home or an office to forward incoming connections to this peer, as Go peers do.
+//! NAT port mapping: asks the local router to forward incoming connections to this peer, as Go peers do.
 
 mod mapping;
 mod route;
@@ -20,8 +20,8 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long to wait after a change of this peer's addresses before ports are mapped. The addresses of the interfaces
-/// become known one after the other, and if one of them is public, no port needs to be mapped.
+/// Delay between an address change and mapping ports. Interface addresses are reported one by one, and a later one may
+/// be public, which makes mapping unnecessary.
 const SETTLE: Duration = Duration::from_secs(1);
 
 /// How long to wait before a router that refused or did not answer is tried again.
@@ -74,7 +74,7 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
 struct Mapper {
     shared: Arc<Shared>,
     commands: mpsc::Sender<Command>,
-    /// What was last requested from the router, whether it was granted or not.
+    /// The listeners for which a mapping was last requested, successfully or not.
     requested: Vec<Listener>,
     mappings: Vec<(Listener, Mapping)>,
     /// The external addresses that were last reported to the swarm.
@@ -106,8 +106,8 @@ impl Mapper {
     async fn update(&mut self) -> Duration {
         let wanted = self.wanted();
         self.requested.clone_from(&wanted);
-        // A stop may drop this future at any `await`, and then releases the mappings in the list. So remove a mapping
-        // only after the router has released it.
+        // Shutdown may cancel this future at any `.await`, and then releases whatever is left in `self.mappings`. So
+        // keep each entry in the list until its release has completed.
         while let Some(index) = self.mappings.iter().position(|(known, _)| !wanted.contains(known)) {
             self.mappings[index].1.release().await;
             self.mappings.remove(index);
@@ -187,8 +187,8 @@ fn is_behind_a_router(address: &Multiaddr) -> bool {
     ip4(address).is_some_and(|ip| !ip.is_loopback() && !ip.is_unspecified()) && !routing::is_public(address)
 }
 
-/// Picks the listeners that others can reach only with the router's help: those on the address that faces the router.
-/// With a public IPv4 address no help is needed. IPv6 does not count, because routers do not translate its addresses.
+/// Selects the listeners that need a port mapping: those reachable on the interface of the default route. Returns none
+/// if this peer has a public IPv4 address. IPv6 listeners are ignored, since IPv6 does not use NAT.
 fn choose(listening: &[Multiaddr], route: Route) -> Vec<Listener> {
     if listening.iter().any(|address| ip4(address).is_some() && routing::is_public(address)) {
         return Vec::new();

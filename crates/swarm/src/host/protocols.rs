@@ -6,7 +6,7 @@ use libp2p::StreamProtocol;
 /// Protocol of calls between peers.
 pub const RPC_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfscluster/1.0/rpc");
 
-/// Protocol of calls between peers of ipfs-cluster-rs. A peer that lists it answers more calls than Go peers do.
+/// The RPC protocol between ipfs-cluster-rs peers. It has additional methods that Go peers do not support.
 pub const OWN_RPC_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/rpc/1.0.0");
 
 /// Raft's heartbeats and votes, and their answers.

@@ -6,7 +6,8 @@ use libp2p::{
 };
 use std::{fmt::Display, sync::Arc, time::Instant};
 
-/// Warns about the first refused connection at once, and then at most once a minute, with the number of further ones.
+/// Logs refused connections, at most once a minute. Each warning includes the number suppressed since the previous
+/// warning.
 #[derive(Debug)]
 pub(super) struct RefusalAlarm {
     pace: LogPace,
@@ -35,8 +36,8 @@ impl RefusalAlarm {
                 "cluster.connection_manager.high_water and cluster.resource_manager.file_descriptors_limit",
             )
         } else {
-            // The operator need not do anything: the peer was removed or has enough connections, or one machine began
-            // too many connections without finishing their handshakes.
+            // These refusals need no operator action: the peer was removed from the cluster, is at its connection
+            // limit, or has too many pending handshakes from its IP.
             tracing::debug!(target: "swarm", %remote, ?reason, "refused a connection");
             return;
         };

@@ -1,5 +1,4 @@
-//! Builds the routing tables of the local network and of the internet (reference/wire-protocol.md#dht), and tells kinds
-//! of addresses apart.
+//! Builds the LAN and WAN DHTs (reference/wire-protocol.md#dht), and classifies multiaddresses.
 
 use cluster_core::{Multiaddr, PeerId};
 use libp2p::{
@@ -9,17 +8,17 @@ use libp2p::{
 };
 use std::{net::IpAddr, num::NonZeroUsize, time::Duration};
 
-/// Protocol of the table of the local network.
+/// The Kademlia protocol of the LAN DHT.
 pub(super) const LAN_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfs/lan/kad/1.0.0");
 
-/// Protocol of the table of the internet.
+/// The Kademlia protocol of the WAN DHT.
 pub(super) const WAN_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfs/kad/1.0.0");
 
 /// Largest routing message, in bytes.
 const MAX_MESSAGE: usize = 256 * 1024;
 
-/// Builds a routing table. It stores neither values nor provider records: there could be a provider record for each
-/// block, and no peer of a cluster ever requests one.
+/// Builds a Kademlia DHT for peer routing only. It stores no values or provider records: cluster peers never look them
+/// up, and there could be a provider record for every block.
 pub(super) fn table(own: PeerId, protocol: StreamProtocol, mode: Mode) -> Behaviour<MemoryStore> {
     let mut config = Config::new(protocol);
     config
@@ -34,8 +33,8 @@ pub(super) fn table(own: PeerId, protocol: StreamProtocol, mode: Mode) -> Behavi
         .set_periodic_bootstrap_interval(Some(Duration::from_secs(10 * 60)))
         .set_max_packet_size(MAX_MESSAGE);
     let mut table = Behaviour::with_config(own, MemoryStore::new(own), config);
-    // By default, a table would answer queries of others as soon as this peer has any external address, even one that
-    // cannot be reached.
+    // Set the mode explicitly. By default, Kademlia switches to server mode as soon as this peer has any external
+    // address, even an unreachable one.
     table.set_mode(Some(mode));
     table
 }
@@ -54,7 +53,7 @@ pub(super) fn is_relayed(address: &Multiaddr) -> bool {
     address.iter().any(|part| part == Protocol::P2pCircuit)
 }
 
-/// Says whether an address always leads back to the machine that dials it.
+/// Returns whether `address` starts with a loopback IP.
 pub(super) fn is_loopback(address: &Multiaddr) -> bool {
     ip(address).is_some_and(|ip| ip.is_loopback())
 }
@@ -67,7 +66,7 @@ pub(super) fn is_dns(address: &Multiaddr) -> bool {
     )
 }
 
-/// Says whether an address begins with a domain whose records give the addresses of peers.
+/// Returns whether `address` starts with `/dnsaddr/`.
 pub(super) fn is_dnsaddr(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Dnsaddr(_)))
 }
@@ -90,16 +89,16 @@ pub(super) fn is_public(address: &Multiaddr) -> bool {
     }
 }
 
-/// Says whether an address stays the same when it is written as text and read again. DNS names may contain anything,
-/// even line breaks, and the text goes into the peerstore file, which has one address a line, and into logs.
+/// Returns whether `address` survives a round trip through text. A DNS component can contain anything, even line
+/// breaks, which would corrupt logs and the line-based peerstore file.
 pub(super) fn is_plain(address: &Multiaddr) -> bool {
     let text = address.to_string();
     let one_word = !text.contains(|c: char| c.is_whitespace() || c.is_control());
     one_word && text.parse().is_ok_and(|again: Multiaddr| again == *address)
 }
 
-/// Picks the addresses that are worth keeping from those that a peer lists: the ones that our transports can dial.
-/// Keeps loopback addresses only if the peer is on this machine.
+/// Filters a peer's advertised addresses down to those that our transports can dial. Loopback addresses are kept only
+/// if `on_this_machine` is set.
 pub(super) fn usable(listed: &[Multiaddr], on_this_machine: bool) -> Vec<Multiaddr> {
     listed
         .iter()

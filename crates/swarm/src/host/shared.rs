@@ -11,12 +11,12 @@ use std::{
 };
 use tokio::sync::{Notify, watch};
 
-/// What the worker and all handles share: the state behind a lock, and the signals that tell of its changes.
+/// The state shared between the swarm's worker task and the `Host` handles, with its change notifications.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) own: PeerId,
     pub(super) counters: Arc<SwarmCounters>,
-    /// Wakes the worker when connections with a peer were forbidden or allowed again.
+    /// Wakes the worker when a peer is added to or removed from the blocklist, `State::forgotten`.
     pub(super) forgotten_changed: Notify,
     /// Signals to mDNS and port mapping that this peer's addresses changed.
     pub(super) addresses_changed: watch::Sender<()>,
@@ -43,7 +43,7 @@ impl State {
         ways
     }
 
-    /// Says whether connections to a peer stay open when there are too many connections.
+    /// Returns whether `peer` is exempt from connection trimming.
     pub(super) fn is_kept(&self, peer: &PeerId) -> bool {
         self.book.is_kept(peer) || self.domains.is_configured(peer)
     }

@@ -34,16 +34,16 @@ const COMMAND_QUEUE: usize = 1024;
 /// Limit on the streams of one connection that negotiate their protocol at the same time. Further ones are reset.
 const MAX_NEGOTIATING: usize = 128;
 
-/// An idle timeout that never passes: no connection is closed for being quiet.
+/// An effectively infinite idle timeout, so that idle connections stay open.
 const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// What the swarm needs from the rest of the peer.
+/// The callbacks and the task group needed to start a `Host`.
 pub struct HostParts {
     /// Gets events about peers, and the heads and metrics that others broadcast.
     pub listener: Arc<dyn SwarmListener>,
-    /// Takes the streams that peers open.
+    /// Handles inbound streams.
     pub inbound: Arc<dyn InboundStreams>,
-    /// The group that the swarm's tasks join.
+    /// The task group in which the swarm's tasks are spawned.
     pub tasks: Tasks,
     /// Decodes a metric; `None` when the bytes are not one.
     pub decode_metric: fn(&[u8]) -> Option<Metric>,
@@ -121,8 +121,8 @@ impl Host {
             worker.run().await;
             drop(worker);
             finished.cancel();
-            // The swarm may be stopped before the other tasks of the group. If this task ended then, the group would
-            // take that for a failure. So wait until the whole group stops.
+            // The task group treats a task that exits early as a failure. The swarm may be stopped before the group, so
+            // keep this task alive until the group is cancelled.
             group.cancelled().await;
         });
         Ok(host)
@@ -150,8 +150,8 @@ fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, Sw
         return Err(SwarmError::NoListenAddress);
     }
     for address in &usable {
-        // The transport opens its listening port as shared, to dial from it too. So a second peer could open the same
-        // port without an error. This check opens the port as not shared, which fails if the port is in use.
+        // The transport listens with `SO_REUSEPORT`, so it would not notice another peer on the same port. Detect that
+        // conflict by first binding the port without that option.
         if let Err(error) = check_free(address) {
             return Err(match error.kind() {
                 io::ErrorKind::AddrInUse => SwarmError::AddressInUse { address: address.clone() },

@@ -40,8 +40,8 @@ pub(super) struct Streams {
 }
 
 struct Peer {
-    /// The open connections, oldest first. New streams use the newest: when a peer has come back, its older connections
-    /// may be dead.
+    /// The open connections, oldest first. New streams use the newest, because older connections may be dead after the
+    /// peer reconnects.
     connections: Vec<ConnectionId>,
     budget: Arc<PeerBudget>,
 }

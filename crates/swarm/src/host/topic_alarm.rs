@@ -1,4 +1,4 @@
-//! Warns the operator about peers that share the secret, but not the pinset.
+//! Warns about peers that have the cluster secret but do not subscribe to this cluster's pinset updates.
 
 use super::counters::SwarmCounters;
 use cluster_core::PeerId;
@@ -8,8 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a peer that has subscribed to metrics may take to subscribe to heads too. After that, it causes a warning.
-/// Go peers subscribe to both as they start.
+/// Grace period for a peer that subscribed to the metrics topic to subscribe to the heads topic too, before a warning
+/// is logged. Go peers subscribe to both at startup.
 const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(10);
 
 /// Maximum number of peers to warn about. More lines would tell the operator nothing new.
@@ -41,7 +41,8 @@ impl TopicAlarm {
         self.waiting.remove(peer);
     }
 
-    /// Removes and returns the peers whose time to subscribe to heads is over. The caller checks whether they did.
+    /// Removes and returns the peers whose `SUBSCRIBE_LIMIT` has elapsed. The caller checks whether they have
+    /// subscribed to the heads topic.
     pub(super) fn due(&mut self, now: Instant) -> HashSet<PeerId> {
         self.waiting
             .extract_if(|_, since| now.saturating_duration_since(*since) >= SUBSCRIBE_LIMIT)

@@ -109,13 +109,13 @@ where
             Layered::Left(Layered::Left(link)) => link,
             other => LinkError::handshake_failed(other),
         });
-    // This limit covers connecting and the handshake. It is longer than the limit for connecting alone, so that an
-    // address where nobody answers is reported as unreachable, not as silent.
+    // This timeout covers both connecting and the handshake. It must exceed `dial_timeout`, so that a dead address is
+    // reported as `LinkError::Unreachable` rather than `LinkError::Silent`.
     let dial_limit = HANDSHAKE_TIMEOUT.max(dial_timeout + Duration::from_secs(1));
     let dialled = TransportTimeout::with_outgoing_timeout(secured, dial_limit)
         .map_err(|error| timeout_or(error, LinkError::Silent));
-    // Incoming connections get more time, so that the dialling side gives up first. Then it reports that the other side
-    // was silent, not that the connection was closed.
+    // Give incoming connections a longer timeout, so that the dialler times out first and reports a stalled handshake
+    // rather than a closed connection.
     Ok(TransportTimeout::with_ingoing_timeout(dialled, HANDSHAKE_TIMEOUT + Duration::from_secs(2))
         .map_err(|error| timeout_or(error, LinkError::Silent))
         .boxed())

@@ -167,7 +167,7 @@ struct Iwant {
 struct Mesh {
     #[prost(string, optional, tag = "1")]
     topic: Option<String>,
-    /// How long the removed peer must wait before it asks again, in seconds. Only in PRUNE.
+    /// Seconds that a pruned peer must wait before sending GRAFT again. Only set in PRUNE.
     #[prost(uint64, optional, tag = "3")]
     backoff: Option<u64>,
 }
@@ -216,8 +216,8 @@ fn recorded_frames_are_signed_and_have_message_ids_like_ours() {
             assert_eq!(id.len(), 24, "{}", vector["name"]);
             offered += 1;
         }
-        // One recorded request also contains an ID that is shorter than those of messages. Go accepted it, but it is
-        // not counted here.
+        // Count only full-length (24-byte) message IDs. One recorded IWANT also has a shorter ID, which the Go peer
+        // tolerated.
         wanted += control.iwant.iter().flat_map(|iwant| &iwant.ids).filter(|id| id.len() == 24).count();
         for mesh in control.graft.iter().chain(&control.prune) {
             let name = mesh.topic.as_deref().unwrap();
@@ -269,7 +269,7 @@ fn a_recorded_go_peer_serves_the_local_table_and_answers_queries() {
         let what = vector(name)["what"].as_str().unwrap();
         hex::decode(what.rsplit("we sent ").next().unwrap()).unwrap()
     };
-    // A ping comes back as it was sent.
+    // The ping reply echoes the 32-byte payload.
     assert_eq!((sent("/ipfs/ping/1.0.0").len(), find("/ipfs/ping/1.0.0")), (32, sent("/ipfs/ping/1.0.0")));
     let said = Identify::decode_length_delimited(&*find("/ipfs/id/1.0.0")).unwrap();
     assert_eq!(said.protocol_version.as_deref(), Some(""));

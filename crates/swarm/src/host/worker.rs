@@ -279,8 +279,8 @@ impl Worker {
                 self.advertise_addresses();
             }
             SwarmEvent::ListenerError { error, .. } => {
-                // Most likely the process has run out of file descriptors. That lasts, and the error comes ten times
-                // a second, so log it only once.
+                // Most likely the process is out of file descriptors. The error then repeats ten times a second, so log
+                // it only once.
                 if self.shared.counters.failed_accepts.get() == 0 {
                     tracing::warn!(
                         target: "swarm",
@@ -313,7 +313,7 @@ impl Worker {
             BehaviourEvent::Ping(ping::Event { connection, result: Err(failure), .. })
                 if is_silence(&failure) =>
             {
-                // libp2p reports only the second ping in a row that got no reply. By then, the other side has vanished.
+                // libp2p reports a ping failure only after two consecutive misses, so treat the connection as dead.
                 self.swarm.close_connection(connection);
             }
             BehaviourEvent::RelayClient(event) => self.on_relay(&event),
@@ -331,8 +331,8 @@ impl Worker {
         }
     }
 
-    /// While this peer can be reached from the internet, it serves the internet's routing table and relays for others,
-    /// as Go does. While it cannot, it looks for relays itself.
+    /// Handles a change of NAT status. A publicly reachable peer acts as a WAN DHT server and as a relay, as in Go. An
+    /// unreachable peer looks for relays to listen through.
     fn on_reachability(&mut self, status: &NatStatus) {
         let reachable = status.is_public();
         tracing::info!(
@@ -407,7 +407,8 @@ impl Worker {
         }
     }
 
-    /// Closes and refuses connections with forgotten peers, and accepts those of peers that are allowed again.
+    /// Syncs the swarm's blocklist with `State::forgotten`: disconnects and blocks removed peers, and unblocks
+    /// readmitted peers.
     fn apply_forgotten(&mut self) {
         let forgotten = self.shared.state().forgotten.clone();
         let behaviour = self.swarm.behaviour_mut();
@@ -454,8 +455,8 @@ impl Worker {
         }
         for address in after.difference(&before) {
             self.swarm.add_external_address(address.clone());
-            // For hole punching, other peers are told only the candidate addresses. An external address does not become
-            // a candidate by itself, so report it as one.
+            // DCUtR uses only external address *candidates* for hole punching, and ignores confirmed external
+            // addresses, so report this address as a candidate too.
             let candidate = FromSwarm::NewExternalAddrCandidate(NewExternalAddrCandidate { addr: address });
             self.swarm.behaviour_mut().dcutr.on_swarm_event(candidate);
         }
@@ -481,7 +482,7 @@ impl Worker {
     }
 }
 
-/// Says whether the other side was silent: it did not answer the ping, or the request to open a stream for it.
+/// Returns whether a ping failed by timing out, either while opening the stream or while waiting for the reply.
 fn is_silence(failure: &ping::Failure) -> bool {
     match failure {
         ping::Failure::Timeout => true,

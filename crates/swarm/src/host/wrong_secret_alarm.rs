@@ -3,7 +3,8 @@
 use super::{counters::SwarmCounters, log_pace::LogPace};
 use std::{fmt::Display, sync::Arc, time::Instant};
 
-/// Warns about the first failed handshake at once, and then at most once a minute, with the number of further ones.
+/// Logs failed handshakes, at most once a minute. Each warning includes the number suppressed since the previous
+/// warning.
 #[derive(Debug)]
 pub(super) struct WrongSecretAlarm {
     pace: LogPace,

@@ -19,12 +19,11 @@ use std::{
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-/// Sends requests to other peers. A lane is one kind of Raft's requests. Each peer has one stream for each lane, which
-/// is opened when there is something to send.
+/// Sends Raft requests to other peers. It lazily opens one stream per peer and lane (control, log or snapshot).
 pub(crate) struct RaftClient {
     opener: Arc<dyn OpenStreams>,
     local: PeerId,
-    /// The lanes of every peer that was ever called. They are never removed, because only the few members are called.
+    /// The request queue for each peer and lane. Entries are never removed, since a cluster has few members.
     lanes: Mutex<HashMap<(PeerId, RaftLane), Arc<Lane>>>,
     stop: CancellationToken,
 }
@@ -36,8 +35,7 @@ impl RaftClient {
         Self { opener, local, lanes: Mutex::default(), stop }
     }
 
-    /// Must be called when a peer has connected. Ends the pause after failures, so that the next request is sent at
-    /// once.
+    /// Must be called when `peer` connects. Clears the retry backoff, so that the next request is sent immediately.
     pub(crate) fn on_connected(&self, peer: PeerId) {
         let lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
         for lane in RaftLane::ALL {

@@ -19,7 +19,7 @@ use std::{io, sync::Arc};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-/// How much memory the buffer keeps between two writes. What a larger request needed beyond that is freed.
+/// The capacity that the write buffer shrinks back to after a large request.
 const KEPT_CAPACITY: usize = 256 * 1024;
 
 /// Why a stream ended or could not be opened.
@@ -53,8 +53,7 @@ pub(super) async fn run(
     lane: Arc<Lane>,
     stop: CancellationToken,
 ) {
-    // Boxed, because its state is large. The allocation costs little: there is one for each stream, not for each
-    // request.
+    // Box the future because it is large. This costs only one allocation per stream.
     let using = Box::pin(use_stream(&*opener, peer, of, &lane));
     let end = match stop.run_until_cancelled(using).await {
         Some(Err(end)) => end,

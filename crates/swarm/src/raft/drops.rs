@@ -1,4 +1,4 @@
-//! Counts what other peers sent and this peer refused.
+//! Counters of rejected Raft requests and streams.
 
 use crate::counter::Counter;
 
@@ -6,7 +6,7 @@ use crate::counter::Counter;
 pub(crate) struct RaftDrops {
     /// Requests of peers that are not members.
     pub(crate) refused: Counter,
-    /// Streams closed because their bytes broke the rules.
+    /// Streams closed because of a protocol violation.
     pub(crate) garbage: Counter,
     /// Streams closed because the peer sent too slowly or read no answers.
     pub(crate) slow: Counter,

@@ -21,7 +21,7 @@ pub(super) enum Kind {
 pub(super) struct Header {
     /// Size of the body, in bytes.
     pub(super) length: usize,
-    /// Number of the request.
+    /// The request's sequence number, which its answer repeats.
     pub(super) number: u64,
     pub(super) kind: Kind,
 }

@@ -28,7 +28,7 @@ pub(crate) fn frames(bytes: &[u8]) {
     run(answers(bytes));
 }
 
-/// Reads frames, and checks that writing them gives the same bytes. Returns their number.
+/// Parses frames and checks that they re-encode to the same bytes. Returns the frame count.
 fn read(bytes: &[u8]) -> usize {
     let mut reader = FrameReader::new(Cursor::new(bytes));
     let (mut again, mut count) = (Vec::new(), 0);
@@ -84,7 +84,7 @@ mod seeds {
     use crate::raft::frame::Kind;
     use std::path::PathBuf;
 
-    /// The seeds: name and bytes.
+    /// Returns the fuzzer's seed corpus as `(name, bytes)` pairs.
     fn all() -> Vec<(&'static str, Vec<u8>)> {
         let frames = |frames: &[(u64, Kind, &[u8])]| {
             let mut bytes = Vec::new();

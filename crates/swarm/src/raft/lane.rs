@@ -1,5 +1,4 @@
-//! Keeps the requests of one lane to one peer: those that wait, and those that were sent but not answered. A lane is
-//! one kind of Raft's requests.
+//! Tracks the queued and in-flight Raft requests for one peer and one lane (control, log or snapshot).
 
 use super::{
     MAX_IN_FLIGHT, WRITE_SIZE,
@@ -29,30 +28,30 @@ pub(super) fn not_sent(cause: impl ToString) -> RaftCallError {
     RaftCallError::NotSent { cause: cause.to_string() }
 }
 
-/// One lane to one peer. Requests are sent in the order in which they were queued.
+/// The FIFO request queue for one peer and one `RaftLane`.
 #[derive(Debug)]
 pub(super) struct Lane {
     queue: Mutex<Queue>,
     max_in_flight_bytes: usize,
     /// Notified when a request was queued, or when an answer lets the next one be sent.
     pub(super) sendable: Notify,
-    /// Notified when the peer has disconnected. The stream itself does not always tell, for example if this side closed
-    /// the connection.
+    /// Notified when the peer disconnects. The stream does not always report an error in that case, for example if we
+    /// closed the connection ourselves.
     pub(super) gone: Notify,
 }
 
 #[derive(Debug, Default)]
 struct Queue {
-    /// Number of the last request that was queued.
+    /// Sequence number of the most recently queued request.
     last: u64,
-    /// The requests to be sent, by number and thus in order.
+    /// The unsent requests, ordered by sequence number.
     waiting: BTreeMap<u64, Waiting>,
     waiting_bytes: usize,
     in_flight: HashMap<u64, InFlight>,
     in_flight_bytes: usize,
     /// Whether a task is opening or using the stream.
     running: bool,
-    /// Whether the current stream has brought an answer.
+    /// Whether any answer has been received on the current stream.
     answered: bool,
     pause: Pause,
     /// Why the last stream ended or could not be opened.
@@ -92,7 +91,7 @@ impl Lane {
     /// Queues a request behind all others.
     ///
     /// # Errors
-    /// [`RaftCallError::NotSent`] during the pause after a failure, or if too many requests wait.
+    /// [`RaftCallError::NotSent`] if the lane is backing off after a failure, or its queue is full.
     pub(super) fn push(&self, request: Vec<u8>, now: Instant) -> Result<Queued, RaftCallError> {
         let mut queue = self.lock();
         if !queue.running && queue.pause.holds(now) {
@@ -177,7 +176,7 @@ impl Lane {
         }
     }
 
-    /// Must be called when the peer has connected. Ends the pause after a failure.
+    /// Must be called when the peer connects. Clears the retry backoff.
     pub(super) fn connected(&self) {
         self.lock().pause.end();
     }

@@ -8,11 +8,11 @@ use futures_util::io::{AsyncWrite, AsyncWriteExt};
 use std::io;
 use tokio::time::{Instant, timeout_at};
 
-/// How much memory the buffer keeps between two writes. What larger answers needed beyond that is freed.
+/// The capacity that the write buffer shrinks back to after large answers.
 const KEPT_CAPACITY: usize = 256 * 1024;
 
-/// Answers to be written, as frames. A request counts towards the limits on unanswered requests until its answer is
-/// written. So each frame comes with an `R`, which frees the request's place when it is dropped after the write.
+/// A buffer of encoded answers waiting to be written. Each answer carries its request's in-flight permit, `R`, which is
+/// dropped once the answer has been written.
 #[derive(Debug)]
 pub(super) struct Outbox<R> {
     /// The frames being written. The stream has already taken the first `written` bytes.
@@ -21,7 +21,7 @@ pub(super) struct Outbox<R> {
     flushed: bool,
     /// The frames to be written after `current`.
     next: Batch<R>,
-    /// When the other side last read something, or when a frame was added to the empty outbox, if that was later.
+    /// Start of the stall timeout. Reset when a write makes progress, and when a frame is added to an empty outbox.
     moved: Instant,
 }
 
@@ -135,7 +135,7 @@ mod tests {
         outbox.advance(&mut stream).await.unwrap();
         let began = Instant::now();
         let error = loop {
-            // Other events interrupt the write again and again.
+            // Cancel the write repeatedly, as other `select!` branches would in the server.
             tokio::select! {
                 moved = outbox.advance(&mut stream) => break moved.unwrap_err(),
                 () = tokio::time::sleep(STALL_LIMIT / 7) => {}

@@ -1,11 +1,11 @@
-//! The pause after a failure, during which a peer is not tried.
+//! The backoff before retrying a peer after a stream failure.
 
 use cluster_core::Backoff;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pauses after failures in a row. The longest pause is short, because a member that is back may not connect to us
-/// by itself. We then reach it only after the pause.
+/// Backoff for consecutive failures. The maximum is short because a recovered member may not dial us, in which case we
+/// cannot reach it until the backoff expires.
 pub(super) const RETRIES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(2) };
 
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ impl Pause {
         self.until = Some(now + RETRIES.after(self.failures));
     }
 
-    /// Says whether the pause is still on.
+    /// Returns whether the backoff is still in effect at `now`.
     pub(super) fn holds(&self, now: Instant) -> bool {
         self.until.is_some_and(|until| now < until)
     }

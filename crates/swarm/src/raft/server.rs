@@ -18,7 +18,7 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// The current stream of a peer in a lane, which is one kind of Raft's requests.
+/// The active inbound stream for one peer and lane (control, log or snapshot).
 struct Current {
     end: CancellationToken,
     /// Locked while the stream is served. The peer's next stream in this lane waits for the lock, so that the two are
@@ -48,7 +48,7 @@ impl RaftServer {
         }
     }
 
-    /// Sets who answers requests. Only the first call has an effect.
+    /// Sets the request handler. Only the first call has an effect.
     pub(crate) fn serve(&self, answers: Arc<dyn RaftAnswers>) {
         // This fails only at a second call, which would be a bug in the code that assembles the peer.
         let _ = self.answers.set(answers);
@@ -59,7 +59,7 @@ impl RaftServer {
         self.answers.get().is_some()
     }
 
-    /// Returns the counters of what was refused.
+    /// Returns the counters of rejected requests and streams.
     pub(crate) fn drops(&self) -> &RaftDrops {
         &self.drops
     }
@@ -68,8 +68,8 @@ impl RaftServer {
         self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Serves a stream in its own task. First ends the peer's previous stream in this lane: the peer has given it up,
-    /// and its remaining requests must not come after those of the new one.
+    /// Spawns a task to serve `stream`. First cancels `peer`'s previous stream in this lane, so that leftover requests
+    /// on the old stream cannot be handled after requests on the new one.
     pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, lane: RaftLane, stream: BoxedStream) {
         let Some(answers) = self.answers.get().cloned() else { return };
         let end = self.stop.child_token();
@@ -85,12 +85,12 @@ impl RaftServer {
         tokio::spawn(async move {
             let serving = async {
                 let _turn = turn.lock().await;
-                // Boxed, because its state is large.
+                // Box the future because it is large.
                 Box::pin(server_stream::serve(&*answers, peer, lane, stream, &server.drops)).await
             };
             let served = tokio::select! {
-                // Check first whether the stream was ended: requests that arrived at the same moment must not be
-                // handled any more.
+                // Check for cancellation first, so that a cancelled stream handles no more requests even if some are
+                // ready.
                 biased;
                 () = end.cancelled() => Ok(()),
                 served = serving => served,

@@ -64,8 +64,7 @@ impl From<io::Error> for ServeError {
     }
 }
 
-/// What a request takes from the limits on unanswered requests. Dropping it, once the answer is written, makes room for
-/// other requests.
+/// A request's permits from the in-flight limits (count and bytes). Dropped once the answer has been written.
 #[derive(Debug)]
 struct Room {
     _place: OwnedSemaphorePermit,
@@ -79,7 +78,7 @@ struct Done {
     room: Room,
 }
 
-/// A request after the first poll of its answer. Many answers are complete by then.
+/// A request whose handler future has been polled once, which is often enough to complete it.
 enum Job<'a> {
     Done(Done),
     Running(BoxFuture<'a, Done>),
@@ -98,7 +97,7 @@ pub(super) async fn serve(
     drops: &RaftDrops,
 ) -> Result<(), ServeError> {
     let (read, write) = stream.split();
-    // The channel is never full, because each job needs one of `MAX_IN_FLIGHT` places.
+    // The channel cannot overflow, because each job holds one of `MAX_IN_FLIGHT` permits.
     let (jobs, accepted) = mpsc::channel(MAX_IN_FLIGHT);
     let bytes = Arc::new(Semaphore::new(max_in_flight_bytes(lane)));
     let reading = read_requests(answers, from, bytes, read, jobs, drops);
@@ -108,7 +107,7 @@ pub(super) async fn serve(
     }
 }
 
-/// Reads requests and passes them on in order, as long as there is room.
+/// Reads requests and starts their handlers in order, waiting whenever the in-flight limits are reached.
 async fn read_requests<'a>(
     answers: &'a dyn RaftAnswers,
     from: PeerId,
@@ -150,7 +149,7 @@ async fn read_requests<'a>(
             }
         };
         if jobs.send(job).await.is_err() {
-            // The writing half has ended, and returns the reason.
+            // `write_answers` has exited and reports its own error.
             return Ok(());
         }
     }
@@ -181,7 +180,7 @@ async fn write_answers(
             job = jobs.recv(), if outbox.has_room() => match job {
                 Some(Job::Done(done)) => push(&mut outbox, done)?,
                 Some(Job::Running(answering)) => running.push(answering),
-                // The reading half has ended, and returns the reason.
+                // `read_requests` has exited and reports its own result.
                 None => return Ok(()),
             },
             moved = outbox.advance(&mut stream), if !outbox.is_idle() => moved?,

@@ -50,7 +50,7 @@ struct Presence {
     kind: i32,
 }
 
-/// Splits what one side wrote into messages, which have their length in front. An incomplete last message is left out.
+/// Splits `bytes` into length-prefixed messages, ignoring an incomplete final message.
 pub(super) fn frames(mut bytes: &[u8]) -> Vec<&[u8]> {
     let mut frames = Vec::new();
     loop {

@@ -1,5 +1,5 @@
-//! Runs one Go peer with a real Kubo, and one of our peers in this process. Each makes every call that the other
-//! answers.
+//! Runs a Go peer with a real Kubo against one of our peers in this process. Each peer calls every RPC method that the
+//! other serves.
 
 use super::{
     live_peer::{Event, LIMIT, LivePeer},
@@ -30,7 +30,7 @@ use std::{
 /// The error that our peer reports for one block in the result of garbage collection.
 const STUCK: &str = "one is stuck";
 
-/// Makes a CID that contains the content itself, so that no Kubo has to fetch it.
+/// Builds an identity CID, which inlines `content` so that Kubo has nothing to fetch.
 fn cid(content: &str) -> Cid {
     Cid::new_v1(0x55, Multihash::wrap(0, content.as_bytes()).unwrap())
 }
@@ -231,8 +231,8 @@ async fn a_live_go_peer_and_this_crate_understand_each_other() {
         call_go(&mut ours, own, go_id, by_go, element(logged, "logged", "short", now)).await;
     assert_ne!(head, first);
 
-    // We change the pinset, and Go builds on that. Our block is large, so that we answer HAVE when Go asks only whether
-    // it is there. A small block would be sent at once.
+    // Publish our own pinset change for the Go peer to build on. Pad the block so that Go's WANT_HAVE is answered with
+    // HAVE; a small block would be sent in full instead.
     let note = "n".repeat(1024);
     let delta = Delta {
         elements: vec![element(by_us, "by us", &note, now)],

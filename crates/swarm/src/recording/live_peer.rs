@@ -28,8 +28,8 @@ const CLUSTER: &str = "ipfs-cluster";
 /// How long to wait for something to happen at the Go peer. That may take until its next round of gossip.
 pub(super) const LIMIT: Duration = Duration::from_secs(60);
 
-/// The payloads of received metrics. They are global, because the function that decodes them is a plain `fn` and cannot
-/// hold a tape.
+/// The payloads of received metrics. This is a global because the decoding callback is a plain `fn`, which cannot
+/// capture the `Tape`.
 static METRICS: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
 
 fn tap_metric(payload: &[u8]) -> Option<Metric> {
@@ -37,7 +37,7 @@ fn tap_metric(payload: &[u8]) -> Option<Metric> {
     rpc::decode_metric(payload)
 }
 
-/// What the peer receives by gossip or learns about its connections.
+/// A received gossip message or a connection event.
 pub(super) enum Event {
     Heads(Vec<BlockId>),
     /// The metric's name.

@@ -1,5 +1,5 @@
-//! Checks the recorded traffic between a Go peer and one of ours: each peer also sent the block of every head that it
-//! announced.
+//! Checks that, in the recorded traffic between a Go peer and one of ours, every announced head was also served over
+//! bitswap.
 
 use super::bitswap_oracle;
 use cluster_consensus::crdt::{Block, BlockId, Broadcast};

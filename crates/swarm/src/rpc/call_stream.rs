@@ -12,7 +12,7 @@ use futures_util::{AsyncReadExt, AsyncWriteExt};
 use std::{io, time::Duration};
 use tokio::time::timeout;
 
-/// How long the other side may read nothing while we are writing. After that, the call fails.
+/// A call fails if a write makes no progress for this long.
 const STALL_LIMIT: Duration = Duration::from_secs(60);
 
 /// How long a finished call waits for the other side to close. Resetting the stream earlier would discard what the
@@ -94,7 +94,8 @@ impl CallStream {
         write_all(&mut self.stream, bytes, STALL_LIMIT).await
     }
 
-    /// Closes our side of the stream, at most once: Go peers treat a second end of a stream as a broken connection.
+    /// Closes the write half of the stream. Repeated calls do nothing, because Go peers treat a second FIN as a
+    /// connection error.
     ///
     /// # Errors
     /// As [`CallStream::send`].

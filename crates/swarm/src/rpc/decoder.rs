@@ -1,4 +1,5 @@
-//! Reads msgpack as tolerantly as Go peers do (reference/wire-protocol.md#msgpack), and more so if that does no harm.
+//! A lenient msgpack decoder. It accepts everything that Go peers accept (reference/wire-protocol.md#msgpack), plus
+//! some harmless variations.
 
 use super::head::Head;
 use cid::Cid;
@@ -60,18 +61,18 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    /// Reads a text or bytes.
+    /// Reads a string or binary value as bytes.
     pub(super) fn raw(&mut self) -> Result<&'a [u8], DecodeError> {
         let (head, body) = self.take()?;
         if head.is_raw() || head.is_nil() { Ok(body) } else { Err(unexpected("bytes", &head)) }
     }
 
-    /// Reads a text. Invalid UTF-8 is replaced.
+    /// Reads a string, replacing invalid UTF-8.
     pub(super) fn text(&mut self) -> Result<Cow<'a, str>, DecodeError> {
         Ok(String::from_utf8_lossy(self.raw()?))
     }
 
-    /// Reads a text and copies it.
+    /// Reads an owned string.
     pub(super) fn string(&mut self) -> Result<String, DecodeError> {
         Ok(self.text()?.into_owned())
     }
@@ -181,14 +182,14 @@ impl<'a> Decoder<'a> {
                 return Err(DecodeError::Invalid { what: "time", cause: format!("{length} bytes") });
             }
         };
-        // Seconds are signed, but were read as unsigned above. So a time before 1970 is now too large for an `i64`.
+        // The seconds field is signed but was read as unsigned, so a value above `i64::MAX` means a time before 1970.
         if i64::try_from(seconds).is_err() {
             return Ok(UnixMillis(0));
         }
         Ok(UnixMillis(seconds.saturating_mul(1000).saturating_add(nanos / 1_000_000)))
     }
 
-    /// Reads a map from text to text.
+    /// Reads a map with string keys and values.
     pub(super) fn texts(&mut self) -> Result<BTreeMap<String, String>, DecodeError> {
         let mut texts = BTreeMap::new();
         let (head, _) = self.take()?;
@@ -233,7 +234,8 @@ impl<'a> Decoder<'a> {
         if !head.is_map() && !head.is_nil() {
             return Err(unexpected("a map", &head));
         }
-        // Names usually come in order, with gaps. So search from the previous name on, and only then from the start.
+        // Fields usually arrive in the order of `names`, with some omitted, so resume each search at the previous match
+        // and wrap around.
         let mut from = 0;
         for _ in 0..head.children / 2 {
             let key = self.raw()?;

@@ -21,11 +21,11 @@ pub(crate) enum Behaviour {
     Answers,
     Fails(CallError),
     Hangs,
-    /// Streams repeat their pages without end.
+    /// Streaming calls repeat their pages forever.
     Endless,
-    /// Streams bring one page, and then hang.
+    /// Streaming calls yield one page and then hang.
     HangsAfterOnePage,
-    /// Streams bring one page, and then an error.
+    /// Streaming calls yield one page and then an error.
     FailsAfterOnePage,
 }
 
@@ -136,7 +136,7 @@ impl FakePeer {
     }
 }
 
-/// The information that peer A of the wire-protocol examples gives about itself.
+/// Returns the `PeerInfo` of peer A from the examples in the wire-protocol reference.
 pub(crate) fn info() -> PeerInfo {
     PeerInfo {
         id: peer_a(),
@@ -236,7 +236,7 @@ impl PeerCalls for FakePeer {
         self.answer("stat".to_owned(), &self.stat)
     }
 
-    /// Takes all blocks if the peer is to answer, but only one if it is to fail or hang.
+    /// Consumes all blocks, or only the first if `behaviour` is set to fail or hang.
     fn put_blocks(
         &self,
         mut blocks: BoxStream<'static, ContentBlock>,

@@ -1,4 +1,4 @@
-//! What the fuzzer runs to test metrics and the calls between peers.
+//! Fuzz targets for metrics and RPC.
 
 use super::{
     RpcClient, RpcServer, decode_metric,
@@ -35,7 +35,7 @@ use std::sync::{Arc, PoisonError};
 pub(crate) fn metric(bytes: &[u8]) {
     if let Some(metric) = decode_metric(bytes) {
         let written = encode_metric(&metric);
-        // Decoding replaces invalid UTF-8 by longer characters, so the metric may now be too large to be decoded.
+        // Replacing invalid UTF-8 with U+FFFD lengthens strings, so the re-encoded metric may exceed the size limit.
         if written.len() <= Limits::METRIC.bytes {
             assert_eq!(decode_metric(&written), Some(metric));
         }
@@ -93,8 +93,7 @@ pub(crate) fn reply(bytes: &[u8]) {
     });
 }
 
-/// Decodes the bytes as each type that calls carry. A value that results must stay the same when it is encoded and
-/// decoded again.
+/// Decodes `bytes` as every RPC value type, and checks that each decoded value survives an encode/decode round trip.
 pub(crate) fn values(bytes: &[u8]) {
     let Ok(Some(length)) = Scanner::default().advance(bytes, Limits::VALUE) else { return };
     let value = &bytes[..length];
@@ -127,7 +126,7 @@ fn written(value: &impl Wire) -> Vec<u8> {
     bytes
 }
 
-/// The ID of the calling peer. It is fixed, like that of the called one, so that each run does the same.
+/// Returns the calling peer's ID, which is fixed to keep fuzz runs deterministic.
 fn caller() -> PeerId {
     peer(1)
 }
@@ -215,8 +214,8 @@ impl PeerCalls for Fails {
     }
 
     fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>> {
-        // The real peer stores the pin under `key`, so this must be the pin's own key. Storing and reading the pin must
-        // not panic.
+        // A real peer would store `pin` under `key`, so the two must match. Encoding and decoding the pin for storage
+        // must not panic.
         if let Some(pin) = pin {
             assert_eq!(pin.key(), key);
             let _ = Pin::decode(&key, &pin.encode());

@@ -12,8 +12,8 @@ pub(super) struct Head {
     pub(super) marker: u8,
     /// Size of the header, in bytes.
     pub(super) size: usize,
-    /// How many bytes follow the header: those of a number, of a text, or of an extension with its type. The elements
-    /// of an array or map do not count.
+    /// Size in bytes of the payload after the header: a number, a string, or an extension including its type byte.
+    /// Excludes the elements of arrays and maps.
     pub(super) body: usize,
     /// Number of values inside: the elements of an array, or the keys and values of a map.
     pub(super) children: u64,
@@ -27,9 +27,8 @@ impl Head {
     pub(super) fn read(bytes: &[u8]) -> Result<Option<Self>, Reserved> {
         let Some(&marker) = bytes.first() else { return Ok(None) };
         let fixed = |body| Ok(Some(Self { marker, size: 1, body, children: 0 }));
-        // Some markers give the size of the value; their arms return at once. After all other markers comes a length of
-        // `width` bytes. The value then has length · `body_each` + `body_more` bytes, and contains length ·
-        // `children_each` values.
+        // Markers that imply the value's size return early. All others are followed by a `width`-byte length `n`, and
+        // the value has `n * body_each + body_more` payload bytes and `n * children_each` nested values.
         let (width, body_each, body_more, children_each) = match marker {
             0x00..=0x7f | 0xe0..=0xff | 0xc0 | 0xc2 | 0xc3 => return fixed(0),
             0x80..=0x8f => return Ok(Some(Self::container(marker, 1, 2 * u64::from(marker & 0x0f)))),

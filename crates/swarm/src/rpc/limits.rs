@@ -25,7 +25,8 @@ impl Limits {
     pub(super) const RESPONSE: Self = Self { bytes: 64 << 10, elements: 64 };
     /// All other values.
     pub(super) const VALUE: Self = Self { bytes: 8 << 20, elements: 1 << 20 };
-    /// The blocks removed by garbage collection, which come in one value. Each block takes 45 bytes and three elements.
+    /// Limits for a garbage collection result, which lists all removed blocks in one value. Each entry takes 45 bytes
+    /// and three msgpack elements.
     pub(super) const GARBAGE: Self = Self { bytes: 64 << 20, elements: 8 << 20 };
     /// A metric.
     pub(super) const METRIC: Self = Self { bytes: 64 << 10, elements: 64 };

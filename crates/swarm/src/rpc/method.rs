@@ -42,7 +42,8 @@ macro_rules! methods {
                 match self { $(Self::$variant => ($service, $method),)* }
             }
 
-            /// Returns the kind of the method. Calls do not contain it, so both peers must know it.
+            /// Returns whether the method is unary or streaming. This is not sent on the wire, so both peers must know
+            /// it.
             pub(super) const fn kind(self) -> MethodKind {
                 match self { $(Self::$variant => MethodKind::$kind,)* }
             }
@@ -114,8 +115,8 @@ impl Method {
     /// Returns who may call the method on this peer.
     pub(super) fn policy(self, follower: bool) -> Policy {
         match self {
-            // Everybody may exchange heads: gossip already sends this peer's heads to all, and heads that come from
-            // untrusted peers are ignored.
+            // Exchanging heads needs no trust: our heads are gossiped to everyone anyway, and heads from untrusted
+            // peers are ignored.
             Self::ClusterId
             | Self::ClusterIdStream
             | Self::ClusterPeerAdd
@@ -219,9 +220,8 @@ impl Method {
         }
     }
 
-    /// Returns how long the local peer may take for a reply, or for the next item of a stream. Callers of unary methods
-    /// give up after 15 s. This limit is a little shorter, so that they get an error with the reason. Garbage
-    /// collection may take as long as the IPFS daemon needs.
+    /// Returns the server-side timeout for a reply, or for the next item of a stream. The default is just under the
+    /// caller's 15 s timeout, so that the caller gets a descriptive error. Garbage collection is allowed much longer.
     pub(super) fn time_limit(self) -> Duration {
         match self {
             Self::ClusterRepoGcLocal => Duration::from_secs(24 * 60 * 60),

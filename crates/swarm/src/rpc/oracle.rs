@@ -3,7 +3,7 @@
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::{collections::BTreeMap, fmt, io::Cursor};
 
-/// A value without the details that two correct writers may encode differently.
+/// A msgpack value, normalized so that equivalent encodings compare equal.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Plain {
     Nil,
@@ -72,7 +72,7 @@ impl Plain {
         }
     }
 
-    /// Returns a text; empty if the value is not a text.
+    /// Returns the value as a string, or an empty string if it has another type.
     pub(crate) fn text(&self) -> String {
         match self {
             Self::Raw(bytes) => String::from_utf8(bytes.clone()).unwrap(),

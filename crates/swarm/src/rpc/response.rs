@@ -16,7 +16,7 @@ pub(super) enum ErrorType {
     Method = 0,
     /// The server found the call invalid, for example because no such method exists.
     Server = 1,
-    /// The caller may not call this method. A caller that asks all peers leaves those that refuse out of its result.
+    /// The caller is not authorized to call this method. Cluster-wide queries omit peers that return this error.
     Authorization = 3,
 }
 
@@ -69,7 +69,7 @@ pub(super) fn write_failure(to: &mut Encoder, service: Option<&ServiceId<'_>>, e
     to.nil();
 }
 
-/// Returns Go's text for a caller without permission.
+/// Returns the "permission denied" message in Go's wording.
 pub(super) fn not_allowed(id: &ServiceId<'_>) -> String {
     format!("client does not have permissions to call {}.{}", id.name, id.method)
 }

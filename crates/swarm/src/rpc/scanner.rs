@@ -11,8 +11,8 @@ pub(super) enum ScanError {
     /// A byte that msgpack does not use.
     #[error("invalid byte descriptor: 0xc1 starts no msgpack value")]
     Reserved,
-    /// A map key that is not a text. All peers use text keys. The error is reported at the first such key, because the
-    /// rest of the value may never arrive.
+    /// A map key is not a string, which no valid peer sends. Reported immediately, because the rest of the value may
+    /// never arrive.
     #[error("invalid byte descriptor for decoding bytes, got: {found:#04x}")]
     Key {
         /// First byte of the key.
@@ -39,7 +39,7 @@ impl From<Reserved> for ScanError {
 /// twice.
 #[derive(Debug, Default)]
 pub(super) struct Scanner {
-    /// Position of the next header. It is beyond the available bytes if the rest of a text is still to come.
+    /// Offset of the next header. May point past the end of the input while a string is still arriving.
     at: usize,
     /// For each open array or map, how many values are still to be read.
     open: [u64; MAX_DEPTH],
@@ -47,7 +47,7 @@ pub(super) struct Scanner {
     /// One bit for each open array or map: 1 if it is a map.
     maps: u32,
     elements: u64,
-    /// Whether all headers were read, so that at most the rest of the last text is still to come.
+    /// Whether all headers have been scanned, so that only the last header's payload can still be missing.
     all_seen: bool,
 }
 
@@ -97,7 +97,7 @@ impl Scanner {
             && self.open[self.depth - 1].is_multiple_of(2)
     }
 
-    /// Notes that a value is complete, and with it every array or map whose last value this was.
+    /// Marks the current value as complete, along with any enclosing arrays and maps that it finishes.
     fn close(&mut self) {
         while self.depth > 0 {
             let left = &mut self.open[self.depth - 1];

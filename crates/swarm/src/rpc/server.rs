@@ -181,8 +181,8 @@ async fn send_items<T: Wire>(
     let mut out = Encoder::default();
     let mut input_open = true;
     loop {
-        // Limit the wait for each page: a Go peer would wait forever for a page that never comes, and so would the
-        // client that asked the Go peer.
+        // Time out on each page. A Go caller has no timeout here, so a stalled stream would hang it and its API client
+        // forever.
         let mut next = pin!(in_time(method, pages.next().map(Option::transpose)));
         let page = if input_open {
             match select(next.as_mut(), pin!(stream.input_end())).await {

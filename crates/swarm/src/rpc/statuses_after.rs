@@ -7,8 +7,8 @@ use super::{
 };
 use cluster_core::Cid;
 
-/// Requests the statuses that match `filter`, but only of pins that come after the pin `after` in the order of the
-/// keys. It is sent as a struct: the field `f` has the bits of the filter, and `a` the CID.
+/// Requests the statuses that match `filter`, for pins whose key sorts after `after`. Encoded as a struct with the
+/// fields `f` (filter bits) and `a` (CID).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct StatusesAfter {
     pub(super) filter: i64,

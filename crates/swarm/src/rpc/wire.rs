@@ -13,7 +13,7 @@ use super::{
 };
 use cluster_core::PeerId;
 
-/// A value that calls carry.
+/// A type that can be encoded as an RPC argument or reply.
 pub(super) trait Wire: Sized {
     fn write(&self, to: &mut Encoder);
 

@@ -1,4 +1,4 @@
-//! Peers and strangers that take as many connections and streams as they can get.
+//! Tests the host's limits against clients that open as many connections and streams as they can.
 
 use crate::harness::{Host, LIMIT, OnStream, config, echo};
 use cluster_core::{Multiaddr, PeerId, ports::Network};
@@ -73,7 +73,7 @@ async fn streams_of_one_peer_are_bounded_and_others_are_served() {
     honest.meet(&victim).await;
     for _ in 0..30 {
         let opening = (0..100).map(|_| greedy.swarm.open(victim.id(), RPC));
-        // Some are reset while they are being opened.
+        // Some streams are reset while opening, so not all of these succeed.
         let opened = futures_util::future::join_all(opening).await;
         assert!(opened.iter().any(Result::is_ok));
     }
@@ -99,7 +99,7 @@ async fn more_openers_than_places_are_refused() {
     assert_eq!(u64::try_from(refused).unwrap(), greedy.swarm.counters().refused_outbound_streams.get());
 }
 
-/// Dials `times` times with one key, and counts the open connections in `open`.
+/// Dials `victim` repeatedly under the same peer identity, and counts the open connections in `open`.
 async fn dial_with_one_key(victim: PeerId, address: Multiaddr, times: usize, open: Arc<AtomicUsize>) {
     let secret = PnetConfig::new(PreSharedKey::new([7; 32]));
     let mut swarm = SwarmBuilder::with_existing_identity(Keypair::generate_ed25519())
@@ -118,7 +118,7 @@ async fn dial_with_one_key(victim: PeerId, address: Multiaddr, times: usize, ope
         .build();
     let (mut dialled, mut pending) = (0, 0);
     loop {
-        // A few at a time, to stay below the limit for connections in their handshake.
+        // Dial a few at a time, to stay below the limit on pending handshakes.
         while dialled < times && pending < 8 {
             let options = DialOpts::peer_id(victim)
                 .condition(PeerCondition::Always)

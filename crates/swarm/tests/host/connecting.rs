@@ -88,7 +88,7 @@ async fn host_names_in_addresses_are_resolved() {
     let name: Multiaddr = format!("/dns4/localhost/tcp/{}", b.port()).parse().unwrap();
     a.swarm.connect(b.id(), vec![name.clone()]).await.unwrap();
     a.identified(b.id()).await;
-    // The peer advertises an IP address. The name replaces it in reports.
+    // `b` also advertises an IP address, but `addresses_of` reports only the DNS address when it knows one.
     assert_eq!(a.swarm.addresses_of(&b.id()), [name.with(Protocol::P2p(b.id()))]);
 }
 
@@ -171,7 +171,7 @@ async fn a_restarted_peer_is_the_same_peer() {
 #[tokio::test]
 async fn a_lost_peer_is_dialled_again() {
     let (a, settings) = host_whose_peer_stopped().await;
-    // The restarted peer knows nobody: only the other side can dial.
+    // The restarted peer has no known addresses, so the surviving host must redial it.
     let b = Host::start(settings).await;
     b.identified(a.id()).await;
 }
@@ -297,7 +297,7 @@ async fn too_many_connections_are_closed_but_not_those_that_matter() {
     for host in &idle {
         host.swarm.connect(hub.id(), vec![hub.address()]).await.unwrap();
     }
-    // The youngest connection would be closed first if it were idle, so use it.
+    // Keep a stream open on the newest connection, which would be trimmed first if it were idle.
     let busy = Host::start(config()).await;
     busy.swarm.connect(hub.id(), vec![hub.address()]).await.unwrap();
     let (_, open) = busy.swarm.open(hub.id(), RPC).await.unwrap();

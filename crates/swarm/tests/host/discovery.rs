@@ -18,7 +18,7 @@ async fn the_table_of_the_local_network_finds_a_third_peer() {
     assert!(!b.swarm.addresses_of(&c.id()).is_empty());
 }
 
-/// A host in a network namespace of its own. Does nothing unless another test starts it there.
+/// Child process that runs a host in its own network namespace. Does nothing unless spawned by another test.
 #[tokio::test]
 async fn namespace_child() {
     if std::env::var_os(MACHINE).is_none() {

@@ -36,7 +36,8 @@ fn program() -> Option<PathBuf> {
     Some(folder?.join("ipfs-cluster-service"))
 }
 
-/// Answers every request as an IPFS daemon answers `id`. Without that the Go daemon broadcasts no metrics.
+/// A fake IPFS daemon that answers every request with an `id` response. The Go peer needs this before it broadcasts
+/// metrics.
 async fn serve_ipfs(listener: TcpListener) {
     let body = format!(r#"{{"ID":"{}","Addresses":[]}}"#, PeerId::random());
     let answer = format!(
@@ -100,13 +101,13 @@ async fn a_go_peer_connects_subscribes_and_broadcasts() {
         host.heard.wait("the Go peer", |heard| *heard == Heard::Peer(event)).await;
     }
     assert_eq!(host.swarm.runs_this_suite(&peer), Some(false));
-    // The Go peer offers its RPC some time after it listens.
+    // The Go peer registers its RPC protocol a little after it starts listening.
     let protocol = until("the Go peer offers its RPC", async || {
         let (protocol, _stream) = host.swarm.open(peer, RPC).await.ok()?;
         Some(protocol)
     });
     assert_eq!(protocol.await, RPC_PROTOCOL);
-    // Its metrics are rejected although they are signed correctly: these tests use another encoding.
+    // The test harness uses its own metric encoding, so a metric from the Go peer shows up as rejected.
     eventually("a metric comes", || host.swarm.counters().rejected_metrics.get() > 0).await;
     assert_eq!(host.swarm.counters().handshake_failures.get(), 0);
 

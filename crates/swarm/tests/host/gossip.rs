@@ -4,8 +4,7 @@ use crate::harness::{Heard, Host, config, metric};
 use cluster_core::ports::{Broadcast, Network};
 use cluster_testkit::waiting::eventually;
 
-/// Connects three hosts in a line. The ends refuse each other, so what one hears of the other came through the
-/// middle.
+/// Connects three hosts as `a - b - c`. `a` and `c` block each other, so gossip between them must pass through `b`.
 async fn line() -> (Host, Host, Host) {
     let (a, b, c) = (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
     a.swarm.forget(c.id());
@@ -56,7 +55,7 @@ async fn a_metric_in_the_name_of_another_peer_is_rejected() {
     }
 }
 
-/// As after a power cut: the peer is back before its old connection is known to be dead.
+/// Simulates a power cut: the peer reconnects before its old connection has timed out.
 #[tokio::test]
 async fn gossip_reaches_a_peer_that_reconnects_before_its_old_connection_ends() {
     let settings = config();

@@ -1,4 +1,4 @@
-//! Runs hosts on free ports of this machine, and records what they hear.
+//! Runs hosts on free local ports, and records the events that they receive.
 
 use cluster_core::{
     ClusterSecret, Metric, Multiaddr, PeerId,
@@ -26,7 +26,7 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(20);
 /// The protocols of calls between peers, ipfs-cluster-rs's first.
 pub(crate) const RPC: &[StreamProtocol] = &[OWN_RPC_PROTOCOL, RPC_PROTOCOL];
 
-/// What a host heard.
+/// A gossip message or peer event received by a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Heard {
     Peer(PeerEvent),
@@ -34,7 +34,7 @@ pub(crate) enum Heard {
     Metric(Metric),
 }
 
-/// Records what a host hears; rejects heads that begin with `bad`.
+/// Records a host's events, and rejects heads messages that start with `bad`.
 #[derive(Default)]
 pub(crate) struct Recorder {
     heard: Mutex<Vec<Heard>>,
@@ -51,7 +51,7 @@ impl Recorder {
         self.heard.lock().unwrap().clone()
     }
 
-    /// Waits until something that matches was heard.
+    /// Waits for a recorded event that satisfies `matches`.
     pub(crate) async fn wait(&self, what: &str, matches: impl Fn(&Heard) -> bool) -> Heard {
         let waiting = async {
             loop {
@@ -90,9 +90,9 @@ impl SwarmListener for Recorder {
 /// What to do with inbound streams.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnStream {
-    /// Write the name of the protocol and what came.
+    /// Reply with the protocol name and the received bytes.
     Echo,
-    /// Keep it and write nothing.
+    /// Keep the stream open without replying.
     Hold,
 }
 
@@ -119,7 +119,7 @@ impl InboundStreams for Streams {
     }
 }
 
-/// A metric in the form these tests send: peer and value.
+/// Encodes a metric in a test-only format: `<peer> <value>`.
 fn encode(metric: &Metric) -> Vec<u8> {
     format!("{} {}", metric.peer, metric.value).into_bytes()
 }
@@ -195,7 +195,7 @@ impl Host {
         port.unwrap()
     }
 
-    /// Connects to another host and waits until both know what the other is.
+    /// Connects to `other` and waits until both hosts have identified each other.
     pub(crate) async fn meet(&self, other: &Host) {
         self.swarm.connect(other.id(), vec![other.address()]).await.unwrap();
         self.identified(other.id()).await;
@@ -207,7 +207,7 @@ impl Host {
         self.heard.wait("identified", |heard| *heard == event).await;
     }
 
-    /// Waits until another host listens to metrics, so that the next message reaches it.
+    /// Waits until this host sees `other` subscribe to the metrics topic, so that the next metric reaches `other`.
     pub(crate) async fn listened_to_by(&self, other: &Host) {
         let event = Heard::Peer(PeerEvent::ListensToMetrics(other.id()));
         self.heard.wait("subscribed", |heard| *heard == event).await;

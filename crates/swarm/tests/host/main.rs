@@ -1,4 +1,4 @@
-//! The host, from outside: real hosts on loopback, and peers that misbehave.
+//! Integration tests of the libp2p host, with real hosts on loopback and misbehaving peers.
 
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 

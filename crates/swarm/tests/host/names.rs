@@ -1,4 +1,4 @@
-//! Host names whose address changes, and domains that name peers. Each test runs in a network of its own.
+//! Tests DNS changes and `/dnsaddr/` domains. Each test runs in its own network namespace.
 
 use crate::harness::{Host, LIMIT, config};
 use cluster_core::{
@@ -21,7 +21,7 @@ fn domain() -> Multiaddr {
     DOMAIN.parse().unwrap()
 }
 
-/// The records of a domain that names these hosts.
+/// Builds dnsaddr TXT records that list `hosts`.
 fn naming(hosts: &[&Host]) -> Vec<Record> {
     let record = |host: &&Host| format!("dnsaddr={}", host.address().with(Protocol::P2p(host.id())));
     hosts.iter().map(record).map(Record::Txt).collect()
@@ -69,12 +69,12 @@ async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
     let first = Host::start(moving.clone()).await;
     let mut settings = config();
     settings.peer_addresses = vec![domain()];
-    // All peers have the same configuration, so the domain names this peer too.
+    // In practice all peers share one configuration, so the domain's records also list this peer itself.
     let own = settings.keypair.public().to_peer_id();
     let itself = Record::Txt(format!("dnsaddr=/ip4/127.0.0.1/tcp/1/p2p/{own}"));
     names.set(RECORDS, naming(&[&first, &resting]).into_iter().chain([itself]));
     let host = Host::start(settings).await;
-    // The name servers are known only after the peer has started.
+    // Configure the name server only after the peer has started.
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
     host.identified(first.id()).await;
     host.identified(resting.id()).await;
@@ -84,7 +84,7 @@ async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
     let second = Host::start(moving).await;
     assert_ne!(first.port(), second.port());
     names.set(RECORDS, naming(&[&second, &resting]));
-    // The lost peer is dialled again soon. It is not at its old address, so the domain is queried.
+    // Redialling the lost peer's old address fails, which triggers a new lookup of the domain.
     second.identified(own).await;
 }
 
@@ -119,7 +119,7 @@ async fn a_domain_names_several_peers_through_other_domains_and_by_any_transport
     let mut sockets = config();
     sockets.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().unwrap()];
     let (plain, sockets) = (Host::start(config()).await, Host::start(sockets).await);
-    // One record leads to another domain, which leads back. The lookup has to end all the same.
+    // Two domains refer to each other. The lookup must still terminate.
     let there = Record::Txt(format!("dnsaddr=/dnsaddr/more.example/p2p/{}", sockets.id()));
     names.set(RECORDS, naming(&[&plain]).into_iter().chain([there, Record::Txt("v=spf1 -all".to_owned())]));
     let back = Record::Txt(format!("dnsaddr={DOMAIN}/p2p/{}", sockets.id()));
@@ -139,7 +139,7 @@ async fn a_domain_names_several_peers_through_other_domains_and_by_any_transport
     })
     .await;
 
-    // The domain also serves as the address of one of its peers.
+    // A `/dnsaddr/` address can also be used to dial one specific peer that it lists.
     let b = Host::start(config()).await;
     b.swarm.connect(sockets.id(), vec![domain()]).await.unwrap();
 

@@ -1,4 +1,4 @@
-//! Runs hosts on machines of their own, which are network namespaces.
+//! Runs hosts on separate simulated machines, using network namespaces.
 
 use crate::harness::LIMIT;
 use cluster_testkit::two_sides::TwoSides;
@@ -20,7 +20,7 @@ pub(crate) fn command(machines: &TwoSides, machine: u8, program: &Path) -> Comma
     command
 }
 
-/// Runs a test of this program on a machine; it finds the machine's number in [`MACHINE`].
+/// Runs `test` from this test binary in `machine`'s network namespace, passing the machine number in [`MACHINE`].
 pub(crate) fn run_test(machines: &TwoSides, machine: u8, test: &str) -> Child {
     command(machines, machine, &std::env::current_exe().unwrap())
         .args(["--exact", test, "--nocapture"])
@@ -29,7 +29,7 @@ pub(crate) fn run_test(machines: &TwoSides, machine: u8, test: &str) -> Child {
         .unwrap()
 }
 
-/// What a program prints.
+/// A line reader for a child process's stdout.
 pub(crate) struct Lines {
     lines: tokio::io::Lines<BufReader<ChildStdout>>,
     others: String,

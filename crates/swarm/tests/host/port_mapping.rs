@@ -1,4 +1,4 @@
-//! A peer behind the router of a home. Peer and router run in network namespaces that have no way out.
+//! Tests port mapping against a fake home router. The peer and the router run in isolated network namespaces.
 
 use crate::{
     harness::{Host, config},
@@ -29,14 +29,14 @@ fn keypair() -> Keypair {
     Keypair::ed25519_from_bytes([1; 32]).unwrap()
 }
 
-/// Runs a command on a machine to its end.
+/// Runs `command` in `machine`'s network namespace and waits for it to exit.
 fn run(machines: &TwoSides, machine: u8, command: &str) {
     let launcher = machines.launcher(machine);
     let done = Command::new(&launcher[0]).args(&launcher[1..]).args(command.split(' ')).output().unwrap();
     assert!(done.status.success(), "{command}: {done:?}");
 }
 
-/// The peer on its machine. Does nothing unless another test starts it there.
+/// Child process that runs the peer. Does nothing unless spawned by another test.
 #[tokio::test]
 async fn peer_child() {
     if env::var_os(MACHINE).is_none() {
@@ -54,13 +54,13 @@ async fn peer_child() {
     .await;
     let address = host.swarm.local_addresses().into_iter().find(outside).unwrap();
     println!("\nadvertises {address}");
-    // Run until the mapping was renewed: then the parent closes the input.
+    // Wait for the parent to close stdin, which it does once the mapping has been renewed.
     tokio::task::spawn_blocking(|| std::io::stdin().read_line(&mut String::new())).await.unwrap().unwrap();
     host.swarm.stop().await;
     assert!(host.tasks.stop(Duration::from_secs(10)).await);
 }
 
-/// The router on its machine. Does nothing unless another test starts it there.
+/// Child process that runs the fake router. Does nothing unless spawned by another test.
 #[test]
 fn router_child() {
     if let Ok(speaks) = env::var(SPEAKS) {
@@ -69,7 +69,7 @@ fn router_child() {
     }
 }
 
-/// Runs a test of this program on a machine, until its input is closed.
+/// Spawns `test` from this test binary in `machine`'s network namespace. It runs until its stdin is closed.
 fn spawn(machines: &TwoSides, machine: u8, test: &str, speaks: &str) -> Child {
     command(machines, machine, &env::current_exe().unwrap())
         .args(["--exact", test, "--nocapture"])
@@ -100,7 +100,7 @@ async fn the_port_is_requested_from_the_router_and_given_back() {
         of_router.wait(&format!("mapped {PORT}")).await;
         of_peer.wait(&format!("advertises /ip4/{OUTSIDE}/tcp/{outside}/p2p/{id}")).await;
         if protocol != "upnp" {
-            // The router grants the port only for moments, so the peer renews the mapping.
+            // The lease is very short, so the peer soon renews the mapping.
             of_router.wait(&format!("mapped {PORT}")).await;
         }
         drop(peer.stdin.take());

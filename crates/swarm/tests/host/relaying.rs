@@ -1,4 +1,4 @@
-//! Two peers that nobody can connect to reach each other through a relay, and then directly.
+//! Tests that two firewalled peers connect through a relay, and then directly by hole punching.
 
 use crate::{
     harness::{Heard, Host, LIMIT, RPC, config, echo},
@@ -16,7 +16,7 @@ use libp2p::{StreamProtocol, identity::Keypair, multiaddr::Protocol};
 use std::{net::Ipv4Addr, time::Duration};
 use tokio::time::{sleep, timeout};
 
-/// A network of public addresses, so that peers take it for the internet.
+/// The simulated network's prefix. It is a public range, so that the peers believe they are on the internet.
 const NETWORK: [u8; 3] = [5, 5, 5];
 
 /// The machines, in the order of their addresses: two that relay, and two behind firewalls.
@@ -24,17 +24,16 @@ const RELAYS: [u8; 2] = [0, 1];
 const NEAR: u8 = 2;
 const FAR: u8 = 3;
 
-/// How long a peer may take to find out whether it is reachable. It first checks a quarter of a minute after its
-/// start.
+/// Timeout for a peer to determine its NAT status. The first AutoNAT probe runs 15 s after startup.
 const REACHABILITY_LIMIT: Duration = Duration::from_secs(60);
 
-/// The protocol of the internet's routing table.
+/// The Kademlia protocol of the WAN DHT.
 const WAN: &[StreamProtocol] = &[StreamProtocol::new("/ipfs/kad/1.0.0")];
 
 /// The port that every host listens at. It is free, because each machine is a namespace of its own.
 const PORT: u16 = 9096;
 
-/// The identity of the host on a machine, the same in all programs.
+/// Returns a deterministic keypair for `machine`, so that every test process knows its peer ID.
 fn keypair(machine: u8) -> Keypair {
     Keypair::ed25519_from_bytes([machine; 32]).unwrap()
 }
@@ -76,10 +75,10 @@ fn has_circuit(host: &Host) -> bool {
     found.iter().any(|address| address.iter().any(|part| part == Protocol::P2pCircuit))
 }
 
-/// Asks a peer for those closest to `peer` in its routing table; returns the bytes of the answer.
+/// Sends a Kademlia FIND_NODE request for `peer` on `stream`, and returns the raw response.
 async fn who_is_near(mut stream: BoxedStream, peer: PeerId) -> Vec<u8> {
-    // The request has the type FIND_NODE (field 1) and the key (field 2). Requests and answers have their length in
-    // front.
+    // Encode the protobuf by hand: a length prefix, the type FIND_NODE (field 1) and the key (field 2). The response is
+    // length-prefixed too.
     let key = peer.to_bytes();
     let message = [&[4 + key.len() as u8, 0x08, 4, 0x12, key.len() as u8], key.as_slice()].concat();
     stream.write_all(&message).await.unwrap();
@@ -93,12 +92,12 @@ fn contains(bytes: &[u8], part: &[u8]) -> bool {
     bytes.windows(part.len()).any(|window| window == part)
 }
 
-/// Returns the machine that this program runs on, if it is one of the test's.
+/// Returns the number of the simulated machine that this process runs on; `None` unless it is a test's child process.
 fn machine() -> Option<u8> {
     std::env::var(MACHINE).ok().map(|machine| machine.parse().unwrap())
 }
 
-/// Runs on a machine that relays. Does nothing unless another test starts it there.
+/// Child process that runs a relay. Does nothing unless spawned by another test.
 #[tokio::test]
 async fn relay_child() {
     let Some(machine) = machine() else { return };
@@ -107,7 +106,7 @@ async fn relay_child() {
     timeout(REACHABILITY_LIMIT + 4 * LIMIT, relay.tasks.failed()).await.ok();
 }
 
-/// Runs on a machine behind a firewall. Does nothing unless another test starts it there.
+/// Child process that runs the firewalled host `FAR`. Does nothing unless spawned by another test.
 #[tokio::test]
 async fn far_child() {
     let Some(machine) = machine() else { return };
@@ -128,7 +127,7 @@ async fn far_child() {
     sleep(2 * LIMIT).await;
 }
 
-/// Runs on the other machine behind a firewall. Does nothing unless another test starts it there.
+/// Child process that runs the firewalled host `NEAR`. Does nothing unless spawned by another test.
 #[tokio::test]
 async fn near_child() {
     let Some(machine) = machine() else { return };
@@ -142,7 +141,7 @@ async fn near_child() {
     let (_, stream) = near.swarm.open(id(FAR), RPC).await.unwrap();
     assert_eq!(echo(stream).await, "/cluster/rpc/1.0.0ping");
 
-    // Reachable peers serve the routing table of the internet, and it holds only such peers.
+    // Only publicly reachable peers serve the WAN DHT and appear in its routing table.
     let (_, stream) = near.swarm.open(id(RELAYS[0]), WAN).await.unwrap();
     let found = who_is_near(stream, id(RELAYS[1])).await;
     assert!(contains(&found, &id(RELAYS[1]).to_bytes()), "{found:02x?}");
@@ -157,7 +156,7 @@ async fn near_child() {
     near.disconnected(id(RELAYS[1])).await;
     let answered = async {
         loop {
-            // The relayed connection may still be chosen while it ends.
+            // Retry on failure: `open` may still pick the relayed connection while it is closing.
             if let Ok((_, stream)) = near.swarm.open(id(FAR), RPC).await {
                 break echo(stream).await;
             }

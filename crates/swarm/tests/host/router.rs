@@ -1,5 +1,4 @@
-//! A stand-in for the router of a home. It maps ports by one of the three protocols, and prints to its standard
-//! output which ports were requested.
+//! A fake home router that speaks PCP, NAT-PMP or UPnP, and prints the requested ports to stdout.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -32,7 +31,7 @@ pub(crate) fn run(protocol: &str, inside: Ipv4Addr) {
     }
 }
 
-/// Speaks PCP (RFC 6887), or only its predecessor NAT-PMP (RFC 6886): then it refuses PCP.
+/// Serves PCP (RFC 6887) if `knows_pcp` is set. Otherwise rejects PCP and serves its predecessor, NAT-PMP (RFC 6886).
 fn pcp_or_nat_pmp(knows_pcp: bool) {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 5351)).unwrap();
     println!("\nready");
@@ -67,7 +66,7 @@ fn pcp_or_nat_pmp(knows_pcp: bool) {
     }
 }
 
-/// Speaks UPnP: is found by multicast, and takes requests over HTTP.
+/// Serves UPnP: answers multicast discovery, and handles mapping requests over HTTP.
 fn upnp(inside: Ipv4Addr) {
     let http = TcpListener::bind((inside, 0)).unwrap();
     let place = http.local_addr().unwrap();

@@ -119,7 +119,7 @@ async fn closing_a_connection_ends_the_calls_over_it() {
     eventually("a lost peer's requests are dropped", || members.waiting.load(Ordering::Relaxed) == 0).await;
 }
 
-/// How many parts of snapshots to send at the same time: twice as many as the peer takes.
+/// Number of snapshot chunks sent concurrently: twice what the in-flight limit allows.
 const PARTS: usize = 8;
 
 fn median(mut all: Vec<Duration>) -> Duration {
@@ -127,7 +127,8 @@ fn median(mut all: Vec<Duration>) -> Duration {
     all[all.len() / 2]
 }
 
-/// The machine may be busy, so the two durations are compared with each other, not with a fixed limit.
+/// Compares heartbeat latency with snapshot transfer time rather than with a fixed limit, because the machine may be
+/// busy.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn heartbeats_do_not_wait_for_parts_of_snapshots() {
     let members = Members::new();

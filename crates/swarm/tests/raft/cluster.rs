@@ -98,7 +98,7 @@ impl Member {
     async fn connect_again(&self, other: &Self) {
         let network = self.peer.swarm.network();
         network.allow(other.peer.id);
-        // The swarm allows the peer only a little later.
+        // Unblocking a peer takes effect asynchronously, so retry until connecting succeeds.
         until("connected", || async {
             network.connect(other.peer.id, vec![other.peer.address()]).await.ok()
         })
@@ -161,7 +161,7 @@ async fn three_members_elect_commit_lose_connections_and_go_on() {
     println!("3000 proposals through three members in {:?}", began.elapsed());
     agree(&members, 3000).await;
 
-    // One member loses its connection to the leader, but not to the third member: the other two go on.
+    // Cut the link between the leader and one follower. The leader and the other follower still form a majority.
     let (lost, other) = ((first + 1) % 3, (first + 2) % 3);
     members[first].cut_off(&members[lost]);
     tokio::join!(members[first].pin(1000, 100), members[other].pin(1000, 100));

@@ -1,4 +1,4 @@
-//! Runs swarms on free ports of this machine, and members that answer Raft's requests.
+//! Runs swarms on free local ports, with a fake handler for Raft requests.
 
 use cluster_core::{
     Cid, ClusterSecret, Metric, Multiaddr, PeerId,
@@ -24,7 +24,7 @@ use tokio::sync::Semaphore;
 /// How long a test waits for one event.
 pub(crate) const LIMIT: Duration = Duration::from_secs(30);
 
-/// Ignores what it hears, and holds no blocks.
+/// A stub that ignores all swarm events and has no blocks.
 pub(crate) struct Nothing;
 
 impl SwarmListener for Nothing {
@@ -78,14 +78,14 @@ impl Peer {
         Self { id, swarm, config }
     }
 
-    /// Starts a swarm that answers as `members` do.
+    /// Starts a swarm with `members` as its Raft request handler.
     pub(crate) async fn serving(members: &Arc<Members>) -> Self {
         let peer = Self::start().await;
         peer.swarm.serve_raft(members.clone());
         peer
     }
 
-    /// Returns the address that it listens at, without its ID.
+    /// Returns the swarm's listen address, without `/p2p/<id>`.
     pub(crate) fn address(&self) -> Multiaddr {
         let mut address = self.swarm.network().local_addresses()[0].clone();
         assert_eq!(address.pop(), Some(Protocol::P2p(self.id)));
@@ -114,7 +114,7 @@ impl Peer {
         Self::with(config).await
     }
 
-    /// Returns the count of refusals with this name.
+    /// Returns the counter labelled `what` in `Swarm::drops`.
     pub(crate) fn dropped(&self, what: &str) -> u64 {
         self.swarm.drops().into_iter().find(|(name, _)| *name == what).unwrap().1
     }
@@ -123,7 +123,7 @@ impl Peer {
 /// Largest answer in bytes.
 const LONGEST_ANSWER: usize = 100_000;
 
-/// Answers each request with the request itself. One that begins with `slow` first waits for a permit.
+/// A fake Raft handler that echoes each request. Requests that start with `slow` first wait for a permit.
 pub(crate) struct Members {
     requests: Mutex<Vec<(PeerId, Vec<u8>)>>,
     /// Peers that are refused because they are not members.
@@ -152,7 +152,7 @@ impl Members {
         })
     }
 
-    /// Returns the requests of a peer, in the order in which they were handed over.
+    /// Returns the requests received from `peer`, in order.
     pub(crate) fn requests_of(&self, peer: &PeerId) -> Vec<Vec<u8>> {
         let requests = self.requests.lock().unwrap();
         requests.iter().filter(|(from, _)| from == peer).map(|(_, request)| request.clone()).collect()
@@ -166,7 +166,8 @@ impl RaftAnswers for Members {
 
     fn answer(&self, from: PeerId, request: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(async move {
-            // This runs at the first poll. Only the first polls have a fixed order.
+            // Record the request before any `.await`: the server starts these futures in the order of the requests, but
+            // may resume them in any order.
             self.requests.lock().unwrap().push((from, request.clone()));
             if request.starts_with(b"slow") {
                 self.waiting.fetch_add(1, Ordering::Relaxed);

@@ -40,7 +40,7 @@ fn frame(number: u64, body: &[u8]) -> Vec<u8> {
 /// Waits until the other side has ended the stream.
 async fn ended(mut stream: BoxedStream) {
     let mut received = Vec::new();
-    // A reset gives an error, a regular end does not. Both will do.
+    // Ignore the result: both a reset (an error) and a clean EOF are acceptable.
     let _ = timeout(LIMIT, stream.read_to_end(&mut received)).await.unwrap();
     assert!(received.is_empty());
 }
@@ -69,7 +69,8 @@ async fn a_peer_that_sends_requests_and_never_reads_is_stopped_and_others_are_se
     honest.meet(&victim).await;
     let (host, _tasks) = raw_host(&victim).await;
     let (_, mut unread) = host.open(victim.id, &LOG).await.unwrap();
-    // Each answer is as long as its request, so unread answers soon keep the victim from taking more requests.
+    // The victim echoes each large request. We never read the answers, so backpressure soon stops it from reading
+    // requests.
     let flooding = tokio::spawn(async move {
         let body = vec![7; 100_000];
         let mut sent = 0;
@@ -79,7 +80,7 @@ async fn a_peer_that_sends_requests_and_never_reads_is_stopped_and_others_are_se
         }
         sent
     });
-    // Another lane is filled with requests that get no answer.
+    // Also fill the snapshot stream with requests that the handler never answers.
     let (_, mut unanswered) = host.open(victim.id, &SNAPSHOT).await.unwrap();
     let filling = tokio::spawn(async move {
         let part = [&b"slow"[..], &vec![0; MAX_RAFT_MESSAGE - 4]].concat();

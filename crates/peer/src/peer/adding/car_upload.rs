@@ -13,14 +13,14 @@ use cluster_unixfs::{
 };
 use futures_util::StreamExt;
 
-/// The largest block that is accepted. All peers, those of Go IPFS Cluster included, take this much in one call.
+/// Maximum block size. Every peer, including Go peers, accepts a block of this size over RPC.
 const MAX_BLOCK: usize = 4 << 20;
 
 /// A CAR file that is being read.
 struct Car {
     path: Vec<u8>,
     reader: CarReader,
-    /// The root's block. It is sent last, because whoever stores a stream of blocks takes the last one for its root.
+    /// The root block, held back until the end because receivers treat the last block of a stream as the root.
     root_block: Option<Block>,
     /// Total size of the blocks so far, in bytes.
     bytes: u64,

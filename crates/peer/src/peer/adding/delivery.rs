@@ -13,20 +13,21 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
 
-/// An add waits for each slow peer for this long in total, plus a share of the time since the add began ([`SHARE`]).
+/// Total time that an upload may spend waiting for one slow peer. The allowance grows as the upload runs; see
+/// [`SHARE`].
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The time since the add began is divided by this. The result is added to [`PATIENCE`].
+/// A slow peer may stall an upload for `1 / SHARE` of the upload's elapsed time, on top of [`PATIENCE`].
 const SHARE: u32 = 4;
 
 /// The cause to report for a peer that ended its call without an error, but before the last block.
 const ENDED_EARLY: &str = "it stopped taking blocks";
 
-/// The blocks of one add on their way to the peers.
+/// Streams the blocks of one upload to the destination peers.
 pub(super) struct Delivery {
-    /// Peers that still take blocks.
+    /// The peers that are still accepting blocks.
     receivers: Vec<Receiver>,
-    /// The calls that carry the blocks.
+    /// One streaming RPC per destination peer.
     calls: JoinMap<PeerId, Result<(), CallError>>,
     /// The least number of peers that must get all blocks.
     wanted: usize,
@@ -38,12 +39,12 @@ pub(super) struct Delivery {
 struct Receiver {
     peer: PeerId,
     window: Window,
-    /// How long the add has waited for it.
+    /// Total time that the upload has spent waiting for this peer.
     waited: Duration,
 }
 
 impl Delivery {
-    /// Starts a call to each chosen peer. The blocks are then sent in these calls.
+    /// Starts a block-streaming RPC to each receiver in `destinations`.
     pub(super) fn start(peer: &Peer, destinations: &Destinations) -> Self {
         let mut calls = JoinMap::new();
         let receivers = destinations.receivers.iter().map(|receiver| {
@@ -57,8 +58,8 @@ impl Delivery {
         Self { receivers, calls, wanted, began: Instant::now(), cause: String::new() }
     }
 
-    /// Hands a block to every peer that still takes blocks. A peer that lags too far behind is dropped: its tracker
-    /// fetches what is missing once the content is pinned.
+    /// Sends `block` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
+    /// missing blocks later, when it pins the content.
     ///
     /// # Errors
     /// When too few peers are left.
@@ -96,7 +97,7 @@ impl Delivery {
     /// # Errors
     /// When fewer peers than needed have all blocks.
     pub(super) async fn finish(mut self) -> Result<usize, ApiError> {
-        // Dropping the receivers closes their windows, which ends the streams.
+        // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
         let sent_all: Vec<PeerId> = self.receivers.drain(..).map(|receiver| receiver.peer).collect();
         let mut complete = 0;
         let mut limit = Duration::MAX;
@@ -122,7 +123,7 @@ impl Delivery {
         if self.receivers.len() >= self.wanted {
             return Ok(());
         }
-        // Wait for the call to the peer that stopped taking blocks: it ends soon, and its result tells why.
+        // The RPC to the peer that stopped accepting blocks is about to finish. Wait for it to learn the cause.
         while let Some((peer, outcome)) = self.calls.join_next().await {
             match outcome {
                 Err(error) if error.is_cancelled() => continue,

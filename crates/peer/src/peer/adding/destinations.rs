@@ -1,4 +1,4 @@
-//! Which peers get the blocks of what is added (reference/behaviour.md#adding-content).
+//! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
 
 use crate::Peer;
 use cluster_core::{
@@ -17,7 +17,7 @@ use cluster_core::{
 pub(super) struct Destinations {
     /// Peers that the blocks are sent to.
     pub(super) receivers: Vec<PeerId>,
-    /// Peers that will hold the pin. If it is for all peers, these are the members that were heard lately.
+    /// The peers that will hold the pin. If `everywhere` is set, these are all members with a recent ping.
     pub(super) allocations: Vec<PeerId>,
     /// Whether all peers will hold the pin, including those that join later.
     pub(super) everywhere: bool,
@@ -26,7 +26,7 @@ pub(super) struct Destinations {
 }
 
 impl Destinations {
-    /// Chooses the peers that a pin with the options in `wish` would get.
+    /// Chooses the destinations by allocating a pin with the options in `wish`.
     pub(super) fn choose(peer: &Peer, wish: &AddWish) -> Result<Self, ApiError> {
         let rejected = |rejection: Rejection| ApiError::Submit(SubmitError::Rejected(rejection));
         let factors = wish.pin.replication.or(peer.config().replication);
@@ -52,7 +52,7 @@ impl Destinations {
 }
 
 impl Peer {
-    /// Lists the members that were heard lately, this peer included.
+    /// Lists the members with a recent ping, including this peer.
     fn heard_members(&self) -> Vec<PeerId> {
         let (listed, trust) = (self.listed_members(), &self.parts().trust);
         let mut members = self.parts().metrics.members();

@@ -1,16 +1,17 @@
-//! Builds the folders of an add.
+//! Builds the UnixFS directories of an upload.
 
 use super::malformed::malformed;
 use cluster_core::ports::cluster_api::ApiError;
 use cluster_unixfs::{Attributes, Block, FinishedFolder, FolderOutput, Link, Options, Tree, cid_format};
 
-/// Collects the entries of one top-level item, or of the whole upload if the client wants a folder around all of it.
+/// Builds the directory tree of one top-level item, or of the whole upload if the client asked for a wrapping
+/// directory.
 ///
-/// The tree always has an outer folder, even around a single item. This is because the attributes of the outer folder
-/// must be known at the start, but those of the item may arrive after its entries. If the client does not want the
-/// outer folder, it is left out at the end.
+/// The tree always has a wrapping directory as its root, because `Tree` needs the root's attributes up front, whereas
+/// an item's attributes may arrive after its children. Unless the client asked for the wrapper, it is omitted from the
+/// output.
 pub(super) struct Folders {
-    /// Name of the top-level item; `None` if everything is collected here.
+    /// Name of the top-level item; `None` if this tree wraps the whole upload.
     item: Option<Vec<u8>>,
     tree: Tree,
 }
@@ -22,17 +23,17 @@ pub(super) enum Made {
 }
 
 impl Folders {
-    /// Starts the folder around everything.
+    /// Creates a tree that wraps the whole upload in one directory.
     pub(super) fn around_all(options: &Options) -> Self {
         Self { item: None, tree: Tree::new(options, Attributes::default()) }
     }
 
-    /// Starts the top-level item that a path belongs to.
+    /// Creates a tree for the top-level item that contains `path`.
     pub(super) fn of_item(path: &[u8], options: &Options) -> Self {
         Self { item: Some(item_of(path).to_vec()), ..Self::around_all(options) }
     }
 
-    /// Says whether a path belongs to what is collected here.
+    /// Returns whether `path` belongs in this tree.
     pub(super) fn takes(&self, path: &[u8]) -> bool {
         self.item.as_ref().is_none_or(|item| item_of(path) == item)
     }
@@ -49,9 +50,9 @@ impl Folders {
     pub(super) fn finish(self) -> impl Iterator<Item = Result<Made, ApiError>> + Send {
         let is_around_all = self.item.is_none();
         let mut outputs = self.tree.finish();
-        // The block of the outer folder must be left out if the client does not want that folder. The tree returns a
-        // folder's blocks first and then the folder itself. So hold back each block until the next output shows what it
-        // was.
+        // The wrapping directory's block must be omitted unless the client asked for a wrapper. The tree yields a
+        // directory's blocks before naming the directory, so buffer each block until the next output shows whether the
+        // block belongs to the wrapper.
         let mut held = None;
         std::iter::from_fn(move || {
             loop {

@@ -1,9 +1,9 @@
-//! Turns the choices of a client into options of the import.
+//! Converts the client's add parameters into UnixFS import options.
 
 use cluster_core::ports::{add_api::ImportChoices, cluster_api::ApiError};
 use cluster_unixfs::{AddFlags, Attributes, Options, OptionsError, Profile};
 
-/// How entries become blocks.
+/// The options for encoding uploaded entries as UnixFS blocks.
 #[derive(Debug, Clone)]
 pub(super) struct ImportOptions {
     pub(super) plain: Options,
@@ -42,8 +42,8 @@ impl ImportOptions {
         let plain = flags.options().map_err(|error| bad(error.to_string()))?;
         flags.has_attributes = true;
         if choices.raw_leaves.is_none() {
-            // Raw leaves cannot store attributes. If only the profile asks for raw leaves, entries with attributes do
-            // without them. If the client asks for them, such entries are refused.
+            // Raw leaves cannot store a mode or mtime. If raw leaves are only the profile's default, turn them off for
+            // entries with these attributes. If the client requested raw leaves explicitly, such entries are rejected.
             flags.raw_leaves = None;
         }
         Ok(Self { plain, with_attributes: flags.options() })
@@ -52,7 +52,7 @@ impl ImportOptions {
     /// Returns the options for an entry.
     ///
     /// # Errors
-    /// When it has attributes, and the client wants raw leaves.
+    /// If `attributes` is not empty and the client explicitly requested raw leaves.
     pub(super) fn of(&self, attributes: Attributes) -> Result<Options, ApiError> {
         if attributes.is_empty() {
             return Ok(self.plain);

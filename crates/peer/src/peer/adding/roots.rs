@@ -1,4 +1,4 @@
-//! Pins what was added.
+//! Pins the root CIDs of an upload.
 
 use crate::Peer;
 use cid::Cid;

@@ -1,4 +1,4 @@
-//! One add, from the first piece to the pin.
+//! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
 
 use super::{
     delivery::Delivery,
@@ -24,18 +24,18 @@ use futures_util::StreamExt;
 use std::collections::VecDeque;
 use tokio::sync::mpsc;
 
-/// Progress is reported each time that this many more bytes of a file were read.
+/// Number of bytes of a file to read between progress reports.
 const PROGRESS_EVERY: u64 = 256 << 10;
 
 /// The files, folders and symlinks that a client sends.
 pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
 
-/// An add under way.
+/// The state of an add request in progress.
 pub(super) struct Upload {
     peer: Peer,
     pub(super) wish: AddWish,
     reports: mpsc::Sender<Result<AddReport, ApiError>>,
-    /// The peers that get the blocks and the pin. They are chosen when the first block or entry needs them.
+    /// The peers that get the blocks and the pin, chosen lazily on first use.
     destinations: Option<Destinations>,
     delivery: Option<Delivery>,
     /// The last two blocks that were sent. If one of them comes up again, it is skipped: a file of zeros, for instance,
@@ -104,8 +104,8 @@ impl Upload {
         self.finish_folders(folders).await
     }
 
-    /// Prepares `folders` for the next entry. They collect one top-level folder at a time, or the whole upload. If the
-    /// entry lies outside of the current folder, that one is finished. If it lies in a new one, that one is started.
+    /// Points `folders` at the directory tree that the next entry belongs to. A tree covers one top-level directory, or
+    /// the whole upload. Finishes the current tree if the entry lies outside it, and starts a new tree if needed.
     async fn enter(
         &mut self,
         folders: &mut Option<Folders>,
@@ -150,8 +150,8 @@ impl Upload {
         self.add_entry(path, &link, folders).await
     }
 
-    /// Adds a file or symlink whose blocks are on their way. If it has no name, its CID becomes the name, as with `ipfs
-    /// add`.
+    /// Records a file or symlink after its blocks have been sent. An unnamed entry is named after its CID, as with
+    /// `ipfs add`.
     async fn add_entry(
         &mut self,
         path: Vec<u8>,
@@ -244,9 +244,9 @@ impl Upload {
         self.reports.send(Ok(report)).await.map_err(|_| ApiError::Stopping)
     }
 
-    /// Sends a random block at the end of a stream that has several roots. A peer that stores a stream takes the last
-    /// block for the only root. Without the random block, it would let its IPFS daemon collect all blocks as garbage
-    /// once the last root is pinned, even if the other roots are not pinned yet.
+    /// Appends a random block to a stream that has several roots. Receivers treat a stream's last block as its only
+    /// root, and stop protecting the stream from garbage collection once that block is pinned. Ending with a real root
+    /// would therefore expose the blocks of roots that are not pinned yet.
     async fn hide_last_root(&mut self) -> Result<(), ApiError> {
         let unique = rand::random::<[u8; 32]>();
         let block = LeafFormat::new(&Options { raw_leaves: true, ..Options::default() })
@@ -255,7 +255,7 @@ impl Upload {
         self.send(block.block()).await
     }
 
-    /// Waits for the copies, pins the roots and reports the last entry.
+    /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
     async fn finish(mut self) -> Result<(), ApiError> {
         let Some(mut last) = self.last.take() else { return Ok(()) };
         let pinned: Option<Vec<Cid>> = self.roots.iter().map(cid_format::shorten).collect();
@@ -267,7 +267,7 @@ impl Upload {
         if self.delivery.is_some() && self.roots.len() > 1 {
             self.hide_last_root().await?;
         }
-        // If no block had to be sent, all content is inside the CIDs, so every receiver has a copy.
+        // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
         let mut copies = destinations.receivers.len();
         if let Some(delivery) = self.delivery.take() {
             copies = delivery.finish().await?;

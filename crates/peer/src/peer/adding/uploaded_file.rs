@@ -12,7 +12,7 @@ use std::{collections::VecDeque, future::ready};
 /// hashing them.
 const SMALL: usize = 32 << 10;
 
-/// Limit on the bytes in chunks that are being hashed or wait for it. A single chunk may be larger.
+/// Maximum total size of the chunks being hashed or queued for hashing. A single chunk may exceed it.
 const HASHING: usize = 2 << 20;
 
 /// A file that is being read.
@@ -92,7 +92,7 @@ impl UploadedFile {
         Ok(())
     }
 
-    /// Links the next leaf of the file. Returns false if there is none.
+    /// Waits for the next hashed leaf and appends it to the file's DAG. Returns `false` if no leaf is pending.
     async fn link_next(&mut self) -> Result<bool, ApiError> {
         let Some(leaf) = self.hashing.next().await else { return Ok(false) };
         let (leaf, size) = leaf?;

@@ -1,4 +1,4 @@
-//! The blocks on their way to one peer, limited by bytes and number.
+//! A queue of blocks to send to one peer, bounded by both total size and block count.
 
 use cluster_core::ports::{BoxStream, ipfs_connector::ContentBlock};
 use futures_util::{StreamExt, stream};
@@ -8,34 +8,35 @@ use tokio::{
     time::timeout,
 };
 
-/// How many bytes a peer may lag behind. More peers take no more memory, because they share the blocks.
+/// Maximum bytes queued for one peer. The queues share block data, so memory use does not grow with the number of
+/// peers.
 const BYTES: usize = 8 << 20;
-/// How many blocks a peer may lag behind, whatever their size.
+/// Maximum number of blocks queued for one peer.
 const BLOCKS: usize = 8192;
 
-/// Takes the blocks for one peer. Dropping it ends the stream that the peer receives.
+/// The sending half of one peer's block queue. Dropping it ends the stream to that peer.
 #[derive(Debug)]
 pub(super) struct Window {
     sender: mpsc::Sender<(ContentBlock, OwnedSemaphorePermit)>,
     room: Arc<Semaphore>,
 }
 
-/// What happened to a block that was offered.
+/// The result of trying to queue a block.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Offered {
-    /// The block is on its way.
+    /// The block was queued.
     Taken,
-    /// There was no room in time.
+    /// The queue is full, or stayed full until the timeout.
     Full,
     /// The peer takes no more blocks.
     Closed,
 }
 
 impl Window {
-    /// Makes an empty window, and the stream of the blocks that are put into it.
+    /// Creates an empty queue, and returns its sending half and its receiving stream.
     pub(super) fn open() -> (Self, BoxStream<'static, ContentBlock>) {
-        // The channel limits the number of blocks, the semaphore their bytes. At either limit, the add waits or drops
-        // the peer.
+        // The channel bounds the block count and the semaphore bounds the total size. When either is exhausted, the
+        // upload waits for the peer or gives up on it.
         let (sender, receiver) = mpsc::channel(BLOCKS);
         let blocks = stream::unfold(receiver, async |mut receiver| {
             let (block, _room) = receiver.recv().await?;

@@ -61,7 +61,7 @@ fn a_block_that_arrives_during_the_search_for_it_is_sent_once() {
     ledger.next(&peer);
     ledger.handle(LedgerInput::Announced(cid(1)));
     ledger.handle(LedgerInput::Announced(cid(2)));
-    // Block 1 arrived after the store was searched for it, block 2 before.
+    // Block 2 arrived in time for the store lookup to find it; block 1 arrived just too late.
     ledger.on_found(&peer, &cid(2));
     ledger.handle(LedgerInput::Answered(peer));
     assert_eq!(ledger.next(&peer), Some((cid(1), Due { block: true, dont_have: false })));
@@ -102,7 +102,7 @@ fn due_wants_are_bounded() {
     let (mut ledger, peer) = connected();
     let many: Vec<_> = (0..MAX_DUE + 5).map(|number| want(number, WantKind::Have)).collect();
     assert_eq!(wants(&mut ledger, peer, &many), 5);
-    // If a HAVE request for a block is queued, a full queue still accepts a request for the block itself.
+    // A queued WANT_HAVE can be upgraded to WANT_BLOCK even when the queue is full.
     assert_eq!(wants(&mut ledger, peer, &[want(0, WantKind::Block)]), 0);
     assert!(ledger.next(&peer).unwrap().1.block);
 }
@@ -140,13 +140,12 @@ fn an_offered_block_is_sent_once_to_each_peer_of_this_suite() {
     ledger.handle(LedgerInput::Connected(other));
     ledger.handle(LedgerInput::RunsThisSuite(ours));
     assert_eq!(ledger.handle(LedgerInput::Offered(cid(1))).ready, [ours]);
-    // The block is queued as if the peer had sent a HAVE request: a small block is sent itself, a large one only as
-    // HAVE.
+    // An offered block is queued like a WANT_HAVE, so a small block is sent in full and a large one as HAVE.
     assert_eq!(ledger.next(&ours), Some((cid(1), Due { block: false, dont_have: false })));
     ledger.on_found(&ours, &cid(1));
     assert!(ledger.handle(LedgerInput::Offered(cid(1))).ready.is_empty());
     assert!(!ledger.has_due(&ours) && !ledger.has_due(&other));
-    // A peer that requests it nevertheless gets it again.
+    // An explicit want is still answered, even though the block was already pushed.
     wants(&mut ledger, ours, &[want(1, WantKind::Block)]);
     assert!(ledger.has_due(&ours));
 }

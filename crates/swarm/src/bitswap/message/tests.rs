@@ -27,7 +27,7 @@ fn bytes(value: &Value) -> Vec<u8> {
     hex::decode(value.as_str().unwrap()).unwrap()
 }
 
-/// Removes the length in front of a frame.
+/// Strips a frame's length prefix.
 fn body(frame: &[u8]) -> &[u8] {
     let mut rest = frame;
     assert_eq!(varint(&mut rest).unwrap(), rest.len() as u64);

@@ -23,7 +23,7 @@ fn a_walk_gets_more_and_more_blocks_ahead_and_a_new_head_none() {
         strides.push(stride);
     }
     assert_eq!(strides, [MIN_STRIDE, 8, 16, 32, MAX_STRIDE, MAX_STRIDE, MAX_STRIDE]);
-    // Requests for heads in between make the next walk start with fewer blocks.
+    // Requests for unrelated heads shrink the read-ahead for the next DAG traversal.
     for head in 0..10 {
         assert_eq!(ahead.on_answer(cid(1_000_000 + head)), 0);
     }

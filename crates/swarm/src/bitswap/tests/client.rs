@@ -154,7 +154,7 @@ async fn fetches_of_one_block_share_a_want_and_the_last_one_cancels_it() {
     let fetch = bitswap.fetch(other, Some(peer.me), LIMIT);
     tokio::select! {
         _ = fetch => panic!("nobody has it"),
-        // The want of the first block has ended and is not sent again.
+        // The first block is no longer wanted, so only the want for `other` is sent.
         want = peer.receive_want() => assert_eq!((want.cid, want.kind), (other, WantKind::Block)),
     }
     let want = peer.receive_want().await;

@@ -1,4 +1,4 @@
-//! Peers that are connected by streams in memory. Some are real, and the test plays the part of the others.
+//! An in-memory network of real `Bitswap` instances and mock peers scripted by the test.
 
 use crate::{
     Bitswap, BoxedStream, OpenError, OpenStreams,
@@ -168,7 +168,7 @@ impl Network {
         (me, bitswap)
     }
 
-    /// Adds a peer whose part the test plays.
+    /// Adds a mock peer scripted by the test.
     pub(super) fn play(self: &Arc<Self>) -> Played {
         let (sender, streams) = mpsc::unbounded_channel();
         let me = PeerId::random();
@@ -236,7 +236,7 @@ impl Network {
     }
 }
 
-/// A peer whose part a test plays. It reads one stream at a time.
+/// A mock peer scripted by the test. It reads one stream at a time.
 pub(super) struct Played {
     pub(super) me: PeerId,
     network: Arc<Network>,
@@ -273,7 +273,7 @@ impl Played {
         tokio::time::timeout(DEADLINE, self.streams.recv()).await.expect("no stream was opened").unwrap()
     }
 
-    /// Closes the stream that it is reading.
+    /// Closes the current inbound stream.
     pub(super) fn hang_up(&mut self) {
         self.reader = None;
     }

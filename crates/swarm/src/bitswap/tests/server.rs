@@ -27,7 +27,7 @@ async fn every_kind_of_want_gets_its_answer() {
     let answer =
         request(&[want(large.0, WantKind::Block, false), want(small.0, WantKind::Block, true)]).await;
     assert_eq!((answer.blocks, answer.presences), (vec![large, small.clone()], vec![]));
-    // A missing block is reported only if the want asks for that.
+    // No DONT_HAVE is sent for a missing block unless the want sets `dont_have`.
     let answer =
         request(&[want(missing.0, WantKind::Block, false), want(small.0, WantKind::Have, false)]).await;
     assert_eq!((answer.blocks, answer.presences), (vec![small], vec![]));
@@ -63,8 +63,7 @@ async fn a_want_is_remembered_until_the_block_is_announced() {
         store.put(&wanted);
         server.announce(wanted.0);
     };
-    // The fetching peer first asks for the block itself and, in the next round, only whether it is there. Both answers
-    // say that it is missing.
+    // The client sends WANT_BLOCK, then WANT_HAVE in the next round. Both are answered with DONT_HAVE.
     let (fetched, ()) = tokio::join!(bitswap.fetch(wanted.0, Some(peer), LIMIT), arrive);
     assert_eq!(fetched.unwrap(), wanted.1);
     assert!(began.elapsed() < Duration::from_secs(15), "the block came only after another request");
@@ -175,7 +174,8 @@ async fn a_flood_of_wants_from_a_peer_that_reads_nothing_stays_bounded() {
         peer.send_wants(me, some, WantKind::Block).await;
     }
     let unread = peer.accept().await;
-    // First the wants beyond the limit are dropped. When the peer has read nothing for long, the rest is dropped too.
+    // Wants over the queue limit are dropped immediately. The rest are dropped when the write to the stalled peer times
+    // out.
     until(|| server.counters().wants_dropped.get() > total / 2).await;
     assert!(store.reads.load(SeqCst) <= 8, "{} blocks were read ahead", store.reads.load(SeqCst));
     let read = |reads| total - server.counters().wants_dropped.get() <= reads;
@@ -225,7 +225,7 @@ async fn a_late_read_of_an_ended_session_does_not_change_the_next_one() {
     peer.send_wants(me, &[wanted.0], WantKind::Block).await;
     assert_eq!(peer.receive().await.unwrap().presences, [(wanted.0, false)]);
     drop(release);
-    // The paused clock cannot move while a thread reads. So when this sleep ends, the read has ended.
+    // Tokio does not advance the paused clock while a blocking task runs, so this sleep waits for the store read.
     tokio::time::sleep(Duration::from_millis(1)).await;
     store.put(&wanted);
     server.announce(wanted.0);

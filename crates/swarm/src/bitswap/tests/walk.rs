@@ -68,12 +68,12 @@ async fn blocks_are_sent_ahead_only_to_a_peer_of_this_suite_that_walks() {
         stranger.send_wants(me, &[*cid], WantKind::Block).await;
         assert_eq!(stranger.receive().await.unwrap().blocks.len(), 1);
     }
-    // Request heads in an order in which no block links to the next one.
+    // Request the blocks oldest first, so that each looks like a new head rather than a step in a DAG traversal.
     for (cid, _) in blocks[..20].iter().rev() {
         friend.send_wants(me, &[*cid], WantKind::Block).await;
         assert_eq!(friend.receive().await.unwrap().blocks.len(), 1);
     }
-    // Requesting the link of a block just received is the first step of a walk. Each further step gets more blocks.
+    // Following a link of the block just received triggers read-ahead, which grows with each further request.
     let mut at = 20;
     for expected in [5, 9, 17, 33, 65, 65] {
         friend.send_wants(me, &[blocks[at].0], WantKind::Have).await;
@@ -81,7 +81,7 @@ async fn blocks_are_sent_ahead_only_to_a_peer_of_this_suite_that_walks() {
         assert_eq!(got, blocks[at..at + expected], "from {at}");
         at += expected;
     }
-    // A block that was sent ahead is not sent ahead again, but it is sent if requested.
+    // A block that read-ahead has already pushed is sent again only on explicit request.
     friend.send_wants(me, &[blocks[30].0], WantKind::Block).await;
     assert_eq!(friend.receive().await.unwrap().blocks, [blocks[30].clone()]);
     assert_eq!(server.counters().blocks_sent_ahead.get(), 4 + 8 + 16 + 32 + 64 + 64);

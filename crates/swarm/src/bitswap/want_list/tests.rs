@@ -47,14 +47,14 @@ impl Bench {
         self.handle(WantInput::Presence { peer: self.peers[peer], cid: cid(number), have });
     }
 
-    /// Takes what must be sent to a peer. It may only be about block 1.
+    /// Takes the entry queued for `peer`, if any, and asserts that it is for block 1.
     fn sent_to(&mut self, peer: usize) -> Option<WantKind> {
         let taken = self.list.take_outgoing(&self.peers[peer], 10);
         assert!(taken.iter().all(|(other, _)| *other == cid(1)) && taken.len() < 2);
         taken.first().map(|(_, kind)| *kind)
     }
 
-    /// Moves the clock, and ticks at each alarm on the way.
+    /// Advances the clock by `duration`, sending a `Tick` at each deadline on the way.
     fn wait(&mut self, duration: Duration) {
         let until = self.now + duration;
         while let Some(alarm) = self.list.next_alarm()
@@ -96,7 +96,7 @@ fn other_peers_get_the_want_if_the_first_does_not_serve_it() {
             (None, Some(WantKind::Have), Some(WantKind::Have))
         );
     }
-    // The peer that should have the block is not connected, or none is named.
+    // The block's expected provider (`first`) is either not connected or not given.
     let mut bench = Bench::new(2);
     bench.handle(WantInput::Want { cid: cid(1), first: Some(PeerId::random()) });
     assert_eq!((bench.sent_to(0), bench.sent_to(1)), (Some(WantKind::Have), Some(WantKind::Have)));
@@ -121,7 +121,7 @@ fn the_block_is_requested_from_one_provider_after_the_other() {
     bench.handle(WantInput::Disconnected(bench.peers[second.0]));
     assert_eq!(bench.sent_to(third), Some(WantKind::Block));
 
-    // The third sends the block. The slow one gets a cancel, and the disconnected one does not.
+    // The third peer delivers the block. The slow peer is sent a cancel; the disconnected peer is not.
     bench.release(1, Some(third));
     assert_eq!(
         (bench.sent_to(third), bench.sent_to(second.0), bench.sent_to(2)),
@@ -161,7 +161,7 @@ fn a_want_is_repeated_each_round_except_to_a_provider_that_has_time_left() {
 fn only_peers_that_may_know_of_a_want_get_its_cancel() {
     let mut bench = Bench::new(2);
     bench.want(1, Some(0));
-    // The want was not sent yet, so no cancel is either.
+    // The want was never sent, so no cancel is needed.
     bench.release(1, None);
     assert_eq!(bench.sent_to(0), None);
 
@@ -231,7 +231,7 @@ fn wants_of_a_lost_stream_are_sent_again_at_once_and_then_with_growing_pauses() 
     assert_eq!(bench.sent_to(0), Some(WantKind::Block));
     bench.handle(WantInput::StreamLost(peer));
     assert_eq!(bench.sent_to(0), Some(WantKind::Block));
-    // The stream breaks again without a message in between: other peers get the want, and this one after a pause.
+    // On a second consecutive stream failure, the want goes to the other peers, and `peer` is retried after a backoff.
     bench.handle(WantInput::StreamLost(peer));
     assert_eq!((bench.sent_to(0), bench.sent_to(1)), (None, Some(WantKind::Have)));
     bench.wait(RETRIES.first * 2);
@@ -241,7 +241,7 @@ fn wants_of_a_lost_stream_are_sent_again_at_once_and_then_with_growing_pauses() 
     assert_eq!(bench.sent_to(0), None);
     bench.wait(Duration::from_millis(1));
     assert_eq!(bench.sent_to(0), Some(WantKind::Have));
-    // After a message, the failures are counted from zero.
+    // A message from the peer resets its failure count.
     bench.handle(WantInput::MessageReceived(peer));
     bench.handle(WantInput::StreamLost(peer));
     assert_eq!(bench.sent_to(0), Some(WantKind::Have));

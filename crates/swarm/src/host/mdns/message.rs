@@ -14,10 +14,10 @@ use std::{collections::HashMap, net::Ipv4Addr};
 
 const SERVICE: &str = "_ipfs-cluster-discovery._udp.local.";
 
-/// A string of a TXT record that begins with this holds an address.
+/// The prefix of TXT strings that contain a multiaddress.
 const ADDRESS_KEY: &str = "dnsaddr=";
 
-/// An SRV record must name a port. Go writes this one, and nobody connects to it.
+/// Placeholder port for the SRV record, which requires one. It matches Go's value and is never dialled.
 const PORT: u16 = 4001;
 
 /// How many seconds others may cache an answer.
@@ -26,19 +26,18 @@ const TTL: u32 = 120;
 /// Limit on the length of a string in a TXT record, in bytes.
 const MAX_STRING: usize = 255;
 
-/// Limit on the addresses in one answer. We write no more, so that the answer fits into one packet, and we read no more
-/// from the answers of others.
+/// Maximum number of addresses per mDNS response, sent or received. Keeps our responses within one packet.
 const MAX_ADDRESSES: usize = 12;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(in crate::host) struct Content {
-    /// Whether the packet asks which peers are there.
+    /// Whether the packet is a peer discovery query.
     pub(super) is_query: bool,
     /// The peers that answered, with their addresses.
     pub(in crate::host) peers: HashMap<PeerId, Vec<Multiaddr>>,
 }
 
-/// Builds the query that asks which peers are there.
+/// Builds a peer discovery query.
 pub(super) fn query() -> Option<Vec<u8>> {
     let mut message = Message::new(0, MessageType::Query, OpCode::Query);
     message.add_query(Query::query(service()?, RecordType::PTR));

@@ -73,8 +73,7 @@ pub(super) enum MappingError {
     Timeout,
 }
 
-/// A mapped port. The mapping ends with its lifetime or when it is released; a permanent one only when it is
-/// released.
+/// A port mapping on the router. It lasts until it is released or its lease, if any, expires.
 #[derive(Debug)]
 pub(super) struct Mapping {
     external: SocketAddrV4,
@@ -175,7 +174,7 @@ impl Mapping {
         }
     }
 
-    /// Releases the mapping. If that fails, it ends with its lifetime, unless it is permanent.
+    /// Asks the router to remove the mapping. On failure, the mapping remains until its lease, if any, expires.
     pub(super) async fn release(&self) {
         let given = match &self.protocol {
             Protocol::Direct(granted) => {

@@ -1,4 +1,4 @@
-//! Finds the router that leads out of the local network.
+//! Finds the default gateway.
 
 use std::{
     fs,

@@ -7,19 +7,19 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-/// How many inbound streams all peers together may have open. Beyond that, each peer may still have [`MIN_PER_PEER`];
-/// further streams are reset and counted. There is a limit because a stream that nobody reads holds up to 256 KiB.
+/// Maximum number of inbound streams across all peers; each can buffer up to 256 KiB of unread data. At the limit, a
+/// peer may still have [`MIN_PER_PEER`] streams, and further streams are reset.
 const MAX_INBOUND: usize = 4096;
 
-/// The inbound streams of one peer may take one in 16 of the free places, so that most are left for other peers.
+/// One peer may use at most `1 / SHARE_OF_FREE` of the free inbound stream slots, which leaves most for other peers.
 const SHARE_OF_FREE: usize = 16;
 
-/// Inbound streams that each peer may have even when the others have taken all places. Their total is bounded, because
-/// the number of connections is.
+/// Number of inbound streams guaranteed to each peer, even when `MAX_INBOUND` is reached. The connection limit keeps
+/// the total bounded.
 const MIN_PER_PEER: usize = 8;
 
-/// Limit on the outbound streams to one peer that are open or being opened. Further ones are refused and counted.
-/// Without the limit, inbound and outbound streams together could become so many that the connection is closed.
+/// Maximum number of outbound streams to one peer, including those being opened. This keeps the total below the
+/// multiplexer's stream limit, above which the connection would be closed.
 const MAX_OUTBOUND_PER_PEER: usize = 256;
 
 /// Counts the open inbound streams of all peers together.
@@ -62,7 +62,7 @@ impl PeerBudget {
         self.all.counters.bandwidth.counter_of(protocol)
     }
 
-    /// Takes a place for a stream that the peer opened; `None` when all are taken.
+    /// Reserves a slot for an inbound stream; returns `None` if the limit is reached.
     pub(super) fn take_inbound(self: &Arc<Self>) -> Option<Place> {
         let free = MAX_INBOUND.saturating_sub(self.all.inbound.load(Ordering::Relaxed));
         if take(&self.inbound, MIN_PER_PEER.max(free / SHARE_OF_FREE)) {
@@ -73,7 +73,7 @@ impl PeerBudget {
         None
     }
 
-    /// Takes a place for a stream that this peer opens; `None` when all are taken.
+    /// Reserves a slot for an outbound stream; returns `None` if the limit is reached.
     pub(super) fn take_outbound(self: &Arc<Self>) -> Option<Place> {
         if take(&self.outbound, MAX_OUTBOUND_PER_PEER) {
             return Some(Place { budget: self.clone(), inbound: false });
@@ -87,7 +87,7 @@ fn take(places: &AtomicUsize, limit: usize) -> bool {
     places.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| (n < limit).then_some(n + 1)).is_ok()
 }
 
-/// A stream's place in the budget; freed when dropped.
+/// A permit for one open stream, released on drop.
 #[derive(Debug)]
 pub(in crate::host) struct Place {
     budget: Arc<PeerBudget>,

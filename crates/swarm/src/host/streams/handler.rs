@@ -48,7 +48,7 @@ pub(in crate::host) struct Handler {
     peer: PeerId,
     inbound: Arc<dyn InboundStreams>,
     budget: Arc<PeerBudget>,
-    /// Bounded by the budget, since each request holds a place.
+    /// Queued requests to open a stream. Each holds a permit (`Place`), so the outbound stream limit bounds this queue.
     requests: VecDeque<Request>,
 }
 

@@ -1,13 +1,13 @@
-//! What the host needs from the code that serves other peers.
+//! The trait through which the host hands inbound streams to protocol handlers.
 
 use crate::{host::protocols::STREAM_PROTOCOLS, open_streams::BoxedStream};
 use cluster_core::PeerId;
 use libp2p::StreamProtocol;
 
-/// Takes the streams that peers open.
+/// A handler for streams opened by other peers.
 pub trait InboundStreams: Send + Sync + 'static {
-    /// Returns the protocols of the streams that it takes. Peers learn them through identify. This is called anew for
-    /// each stream, so the protocols may change.
+    /// Returns the supported protocols, which are advertised through identify. Called for every inbound stream, so the
+    /// list may change over time.
     fn protocols(&self) -> &'static [StreamProtocol] {
         STREAM_PROTOCOLS
     }

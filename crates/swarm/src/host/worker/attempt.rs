@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 /// How long one attempt to connect may take with all its addresses and lookups.
 pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(14);
 
-/// One of the two routing tables.
+/// Identifies the LAN or the WAN DHT.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Table {
     Lan,
@@ -32,19 +32,19 @@ pub(super) struct Attempt {
     /// Addresses to try besides the known ones, in this attempt only.
     pub(super) found: Vec<Multiaddr>,
     pub(super) tried: HashSet<Multiaddr>,
-    /// Domains that were queried for the peer and have not answered yet.
+    /// The `/dnsaddr/` domains whose DNS lookups this attempt is still waiting for.
     pub(super) domains: HashSet<Multiaddr>,
     pub(super) queried_domains: bool,
     /// The dial that is running.
     pub(super) dial: Option<ConnectionId>,
-    /// Whether the last dial came from a fresh port instead of the listening port.
+    /// Whether the last dial used an ephemeral port instead of reusing the listening port.
     pub(super) fresh_port: bool,
     pub(super) queried_tables: bool,
-    /// The running queries to the routing tables.
+    /// The running DHT lookups for the peer.
     pub(super) lookups: HashSet<(Table, QueryId)>,
     /// Why the dials and queries so far failed.
     pub(super) causes: Vec<String>,
-    /// The last failure that a different cluster secret would explain.
+    /// The most recent error that suggests a mismatched cluster secret.
     pub(super) secret_suspicion: Option<String>,
 }
 
@@ -79,7 +79,7 @@ impl Attempt {
         (error, self.waiters)
     }
 
-    /// Takes the answer of a domain; returns whether this attempt waited for it.
+    /// Records the result of a `/dnsaddr/` lookup. Returns whether this attempt was waiting for that lookup.
     pub(super) fn take_answer(
         &mut self,
         peer: &PeerId,

@@ -14,8 +14,8 @@ use std::{
 /// discovered peer is ignored.
 const MAX_ATTEMPTS: usize = 256;
 
-/// Limit on the background dials that run at the same time after the start, until as many attempts have ended. It is
-/// low, so that the best peers are dialled before the others. Background dials are those for which no caller waits.
+/// Concurrency limit for background dials (dials that no caller is waiting for) at startup. It is low to give the
+/// best-ranked peers a head start, and applies until this many attempts have finished.
 const FIRST_DIALS: usize = 3;
 
 /// Limit on the background dials that run at the same time, once [`FIRST_DIALS`] attempts have ended.
@@ -24,7 +24,7 @@ const BACKGROUND_DIALS: usize = 8;
 /// How often known peers are dialled while there are few connections.
 const BOOTSTRAP_EVERY: Duration = Duration::from_secs(30);
 
-/// How often one of the configured peers that are not connected is dialled.
+/// Interval at which one disconnected peer from the configuration is dialled.
 const CONFIGURED_EVERY: Duration = Duration::from_secs(5 * 60);
 
 /// Pauses before a peer whose connection was lost is dialled again.
@@ -33,16 +33,16 @@ const REDIALS: Backoff = Backoff { first: Duration::from_secs(1), max: Duration:
 /// How many times a lost peer is dialled again. After that it is treated like any known peer.
 const MAX_REDIALS: u32 = 6;
 
-/// How many peers whose connection was lost are dialled again soon. Further ones wait for their turn among all known
-/// peers.
+/// Maximum number of disconnected peers scheduled for a quick redial. The rest are left to the periodic dialling of all
+/// known peers.
 const MAX_LOST: usize = 256;
 
 /// The attempts under way, and the peers to be dialled when there is room.
 pub(super) struct DialPlan {
     pub(super) attempts: HashMap<PeerId, Attempt>,
-    /// The queue of peers to dial, each at most once. So it is never longer than the list of known peers.
+    /// The queue of peers to dial. It has no duplicates, so the number of known peers bounds its length.
     backlog: VecDeque<PeerId>,
-    /// Peers whose connection was lost, each with the number of its next dial and when that is due.
+    /// Peers to redial after a lost connection, each with its next attempt number and due time.
     lost: HashMap<PeerId, (u32, Instant)>,
     /// Attempts that ended since the start.
     ended: usize,
@@ -115,13 +115,13 @@ impl DialPlan {
 
     /// Plans to dial a peer again soon, after its connection was lost.
     pub(super) fn redial(&mut self, peer: PeerId, now: Instant) {
-        // A peer that comes and goes continues its back-off instead of starting anew.
+        // Keep an existing entry, so that a flapping peer does not reset its backoff.
         if self.lost.len() < MAX_LOST && !self.lost.contains_key(&peer) {
             self.lost.insert(peer, (1, now + redial_pause(1)));
         }
     }
 
-    /// Queues the lost peers that are due, before all others.
+    /// Puts the disconnected peers whose redial is due at the front of the dial queue.
     pub(super) fn enqueue_lost(&mut self, now: Instant, book: &AddressBook) {
         let Self { lost, backlog, .. } = self;
         lost.retain(|peer, (number, due)| {
@@ -141,8 +141,8 @@ impl DialPlan {
     }
 }
 
-/// Returns how long to wait before a lost peer is dialled again. The pause is partly random: both sides wait, and
-/// should not dial each other at the same moment.
+/// Returns the delay before redial attempt `number`, with jitter so that two peers do not redial each other
+/// simultaneously.
 fn redial_pause(number: u32) -> Duration {
     REDIALS.spread_after(number, rand::random())
 }

@@ -1,5 +1,4 @@
-//! Connects to peers: at known addresses, at those that domains and routing tables give, and again after a connection
-//! was lost.
+//! Dials peers at addresses from the address book, DNS and the DHTs, and redials after a lost connection.
 
 use super::{
     Worker,
@@ -37,7 +36,7 @@ fn describe(error: &DialError) -> String {
 impl Worker {
     pub(super) fn on_connect(&mut self, peer: PeerId, addresses: Vec<Multiaddr>, reply: Reply) {
         if self.swarm.behaviour().blocked.blocked_peers().contains(&peer) {
-            // The peer may have been allowed again a moment ago: apply that first.
+            // Sync the blocklist first, in case the peer was just readmitted.
             self.apply_forgotten();
         }
         let (refused, new, connected) = {
@@ -66,8 +65,8 @@ impl Worker {
         }
     }
 
-    /// Connects to a peer for which no caller waits. `addresses` are used for this attempt alone: they are not kept
-    /// before the peer has proved its identity.
+    /// Dials `peer` without reporting the result. `addresses` are unverified, so they are used for this attempt only,
+    /// rather than added to the address book.
     pub(super) fn dial_in_background(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         let unwanted = {
             let state = self.shared.state();
@@ -92,8 +91,8 @@ impl Worker {
         }
     }
 
-    /// Takes the next step of an attempt. The steps are, in this order: dial the addresses that were not tried yet;
-    /// query the domains that name the peer; if a caller waits, query the routing tables; give up.
+    /// Runs the next step of the attempt to connect to `peer`. In order: dial untried addresses; resolve the
+    /// `/dnsaddr/` domains that list the peer; search the DHTs (only if a caller is waiting); give up.
     fn advance(&mut self, peer: PeerId) {
         loop {
             let (known, mut domains) = {
@@ -136,7 +135,7 @@ impl Worker {
         }
     }
 
-    /// Hands the answer of a domain to the attempts that wait for it.
+    /// Passes the result of a `/dnsaddr/` lookup to the connection attempts waiting for it.
     pub(super) fn pass_to_attempts(
         &mut self,
         domain: &Multiaddr,
@@ -209,9 +208,8 @@ impl Worker {
             }
             other => attempt.causes.push(describe(&other)),
         }
-        // A failed handshake looks like a different secret. But a dial from the listening port can fail for two other
-        // reasons: this peer reached itself, or both peers dialled at the same moment and each takes itself for the
-        // dialler. Neither can happen from a fresh port, so try once more from there.
+        // A failed handshake suggests a mismatched cluster secret. But a dial that reuses the listening port can also
+        // fail through a TCP self-connect or simultaneous open. Retry from an ephemeral port to rule those out.
         if !attempt.fresh_port && !again.is_empty() && self.dial(peer, again, true) {
             return;
         }
@@ -240,7 +238,7 @@ impl Worker {
             Err(GetClosestPeersError::Timeout { peers, .. }) => peers,
         };
         for info in found.into_iter().filter(|info| info.peer_id == peer) {
-            // Keep loopback addresses: the tables hold them only for peers on this machine, where they work.
+            // Keep loopback addresses: the DHTs store them only for peers on this machine.
             attempt.found.extend(routing::usable(&info.addrs, true).into_iter().take(MAX_ADDRESSES).map(
                 |address| match address.iter().last() {
                     Some(Protocol::P2p(id)) if id == peer => without_peer(&address),
@@ -288,8 +286,8 @@ impl Worker {
         self.dialling.enqueue_due(now, &self.shared.state().book, missing);
     }
 
-    /// Plans to dial a peer again after its last connection is gone. If there are many connections, only a configured
-    /// or protected peer is dialled again, because the connection may have been closed to reduce their number.
+    /// Schedules a redial after the last connection to `peer` closes. If we already have many connections, this one may
+    /// have been trimmed on purpose, so only configured or protected peers are redialled.
     pub(super) fn schedule_redial(&mut self, peer: PeerId, now: Instant) {
         let wanted = {
             let state = self.shared.state();

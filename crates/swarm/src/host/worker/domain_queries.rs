@@ -1,4 +1,4 @@
-//! The running queries for domains, and when the next ones are due.
+//! Tracks running and scheduled `/dnsaddr/` lookups.
 
 use crate::host::dnsaddr::{self, DomainError, PeerAddresses};
 use cluster_core::Multiaddr;
@@ -8,13 +8,13 @@ use std::{
     time::Instant,
 };
 
-/// A domain, and the peers that it names.
+/// A `/dnsaddr/` address and the result of resolving it.
 pub(super) type Answer = (Multiaddr, Result<PeerAddresses, DomainError>);
 
-/// The queries that ask domains which peers they name.
+/// The state of the DNS lookups for `/dnsaddr/` domains.
 pub(super) struct DomainQueries {
     pub(super) running: FuturesUnordered<BoxFuture<'static, Answer>>,
-    /// The domains with a running query, and whether to dial all peers that they name.
+    /// For each domain being resolved, whether to dial all the peers in the result.
     pub(super) dial_all: HashMap<Multiaddr, bool>,
     pub(super) next: Instant,
     /// Domains whose failure was logged. It is not logged again until a query succeeds.

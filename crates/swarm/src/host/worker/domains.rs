@@ -1,10 +1,10 @@
-//! Queries domains for the peers that they name: at the start, and again while one of those is not connected.
+//! Resolves `/dnsaddr/` domains at startup, and periodically while any peer that they list is disconnected.
 
 use super::{Worker, domain_queries::Answer};
 use cluster_core::PeerId;
 use std::time::{Duration, Instant};
 
-/// How often a domain is queried while a peer that it names is not connected.
+/// Interval between lookups of a domain that lists a disconnected peer.
 const QUERY_EVERY: Duration = Duration::from_secs(30);
 
 /// How soon a domain is queried again after a failure. This is short because, when the machine starts, the network may
@@ -12,8 +12,8 @@ const QUERY_EVERY: Duration = Duration::from_secs(30);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 impl Worker {
-    /// Queries the domains that are due. `only_configured` leaves out those that are not in the configuration; it is
-    /// set when there are enough connections.
+    /// Starts the `/dnsaddr/` lookups that are due. With `only_configured`, which the caller sets when there are enough
+    /// connections, only domains from the configuration are resolved.
     pub(super) fn query_domains(&mut self, now: Instant, only_configured: bool) {
         if now < self.domain_queries.next {
             return;

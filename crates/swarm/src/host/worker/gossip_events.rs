@@ -12,7 +12,7 @@ use libp2p::{
 };
 use std::time::Instant;
 
-/// Limit on the bytes of a received metric. Those of Go peers have a few hundred.
+/// Maximum size of a received metric. Go peers' metrics are a few hundred bytes.
 const MAX_METRIC: usize = 64 * 1024;
 
 impl Worker {
@@ -24,12 +24,12 @@ impl Worker {
         }
     }
 
-    /// Sends our subscriptions to a peer again, although it is connected.
+    /// Resends our topic subscriptions to an already connected peer.
     ///
-    /// Gossipsub sends them only on the first connection. But a peer that lost its power may come back before its old
-    /// connection is known to be dead. Without this call, it would not learn our subscriptions, and would publish to
-    /// nobody. Call this when another connection opens, and when one of several closes: what was sent in between may
-    /// have gone into the dead connection.
+    /// Gossipsub sends subscriptions only on a peer's first connection. A peer that reconnects after a power cut,
+    /// before its old connection has timed out, would never learn them and so would not publish to us. Call this when
+    /// an additional connection opens, and again when one of several closes, because the first resend may have gone to
+    /// the dead connection.
     pub(super) fn resend_topics(
         &mut self,
         peer_id: PeerId,
@@ -54,7 +54,8 @@ impl Worker {
                     Verdict::Ignore => MessageAcceptance::Ignore,
                     Verdict::Reject => MessageAcceptance::Reject,
                 };
-                // The verdict counts for the peer that passed the message on; `judge` has checked the author.
+                // `judge` checked the message's author, but gossipsub attributes the verdict to the peer that forwarded
+                // the message.
                 self.swarm.behaviour_mut().gossip.report_message_validation_result(
                     &message_id,
                     &propagation_source,
@@ -110,7 +111,7 @@ impl Worker {
             return Verdict::Reject;
         }
         match (self.decode_metric)(payload) {
-            // Go peers send only their own metrics, so one in the name of another peer is forged
+            // Peers publish only their own metrics, so a metric whose `peer` is not the message's author is forged
             // (reference/wire-protocol.md#metric-messages).
             Some(metric) if metric.peer == author => self.listener.on_metric(metric),
             _ => Verdict::Reject,

@@ -40,9 +40,9 @@ impl Worker {
         let behaviour = self.swarm.behaviour_mut();
         let public: Vec<Multiaddr> =
             addresses.iter().filter(|address| routing::is_public(address)).cloned().collect();
-        // Add every peer that serves a routing table to that table; for the internet, with its public addresses only.
-        // Go adds fewer peers. We add all, so that peers with public addresses find each other before anybody knows
-        // whether they are reachable.
+        // Add the peer to each DHT that it serves, using only its public addresses for the WAN DHT. Go is more
+        // selective, but adding every server lets peers with public addresses find each other before their reachability
+        // is confirmed.
         replace_addresses(
             &mut behaviour.lan,
             peer,
@@ -54,7 +54,8 @@ impl Worker {
             if info.protocols.contains(&WAN_PROTOCOL) { public } else { Vec::new() },
         );
         if was_unknown {
-            // The first peer of a cluster dials nobody. Without this, it would know no other peer after a crash.
+            // Persist the new peer now. A cluster's first peer only receives connections, so it would otherwise have no
+            // addresses to dial after a crash.
             self.save_peers();
         }
         if is_new {
@@ -63,7 +64,8 @@ impl Worker {
     }
 }
 
-/// Replaces a peer's addresses in a table. If they were only added, a peer could fill the table with them.
+/// Replaces `peer`'s addresses in a DHT routing table. Appending instead would let a peer flood the table with
+/// addresses.
 fn replace_addresses(table: &mut Table<MemoryStore>, peer: PeerId, addresses: Vec<Multiaddr>) {
     table.remove_peer(&peer);
     for address in addresses {

@@ -1,8 +1,8 @@
 //! Lets others reach this peer through relays while nobody can connect to it directly
 //! (reference/wire-protocol.md#services-of-a-peer).
 //!
-//! Go peers look for relays among the closest peers in the routing table of the internet. This program uses
-//! connected peers that relay: in a private swarm, no others could serve as relays.
+//! Go peers look for relays among their closest peers in the WAN DHT. We use connected peers that support the relay
+//! protocol, since only members of the private swarm can act as relays.
 
 use super::{Worker, relays::Candidate};
 use cluster_core::{Multiaddr, PeerId};
@@ -18,7 +18,7 @@ use std::time::Instant;
 const MAX_CANDIDATES: usize = 64;
 
 impl Worker {
-    /// Remembers a connected peer at `address` as a possible relay, if it speaks the protocol of relays.
+    /// Records a connected peer at `address` as a relay candidate, if it supports the relay protocol.
     pub(super) fn note_relay(
         &mut self,
         peer: PeerId,
@@ -38,7 +38,7 @@ impl Worker {
         self.use_relays(Instant::now());
     }
 
-    /// Forgets a possible relay that has disconnected. If this peer listened through it, that listener ends by itself.
+    /// Removes a disconnected peer from the relay candidates. Any listener using that relay closes on its own.
     pub(super) fn forget_relay(&mut self, peer: &PeerId) {
         self.relaying.candidates.remove(peer);
     }
@@ -70,7 +70,7 @@ impl Worker {
         }
     }
 
-    /// Notes that a listener has ended; returns whether it listened through a relay.
+    /// Handles a closed listener. Returns whether it was a relay listener.
     pub(super) fn relay_ended(&mut self, listener: ListenerId) -> bool {
         self.relaying.ended(listener, Instant::now())
     }

@@ -30,7 +30,7 @@ pub(super) struct Candidate {
 }
 
 impl Relays {
-    /// Forgets a listener that has ended; returns whether it listened through a relay.
+    /// Removes a closed listener. Returns whether it was a relay listener.
     pub(super) fn ended(&mut self, listener: ListenerId, now: Instant) -> bool {
         let Some(relay) = self.used.remove(&listener) else { return false };
         if let Some(candidate) = self.candidates.get_mut(&relay) {

@@ -98,7 +98,7 @@ fn a_stream_may_end_only_between_frames() {
     }
 }
 
-/// Bytes from another peer must either be read as frames or be refused. Nothing else may happen.
+/// Corrupted input must either parse as valid frames or return an error, and never panic.
 #[test]
 fn damaged_bytes_are_refused_or_are_valid_frames() {
     let mut refused = 0;

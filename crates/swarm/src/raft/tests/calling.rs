@@ -49,7 +49,7 @@ async fn requests_arrive_in_the_order_of_their_first_poll() {
     let client = client(wire.clone());
     let mut calls: Vec<_> =
         (0..1000).map(|number| client.call(peer, RaftLane::Log, numbered(number))).collect();
-    // The calls are polled in another order than they were made.
+    // Poll the calls in reverse order of creation.
     calls.reverse();
     let answers = join_all(calls).await;
     let expected: Vec<Vec<u8>> = (0..1000).rev().map(numbered).collect();
@@ -142,7 +142,7 @@ async fn a_request_does_not_wait_for_other_peers_or_lanes() {
     let client = client(wire.clone());
     let mut stuck = client.call(silent, RaftLane::Log, Vec::new());
     assert!(poll!(&mut stuck).is_pending());
-    // More of a snapshot than the peer accepts at once.
+    // Queue more snapshot data than the in-flight limit allows.
     let part = vec![0; 1024 * 1024];
     let mut parts: Vec<_> = (0..20).map(|_| client.call(peer, RaftLane::Snapshot, part.clone())).collect();
     for part in &mut parts {
@@ -257,7 +257,7 @@ async fn call_to_hostile_peer(answer: &[u8]) -> Outcome {
     let (outcome, rest) = tokio::join!(
         async {
             let outcome = client.call(PeerId::random(), RaftLane::Log, b"ask".to_vec()).await;
-            // If more follows a good answer, the client closes the stream.
+            // Extra bytes after a valid answer make the client close the stream.
             outcome
         },
         peer
@@ -282,7 +282,7 @@ async fn an_answer_without_a_request_closes_the_stream() {
         frames(&[(0, Kind::NotMember, b"")]),
         [&u32::MAX.to_be_bytes()[..], &1u64.to_be_bytes(), &[1]].concat(),
         vec![0xff; frame::HEADER],
-        // The client does not wait for this answer's body.
+        // An answer to an unknown request, header only: the client must reject it without waiting for the body.
         frames(&[(2, Kind::Answer, b"of another")])[..frame::HEADER].to_vec(),
     ];
     for answer in answers {
@@ -315,7 +315,7 @@ async fn a_peer_that_reads_nothing_or_stops_in_the_middle_of_an_answer_is_given_
         far.write_all(&answer[..answer.len() - 1]).await.unwrap();
         far
     };
-    // The request is sent before the answer comes.
+    // Delay the answer so that the client has sent its request first.
     let (outcome, _far) = tokio::join!(client.call(peer, RaftLane::Log, b"ask".to_vec()), async {
         tokio::time::sleep(Duration::from_millis(1)).await;
         stopping.await

@@ -16,7 +16,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Longer than anything takes in these tests, unless it waits for a limit or for another peer.
+/// Long enough for any operation in these tests to finish, unless it is blocked on a limit or on another peer.
 const A_WHILE: Duration = Duration::from_secs(1);
 
 fn server(members: Arc<Members>) -> Arc<RaftServer> {
@@ -198,14 +198,14 @@ async fn a_peer_that_reads_no_answers_is_not_read_and_then_dropped() {
     let began = Instant::now();
     let body = vec![0; 10_000];
     let sent = flood(&mut stream, 1, &body).await;
-    // The bytes that were taken are in the pipes, in the answers being written, or in requests that count towards the
-    // limit on unanswered ones.
+    // Every accepted byte must be in a pipe buffer, the server's write buffer or an in-flight request, all of which are
+    // bounded.
     assert!(sent * body.len() <= 2 * PIPE + MAX_IN_FLIGHT_BYTES + 2 * WRITE_SIZE, "{sent}");
     assert!(members.request_count() <= MAX_IN_FLIGHT_BYTES / body.len() + 2 * PIPE / body.len(), "{sent}");
     assert!(began.elapsed() < STALL_LIMIT);
     tokio::time::sleep(STALL_LIMIT).await;
     assert_eq!((server.drops().slow.get(), server.streams_held()), (1, 0));
-    // All room is free again for the next stream.
+    // A new stream gets the full in-flight allowance again.
     assert!(flood(&mut connect(&server, PeerId::random()), 1, &body).await + 1 >= sent);
 }
 

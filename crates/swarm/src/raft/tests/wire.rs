@@ -1,4 +1,4 @@
-//! In-memory pipes between a client and a server, and members that answer.
+//! In-memory pipes between a Raft client and server, and a fake request handler.
 
 use crate::{
     open_streams::{BoxedStream, OpenError, OpenStreams},
@@ -29,9 +29,9 @@ pub(super) fn boxed(end: DuplexStream) -> BoxedStream {
     Box::pin(end.compat())
 }
 
-/// Answers each request with its own bytes, as soon as there is a permit.
+/// A fake Raft handler that echoes each request once it gets a permit from `answers`.
 pub(super) struct Members {
-    /// The requests, in the order in which they were passed on.
+    /// The requests received, in order.
     pub(super) requests: Mutex<Vec<Vec<u8>>>,
     request_came: Notify,
     pub(super) strangers: Mutex<HashSet<PeerId>>,
@@ -60,7 +60,7 @@ impl Members {
         })
     }
 
-    /// Makes members that answer nothing until permits are added.
+    /// Creates a handler that answers nothing until permits are added to `answers`.
     pub(super) fn silent() -> Arc<Self> {
         let members = Self::new();
         members.answers.forget_permits(usize::MAX);
@@ -71,7 +71,7 @@ impl Members {
         self.requests.lock().unwrap().len()
     }
 
-    /// Waits until `count` requests were passed on.
+    /// Waits until the handler has received `count` requests.
     pub(super) async fn wait_for(&self, count: usize) {
         while self.request_count() < count {
             self.request_came.notified().await;
@@ -96,7 +96,7 @@ impl RaftAnswers for Members {
     }
 }
 
-/// Opens streams from one peer to a server that stands for all others.
+/// Opens in-memory streams from the peer `from`. They all lead to the same server, whichever peer is addressed.
 pub(super) struct Wire {
     pub(super) from: PeerId,
     pub(super) server: Arc<RaftServer>,

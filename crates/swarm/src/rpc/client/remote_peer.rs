@@ -30,7 +30,7 @@ use opentelemetry::{
 use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
-/// How long to wait for the reply to a call that has only one.
+/// Timeout for the reply to a unary call.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
 /// How long to wait for garbage collection, which takes as long as the IPFS daemon needs.
@@ -136,8 +136,8 @@ impl RemotePeer {
         Ok(stream)
     }
 
-    /// Streams blocks, and then reads the reply. This also works if the other peer fails early, because it goes on
-    /// reading the blocks.
+    /// Sends all blocks, then reads the reply. This cannot deadlock if the remote peer fails early, because it still
+    /// drains the remaining blocks.
     async fn stream_blocks(&self, mut blocks: BoxStream<'static, ContentBlock>) -> Result<(), CallError> {
         let call = Call::without_argument(Method::IpfsBlockStream);
         let mut stream = timeout(ANSWER_LIMIT, self.begin(&call))
@@ -179,12 +179,12 @@ impl RemotePeer {
         let (stream, answer) = timeout(limit, exchange)
             .await
             .map_err(|_| CallError::Timeout { method: method.full_name(), after: limit })??;
-        // The reply is complete. Closing the stream in order is only polite, so do not wait long for it.
+        // We have the whole reply, so a graceful close is best effort.
         let _ = timeout(CLOSE_LIMIT, stream.finish()).await;
         Ok(answer)
     }
 
-    /// Makes a call, and checks that the reply is about the peer that was called.
+    /// Makes a unary call, and checks that the peer ID in the reply is that of the called peer.
     async fn call_about_itself<T: Wire>(
         &self,
         call: Call,
@@ -251,7 +251,7 @@ impl RemotePeer {
         Ok(Some((page, Pages::Open(answers))))
     }
 
-    /// Makes a streaming call for statuses. All of them must be of the peer that was called.
+    /// Makes a streaming call for pin statuses, and checks that each carries the called peer's ID.
     fn statuses(&self, call: Call) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         let method = call.method;
         let peer = self.clone();

@@ -159,7 +159,7 @@ async fn calls_match_the_recorded_ones_and_replies_of_go_are_read() {
         } else {
             assert_eq!(Plain::read_all(&sent), Plain::read_all(&recording.call), "{name}");
         }
-        // Calls that this crate wrote when they were recorded must not change by a single byte.
+        // The `-live` recordings contain calls that this crate encoded, so they must match byte for byte.
         assert!(!name.contains("-live") || sent == recording.call, "{name}");
         let replies = Plain::read_all(&recording.reply);
         match outcome {
@@ -329,12 +329,12 @@ async fn a_silent_peer_causes_a_timeout() {
     let answer = Duration::from_secs(15);
     let expected = CallError::Timeout { method: "PinTracker.Status", after: answer };
     assert_eq!(calls.status(PinKey::from_cid(&cid_1())).await, Err(expected));
-    // The stream is dropped, so that the other side learns that nobody waits.
+    // The client drops the stream on timeout, so the server sees EOF.
     let mut call = Vec::new();
     ends.recv().await.unwrap().far.read_to_end(&mut call).await.unwrap();
     assert_eq!(Plain::read_all(&call).len(), 2);
 
-    // A stream times out if it brings nothing for a while, however long it has run.
+    // The timeout of a streaming call applies to the gap between items, not to the total duration.
     let mut pages = calls.status_all(StatusFilter::ALL);
     let (page, far) = tokio::join!(pages.next(), async {
         let mut far = ends.recv().await.unwrap().far;
@@ -387,7 +387,7 @@ async fn pages_hold_what_has_arrived() {
     let (first, mut far) = tokio::join!(pages.next(), async {
         let mut far = ends.recv().await.unwrap().far;
         let mut start = items(0..3);
-        // The header of an item without its value does not count as an item, but it is not lost either.
+        // End with a header whose value has not arrived yet. The client must keep that header for the next page.
         start.extend_from_slice(&reply(Method::TrackerStatusAll, &[vec![]]));
         far.write_all(&start).await.unwrap();
         far
@@ -482,7 +482,7 @@ async fn the_text_of_a_failure_reaches_the_caller() {
 
 #[tokio::test(start_paused = true)]
 async fn every_call_ends_after_a_damaged_reply() {
-    // Use only replies of one peer: information about another peer than the one called would always be refused.
+    // Use only the replies recorded from the peer we call. Replies with any other peer ID would always be rejected.
     let of_one = recordings().into_iter().filter(|recording| recording.called == another_peer());
     let corpus: Vec<Vec<u8>> = of_one.map(|recording| recording.reply).collect();
     let mut items = 0;

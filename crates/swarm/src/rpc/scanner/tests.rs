@@ -86,7 +86,7 @@ fn limits_apply_as_soon_as_a_header_arrives() {
     assert_eq!(scan(&[&nested(16)], LIMITS), Ok(Some(17)));
     assert_eq!(scan(&[&nested(17)], LIMITS), Err(ScanError::TooDeep));
     assert_eq!(scan(&[&[0xc1]], LIMITS), Err(ScanError::Reserved));
-    // Only the headers have arrived.
+    // An oversized value is rejected from its header alone.
     assert_eq!(scan(&[&bytes("dbffffffff")], LIMITS), Err(ScanError::TooLarge { max: 4096 }));
     assert_eq!(scan(&[&bytes("ddffffffff")], LIMITS), Err(ScanError::TooMany { max: 512 }));
     assert_eq!(scan(&[&bytes("dfffffffff")], LIMITS), Err(ScanError::TooMany { max: 512 }));
@@ -113,7 +113,7 @@ fn damaged_recordings_scan_the_same_in_pieces_and_with_another_reader() {
         let value = mutated(&corpus, seed);
         let whole = scan(&[&value], LIMITS);
         assert_eq!(scan(&pieces(&value, seed), LIMITS), whole, "seed {seed}");
-        // The reader of the other library rejects extensions, so only other values are compared.
+        // `Plain::read_first` rejects extension types, so compare only the values that it can parse.
         if let Ok((_, length)) = Plain::read_first(&value) {
             match whole {
                 Ok(found) => assert_eq!(found, Some(length), "seed {seed}"),

@@ -67,8 +67,8 @@ impl RpcServer {
             }
         }
         stream.send(answer.bytes()).await?;
-        // Keep reading until the caller closes its side: even if the call has failed, a Go peer goes on only when
-        // everything that it sends is read.
+        // Drain the stream until the caller closes it, even after a failure: a Go peer blocks until everything it sends
+        // has been read.
         timeout(BLOCK_LIMIT, stream.input_end()).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 }

@@ -66,8 +66,8 @@ pub(super) async fn read_request(
         Method::ClusterRecoverAllLocal => return Ok(Request::RecoverAll),
         Method::IpfsBlockStream => return Ok(Request::Blocks),
         Method::TrackerStatusAll | Method::TrackerStatusAllAfter => None,
-        // A method that ipfs-cluster-rs does not implement is refused as if the caller had no permission. With any
-        // other error, callers would report that this peer has failed.
+        // Report unimplemented methods as an authorization error, which callers ignore. Any other error would make them
+        // report this peer as failed.
         _ => Some(UnaryCall::reader(method).ok_or_else(forbid)?),
     };
     let bad = |error: &DecodeError| refuse(&error.to_string(), ErrorType::Server);
@@ -94,8 +94,8 @@ pub(super) async fn read_request(
     Ok(Request::Unary(method, call))
 }
 
-/// Reads the names of service and method. If they are unreadable, the reply consists of two errors, as in Go: the first
-/// says why, and the second that there is no service with an empty name.
+/// Reads the service and method names. If they cannot be decoded, replies with two errors, as Go does: the decoding
+/// error, then an unknown-service error for the empty name.
 async fn read_service_id(stream: &mut CallStream) -> Result<ServiceId<'static>, Refusal> {
     let error = match stream.read_value(Limits::SERVICE_ID).await {
         Ok(Some(value)) => match ServiceId::read(&mut Decoder::new(value)) {

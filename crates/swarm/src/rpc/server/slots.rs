@@ -24,7 +24,7 @@ struct Running {
     by_peer: HashMap<PeerId, usize>,
 }
 
-/// The permission for one call. Dropping it makes room for another.
+/// A permit for one running call, released on drop.
 #[derive(Debug)]
 pub(super) struct Slot {
     peer: PeerId,
@@ -32,7 +32,7 @@ pub(super) struct Slot {
 }
 
 impl Slots {
-    /// Permits a call of `peer`; `None` if too many are running.
+    /// Acquires a permit for a call from `peer`; returns `None` if too many calls are running.
     pub(super) fn take(&self, peer: PeerId) -> Option<Slot> {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         if running.total >= CALLS_IN_TOTAL || running.by_peer.get(&peer).is_some_and(|n| *n >= CALLS_PER_PEER)

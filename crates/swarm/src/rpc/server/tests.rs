@@ -29,7 +29,7 @@ fn server(peer: FakePeer) -> Arc<RpcServer> {
     Arc::new(RpcServer::new(Arc::new(peer), Arc::new(|_| true), false))
 }
 
-/// Encodes a call: the names, then the argument in hex.
+/// Encodes a call to `name` (`Service.Method`). `argument` is msgpack in hex.
 fn call(name: &str, argument: &str) -> Vec<u8> {
     let (name, method) = name.split_once('.').unwrap();
     let mut to = Encoder::default();
@@ -128,7 +128,7 @@ async fn recorded_calls_of_go_get_the_recorded_replies() {
         let streaming = is_streaming(&recording.method);
         let answer = exchange(&server, GO_PROTOCOL, &recording.call, streaming).await;
         assert_eq!(Plain::read_all(&answer), Plain::read_all(&recording.reply), "{name}");
-        // Replies that this crate wrote when they were recorded must not change by a single byte.
+        // The `-live` recordings contain replies that this crate encoded, so they must match byte for byte.
         assert!(!name.contains("-live") || answer == recording.reply, "{name}");
         seen += 1;
     }
@@ -252,7 +252,7 @@ async fn pins_are_logged_unchanged() {
     assert_eq!((pin.options.name.as_str(), pin.key()), ("logpin", logged[0].0.clone()));
     assert!(pin.is_everywhere());
     assert_eq!(logged[1], (pin.key(), None));
-    // To log a pin, its type is required. To remove a pin, the CID is enough.
+    // `LogPin` requires the pin type, whereas `LogUnpin` needs only the CID.
     let answer = reply_to(&server, "Consensus.LogPin", "81a163da0024<C1>").await;
     assert_eq!(error_of(&answer), ("msgpack decode error: no pin type".to_owned(), 1));
     reply_to(&server, "Consensus.LogUnpin", "81a163da0024<C1>").await;
@@ -284,7 +284,7 @@ async fn statuses_after_a_key_exist_only_on_our_own_protocol() {
     assert_eq!(*peer.calls.lock().unwrap(), ["statuses_after 16 bafkqaaa"]);
     let answer = exchange(&server, GO_PROTOCOL, &request, true).await;
     assert_eq!(error_of(&answer).0, "rpc: can't find method StatusAllAfter");
-    // The CID to start after is required.
+    // A call without the `after` CID is rejected.
     let nowhere = call("PinTracker.StatusAllAfter", "81a16610");
     assert!(error_of(&exchange(&server, OUR_PROTOCOL, &nowhere, true).await).0.contains("cid"));
 }
@@ -366,7 +366,7 @@ async fn a_unary_method_ends_when_its_caller_closes_or_disconnects() {
         let serve = tokio::spawn(async move { server.serve(peer_b(), GO_PROTOCOL, boxed(near)).await });
         far.write_all(&call("PinTracker.Status", "da0024<C1>")).await.unwrap();
         started.notified().await;
-        // Silence and unexpected bytes do not end the method.
+        // The method keeps running whether the caller stays idle or sends stray bytes.
         far.write_all(&[0xc0; 10]).await.unwrap();
         tokio::task::yield_now().await;
         assert!(abandoned.notified().now_or_never().is_none());
@@ -421,7 +421,7 @@ async fn a_caller_that_reads_nothing_loses_the_call() {
     let (near, mut far) = duplex(1 << 12);
     far.write_all(&call("PinTracker.StatusAll", "00")).await.unwrap();
     server.serve(peer_b(), GO_PROTOCOL, boxed(near)).await;
-    // Only the bytes in the pipe's buffer were waiting for the caller.
+    // Backpressure: the server wrote no more than the pipe's buffer holds.
     let mut rest = Vec::new();
     far.read_to_end(&mut rest).await.unwrap();
     assert!(rest.len() <= 1 << 12);

@@ -14,8 +14,8 @@ use cluster_core::{
 const NAMES: [&str; 15] = ["c", "m", "p", "o", "g", "t", "md", "pn", "i", "ia", "st", "ts", "e", "a", "y"];
 
 impl Wire for LocalPinStatus {
-    /// Writes not only the status, but also the pin's name, allocations, origins, time and metadata, because a caller
-    /// that asks several peers shows these fields from the last reply.
+    /// Writes the status along with the pin's name, allocations, origins, time and metadata. A caller that merges
+    /// several peers' statuses takes these fields from the last reply, so every reply must include them.
     fn write(&self, to: &mut Encoder) {
         let Self { pin, created, on_peer } = self;
         to.structure(|fields| {

@@ -1,5 +1,5 @@
-//! Reads and writes what concerns the repository of an IPFS daemon: its size (Go's type `IPFSRepoStat`), and the result
-//! of garbage collection (`RepoGC`, which contains an `IPFSRepoGC` for each block).
+//! The wire format of IPFS repository statistics (Go's `IPFSRepoStat`) and garbage collection results (`RepoGC`, which
+//! contains one `IPFSRepoGC` per block).
 
 use super::Wire;
 use crate::rpc::{
@@ -70,7 +70,7 @@ impl Wire for RepoGc {
     }
 }
 
-/// Reads one block that was removed, or the error; `None` if there is neither.
+/// Reads one garbage collection entry: a removed block's CID or an error. Returns `None` if the entry has neither.
 fn read_item(from: &mut Decoder<'_>) -> Result<Option<GcItem>, DecodeError> {
     let mut cid = None;
     let mut error = String::new();

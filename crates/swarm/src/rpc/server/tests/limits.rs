@@ -1,4 +1,4 @@
-//! Tests how long the local peer may take.
+//! Tests the server's timeouts on slow method handlers.
 
 use super::*;
 use crate::rpc::fixtures::encoded;
