@@ -1,4 +1,4 @@
-//! The commands of the command line, and [`run`], which carries them out.
+//! The subcommands of `cluster-service`, and [`run`], which executes them.
 //!
 //! The binary turns its arguments into these values and calls [`run`]. [`run`] takes the lock, loads configuration and
 //! identity, and asks for confirmation. It passes lock, configuration and identity on as [`Prepared`].
@@ -31,16 +31,16 @@ use crate::{
 use cluster_core::{Multiaddr, Named};
 use std::path::PathBuf;
 
-/// What to do.
+/// A subcommand of `cluster-service`, with its arguments.
 #[derive(Debug, Clone)]
 pub enum Command {
-    /// Make a base folder.
+    /// Initialise a base folder, which holds a peer's configuration, identity and state.
     Init(InitOptions),
     /// Run the peer until it is stopped.
     Daemon(DaemonOptions),
     /// Check or convert the configuration.
     Config(ConfigOptions),
-    /// Read or change the stored state of a peer that does not run.
+    /// Read or change the stored state of a stopped peer.
     State(StateOptions),
 }
 
@@ -68,7 +68,7 @@ pub struct DaemonOptions {
 }
 
 impl DaemonOptions {
-    /// Applies the flags to the configuration, and logs flags without effect.
+    /// Applies the command-line flags to `config`, and logs any given flag that has no effect.
     fn adjust(&self, config: &mut Config) {
         config.metrics.enable_stats |= self.stats;
         config.tracing.enable_tracing |= self.tracing;
@@ -88,7 +88,8 @@ impl DaemonOptions {
 /// Carries out a command.
 ///
 /// # Errors
-/// The command failed. The text begins with what was being done, and is printed after the word `error`.
+/// The command failed. The message starts with the failed step, such as "loading identity", and is meant to be printed
+/// after the word `error`.
 pub fn run(command: Command, environment: &Environment) -> Result<(), CommandError> {
     match command {
         Command::Init(options) => init::run(&options, environment),
@@ -110,8 +111,8 @@ fn run_daemon(options: DaemonOptions, environment: &Environment) -> Result<(), C
     Ok(crate::daemon::run(prepared, &bootstrap)?)
 }
 
-/// Refuses to start with an API that anyone on the network could use, unless it is open on purpose. For an API that is
-/// open on purpose, it logs a warning at every start.
+/// Checks for APIs that other machines can use without a password. Logs a warning if the exposure is intentional, and
+/// fails otherwise.
 fn check_open_apis(config: &Config) -> Result<(), CommandError> {
     let (intended, oversights): (Vec<_>, Vec<_>) =
         config.open_apis().into_iter().partition(|open| config.is_meant_to_be_open(open));
@@ -129,7 +130,7 @@ fn check_open_apis(config: &Config) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Reads the peers to join.
+/// Parses the addresses given with `--bootstrap`.
 fn parse_bootstrap(list: &str) -> Result<Vec<Multiaddr>, CommandError> {
     let parse = |text: &str| {
         let address = text.parse::<Multiaddr>().map_err(|error| error.to_string())?;

@@ -22,13 +22,14 @@
 //! | background jobs | `daemon/background_jobs.rs` | the job's own, below `peer/src/` |
 //! | pinset's writer | `state/opened.rs` | `WriterConfig`, `core/src/pinset/writer.rs` |
 //!
-//! Then have the manual written: `cargo test -p cluster-daemon --lib -- --ignored write_the_keys`. Some keys need a
+//! Then regenerate the manual: `cargo test -p cluster-daemon --lib -- --ignored write_the_keys`. Some keys need a
 //! sample value in `config/tests.rs`; if yours does, a test fails and names it.
 //!
-//! How a file is read: its text becomes nodes (`toml_text`, `json_text`); nodes and variables become values by key
-//! (`document`); a walk through the declared keys (`walk`) puts the values into the settings. The same walk lists the
-//! keys for the writers, the report and the manual. A missing key has its default. Without `trusted_peers`, a peer
-//! trusts only itself, so that nobody is trusted by an oversight. `init` writes `"*"`, which trusts everyone.
+//! A file is read in three steps: `toml_text` or `json_text` parses it into a tree, `document` merges the tree and the
+//! environment variables into one value per key, and the visitor in `walk` stores these values in the settings structs.
+//! The same visitor lists the keys for writing files, for `config check` and for the manual. Missing keys get their
+//! defaults. Without `trusted_peers`, a peer trusts only itself, so that nobody is trusted by accident. `init` writes
+//! `"*"`, which trusts everyone.
 
 mod address;
 mod byte_size;

@@ -1,4 +1,4 @@
-//! The whole life of a peer: open, start, serve, wait, and stop in the reverse order.
+//! The lifecycle of a peer: starts its components, serves until told to stop, and shuts them down in reverse order.
 
 mod assembly;
 mod background_jobs;
@@ -37,9 +37,8 @@ use tokio::runtime::Runtime;
 /// Threads for blocking calls, such as reads of the store.
 const BLOCKING_THREADS: usize = 16;
 
-/// Returns how many threads serve requests: half as many as there are processors. The pinset's writer, the
-/// tracker and the store's engine have threads of their own. More threads would slow requests down, since each request
-/// would also wake an idle thread.
+/// Returns the number of tokio worker threads: half the CPU count, since the pinset writer, the tracker and the storage
+/// engine have their own threads. More workers would add latency, because each request would also wake an idle worker.
 fn request_threads() -> usize {
     std::thread::available_parallelism().map_or(1, |n| n.get().div_ceil(2))
 }
@@ -47,7 +46,7 @@ fn request_threads() -> usize {
 /// Runs a peer until a signal stops it.
 ///
 /// # Errors
-/// The peer could not start, a task that it needs has ended, or it did not stop in an orderly way.
+/// The peer failed to start, an essential task exited, or the shutdown was not clean.
 pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError> {
     let runtime = runtime().map_err(DaemonError::Runtime)?;
     let result = runtime.block_on(async {
@@ -76,8 +75,8 @@ pub(crate) async fn until_stopped(
     peer: RunningPeer,
     mut signals: StopSignal,
 ) -> Result<Membership, DaemonError> {
-    // The peer is ready once its API answers. If it had to wait for the IPFS daemon too, systemd would end a peer whose
-    // daemon is away for long.
+    // Report readiness as soon as the API is up, without waiting for the IPFS daemon. Otherwise systemd's start timeout
+    // would kill the peer during a long IPFS outage.
     notify_service_manager(NotifyState::Ready);
     let failed = tokio::select! {
         name = signals.next() => {
@@ -95,13 +94,13 @@ pub(crate) async fn until_stopped(
         std::process::exit(1);
     });
     match peer.stop().await? {
-        // An exit with an error makes the service manager start the process again.
+        // Exit with an error, so that the service manager restarts the process.
         Membership::Kept if failed => Err(DaemonError::PartEnded),
         membership => Ok(membership),
     }
 }
 
-/// Tells systemd the state of the peer, if systemd started it and asks for that (`NOTIFY_SOCKET`).
+/// Reports the peer's state to systemd. Does nothing unless `NOTIFY_SOCKET` is set.
 fn notify_service_manager(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
         tracing::warn!(target: "service", %error, "cannot report the state of the peer to the service manager");

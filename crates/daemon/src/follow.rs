@@ -1,7 +1,7 @@
 //! Followers: peers that use a configuration which somebody else publishes, and never change the pinset
 //! (reference/cluster-follow.md).
 //!
-//! Each followed cluster has its own folder, named after the cluster, below a common one.
+//! Each followed cluster has a subfolder, named after the cluster, in the configuration folder.
 
 mod error;
 mod figures;
@@ -38,7 +38,7 @@ use std::{
 /// File name of the REST API's socket.
 const SOCKET: &str = "api-socket";
 
-/// A follower, initialised or not.
+/// A handle to a follower's folder, which may not have been initialised yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Follower {
     program: &'static str,
@@ -47,8 +47,8 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// Makes the follower of cluster `name` below the common `folder`. `program` is the name of the command-line
-    /// program. Messages need it to say what to run next.
+    /// Creates a handle for the follower of cluster `name`, stored under `folder`. `program` is the executable's name,
+    /// used in messages that suggest a command to run.
     ///
     /// # Errors
     /// The name is empty, begins with a dot, or contains `/` or a zero byte.
@@ -116,7 +116,7 @@ impl Follower {
         Ok(self.defaults(environment)?.restapi)
     }
 
-    /// Makes the configuration that counts until the cluster's own is loaded: defaults and environment variables.
+    /// Builds the configuration used until the cluster's is loaded: the defaults, overridden by environment variables.
     fn defaults(&self, environment: &Environment) -> Result<Config, FollowError> {
         Config::initial_follower(&self.base, &self.socket_text()?, environment)
             .map_err(FollowError::Environment)
@@ -155,7 +155,7 @@ pub fn find_all(folder: &Path) -> Result<Vec<String>, FollowError> {
     Ok(names)
 }
 
-/// Says whether a folder has a configuration file. Two files also count: that mistake is reported when they are loaded.
+/// Returns whether `base` has at least one configuration file. Having both TOML and JSON is reported later, on load.
 fn has_configuration(base: &Path) -> bool {
     !matches!(ConfigFiles::of(base).existing(), Err(crate::ConfigError::Missing { .. }))
 }

@@ -1,5 +1,4 @@
-//! The functions that the fuzzer calls. They read configurations, which a peer may fetch from a URL. Nothing here
-//! panics unless there is a bug.
+//! Fuzz targets for the configuration parser, whose input may come from a remote URL. Any panic is a bug.
 
 use crate::{Config, Environment, config::ConfigFormat};
 use cluster_core::text;

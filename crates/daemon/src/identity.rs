@@ -1,4 +1,4 @@
-//! Who this peer is: its private key and the ID that follows from it (reference/configuration.md#identityjson).
+//! A peer's identity: its private key and the peer ID derived from it (reference/configuration.md#identityjson).
 
 mod error;
 mod file;
@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 pub struct Identity {
     id: PeerId,
     keypair: Keypair,
-    /// The encoded key as it was read. It is kept because not every kind of key can be encoded again.
+    /// The key's original protobuf encoding, kept because libp2p cannot re-encode every key type.
     encoded: Zeroizing<Vec<u8>>,
 }
 
@@ -31,11 +31,11 @@ impl Identity {
         Self::from_encoded(Zeroizing::new(encoded))
     }
 
-    /// Reads a private key of any kind from text: base64 of its libp2p protobuf encoding. The text may be broken into
-    /// lines, as the program `base64` does it.
+    /// Parses a private key of any type from its base64-encoded libp2p protobuf. Line breaks, as inserted by the
+    /// `base64` tool, are ignored.
     ///
     /// # Errors
-    /// The text is not base64, or not a key. The error does not repeat it.
+    /// The text is not base64, or not a key. The error never quotes the text.
     pub fn from_private_key(text: &str) -> Result<Self, IdentityError> {
         let encoded = BASE64.decode(joined(text).as_bytes()).map(Zeroizing::new);
         Self::from_encoded(encoded.map_err(|error| IdentityError::Base64 { position: error.position + 1 })?)

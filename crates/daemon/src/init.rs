@@ -46,9 +46,9 @@ pub struct InitOptions {
     pub source_url: Option<String>,
 }
 
-/// Makes or renews the files of a base folder, and reports on standard error. An existing identity is kept. Returns the
-/// settings that the peer will start with, and the lock, which is still held. Returns `None` if the files stay as they
-/// are, or if the settings come from a URL, which is not fetched yet.
+/// Creates or overwrites the files in a base folder, keeping any existing identity, and reports on standard error.
+/// Returns the new settings with the folder still locked. Returns `None` if nothing was changed, or if the settings
+/// come from a URL (which `init` does not fetch).
 ///
 /// # Errors
 /// An argument, the environment or the secret is not valid; then nothing is written. Each file is written completely or

@@ -16,9 +16,8 @@ use std::{
 
 const FILE: &str = "cluster.lock";
 
-/// The folders that this process has locked. The system's record locks belong to a process, so a second request of the
-/// same process would succeed. Closing any handle of a locked file even releases the lock, so the file must not be
-/// opened again.
+/// The folders locked by this process. POSIX record locks are per process, so the OS would grant the same lock twice.
+/// Also, closing any descriptor of the file releases the lock, so a locked file must not be opened again.
 static HELD: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// The lock on a base folder, held by the daemon and by commands that change its files. Dropping it removes the lock
@@ -30,7 +29,7 @@ pub struct ExecutionLock {
     _file: File,
 }
 
-/// Why the lock cannot be taken. Scripts search for the text of this error, so keep it.
+/// Why the lock cannot be taken. Do not change the message: scripts match on it.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "lock {}: {cause}. If no other ipfs-cluster-service process is running, remove {}, or make sure that the \
@@ -44,10 +43,10 @@ pub struct LockError {
     pub cause: LockCause,
 }
 
-/// What keeps a process from taking the lock.
+/// The reason why locking failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LockCause {
-    /// Another daemon or command has it.
+    /// Another daemon or command holds the lock.
     #[error("someone else has the lock")]
     Held,
     /// The base folder is not there.
@@ -62,7 +61,7 @@ impl ExecutionLock {
     /// Takes the lock of a base folder, or fails at once.
     ///
     /// # Errors
-    /// Someone else has it, or the file cannot be made.
+    /// The lock is already held, or the lock file cannot be created.
     pub fn acquire(base: &Path) -> Result<Self, LockError> {
         let path = base.join(FILE);
         match Self::try_acquire(base, &path) {
@@ -133,7 +132,8 @@ impl ExecutionLock {
 
 impl Drop for ExecutionLock {
     fn drop(&mut self) {
-        // Remove the file before the lock ends. Afterwards, another process might already have locked the same file.
+        // Remove the file while still holding the lock. Otherwise we could delete a file that another process has just
+        // locked.
         let _ = fs::remove_file(&self.path);
         HELD.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.held_as);
     }

@@ -25,7 +25,7 @@ pub enum LogError {
     /// The levels are not in the expected form.
     #[error(transparent)]
     Levels(#[from] LogLevelError),
-    /// The system refuses the thread that writes.
+    /// The log writer thread could not be spawned.
     #[error("cannot start the thread that writes the log: {0}")]
     Thread(#[source] io::Error),
 }
@@ -40,12 +40,12 @@ pub fn flush() {
     }
 }
 
-/// Starts logging for the process; a second start changes nothing. Only warnings and errors are written at once, so
-/// call [`flush`] before the process ends. `levels` is the text of `--loglevel`; without it, `IPFS_CLUSTER_LOG_LEVEL`
-/// counts, and then `GOLOG_LOG_LEVEL`. `GOLOG_LOG_FMT` chooses `json`, `color` or `nocolor`.
+/// Initialises logging for the process; later calls have no effect. Lines below warning level are buffered, so call
+/// [`flush`] before exiting. `levels` is the value of `--loglevel`, and falls back to `IPFS_CLUSTER_LOG_LEVEL`, then
+/// `GOLOG_LOG_LEVEL`. `GOLOG_LOG_FMT` selects `json`, `color` or `nocolor`.
 ///
 /// # Errors
-/// The levels are not in the expected form, or the system refuses a thread.
+/// The levels cannot be parsed, or the writer thread cannot be spawned.
 pub fn start(levels: Option<&str>, debug: bool, environment: &Environment) -> Result<(), LogError> {
     let text = levels.or_else(|| environment.text("IPFS_CLUSTER_LOG_LEVEL")).map(str::to_owned);
     // This variable has `=` where `--loglevel` has a colon: `error,crdt=debug`.
@@ -70,7 +70,7 @@ pub fn start(levels: Option<&str>, debug: bool, environment: &Environment) -> Re
         }
     };
     let lines = tracing_subscriber::fmt::layer().with_writer(Lines(buffer));
-    // This fails only if the process logs already, as when it runs a second peer.
+    // This fails only if a subscriber is already installed, for example by another peer in the same process.
     let _ = match format {
         "json" => registry.with(lines.event_format(JsonLines)).try_init(),
         _ => registry.with(lines.with_ansi(color)).try_init(),

@@ -1,10 +1,10 @@
-//! How the process gets memory from the system.
+//! Process-wide memory settings.
 
-/// Turns transparent huge pages off. With them, a process that needs a few MiB occupies twice as much, for no gain that
-/// could be measured.
+/// Disables transparent huge pages. They double the memory use of a process that needs only a few MiB, with no
+/// measurable benefit.
 pub fn keep_pages_small() {
     #[cfg(target_os = "linux")]
     if rustix::thread::disable_transparent_huge_pages(true).is_err() {
-        // An old kernel refuses. The process then only uses more memory.
+        // Ignore the error from older kernels; the only consequence is higher memory use.
     }
 }

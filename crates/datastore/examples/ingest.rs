@@ -15,7 +15,7 @@ use std::{env, fs, thread};
 
 const BATCH: u64 = 256;
 const BUCKETS: u16 = 4096;
-/// Each pin changes its state once, this many batches after it was first written.
+/// Number of batches between writing a pin and updating its status.
 const LAG: u64 = 40;
 
 fn main() {
@@ -37,7 +37,8 @@ fn main() {
     drop(store);
     println!("closed in {:?}; {} bytes at rest per pin", close.elapsed(), at_rest(folder) / pins);
     child(folder, pins, budget, "read");
-    // The child writes half of the pins again and then kills itself.
+    // The first child process rewrites half of the pins and kills itself; the second measures reopening after that
+    // crash.
     child(folder, pins, budget, "write");
     child(folder, pins, budget, "read");
 }
@@ -177,7 +178,7 @@ fn reopened(folder: &Path, budget: u64, write: bool) {
         "reopened in {opened:?}, first answer after {first:?}; get {hit:?}, miss {miss:?}; RSS {} MiB",
         rss_mib()
     );
-    // An open snapshot would keep all later write buffers in memory.
+    // Drop the snapshot before writing: fjall frees no memtable while a snapshot is open.
     drop(snapshot);
     if write {
         ingest(&store, pins / 2, 0);

@@ -44,7 +44,7 @@ const CASES: &[Case] = &[
 /// Runs every case, each on a new store that `new_fixture` makes.
 ///
 /// # Panics
-/// When the engine breaks a promise of the port.
+/// If the engine violates the `Datastore` contract.
 pub fn run(new_fixture: &dyn Fn() -> Box<dyn Fixture>) {
     for (name, case) in CASES {
         println!("case: {name}");

@@ -1,5 +1,5 @@
-//! Changes of files and folders that survive a power cut. After a power cut, a file that was being replaced has either
-//! its old or its new content.
+//! Crash-safe file system operations. After a power cut, a file that was being replaced has either its old or its new
+//! content.
 
 use cluster_core::ports::datastore::StoreError;
 use cluster_runtime::{READABLE, replace_file};
@@ -51,7 +51,7 @@ pub(crate) fn remove_folder(path: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Creates a folder with its parents, and makes its name durable.
+/// Creates a folder and any missing parents, then syncs its parent so that the directory entry is durable.
 pub(crate) fn create_folder(path: &Path) -> Result<(), StoreError> {
     fs::create_dir_all(path).map_err(|error| StoreError::io("create", path, error))?;
     sync_parent(path)
@@ -67,7 +67,7 @@ pub(crate) fn entries(path: &Path) -> Result<Vec<PathBuf>, StoreError> {
     }
 }
 
-/// Lists the files in a folder and below it.
+/// Lists the files in a folder recursively.
 pub(crate) fn files_below(path: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let mut files = Vec::new();
     for entry in entries(path)? {
@@ -80,12 +80,12 @@ pub(crate) fn files_below(path: &Path) -> Result<Vec<PathBuf>, StoreError> {
     Ok(files)
 }
 
-/// Syncs a folder, so that the names of its files survive a power cut.
+/// Syncs a folder, so that its directory entries survive a power cut.
 pub(crate) fn sync_folder(path: &Path) -> Result<(), StoreError> {
     File::open(path).and_then(|folder| folder.sync_all()).map_err(|error| StoreError::io("sync", path, error))
 }
 
-/// Syncs a folder and all folders below it, so that the names of their files survive a power cut.
+/// Syncs a folder and its subfolders recursively, so that their directory entries survive a power cut.
 pub(crate) fn sync_folders(path: &Path) -> Result<(), StoreError> {
     for entry in entries(path)? {
         if entry.is_dir() {
@@ -95,7 +95,7 @@ pub(crate) fn sync_folders(path: &Path) -> Result<(), StoreError> {
     sync_folder(path)
 }
 
-/// Makes the files in a folder and below it durable, with their names. Files that are removed meanwhile are skipped.
+/// Syncs all files and folders under `path`, skipping files that are removed concurrently.
 pub(crate) fn sync_all(path: &Path) -> Result<(), StoreError> {
     for entry in entries(path)? {
         if entry.is_dir() {
@@ -111,7 +111,7 @@ pub(crate) fn sync_all(path: &Path) -> Result<(), StoreError> {
     sync_folder(path)
 }
 
-/// Makes the name of a file or folder durable.
+/// Syncs the parent folder, so that the directory entry for `path` is durable.
 pub(crate) fn sync_parent(path: &Path) -> Result<(), StoreError> {
     cluster_runtime::sync_parent(path).map_err(|error| StoreError::io("sync", path, error))
 }
@@ -123,7 +123,7 @@ pub(crate) fn occupied(folder: &Path) -> Result<u64, StoreError> {
     while let Some(path) = open.pop() {
         let entries = match fs::read_dir(&path) {
             Ok(entries) => entries,
-            // The engine may remove files and folders meanwhile.
+            // The engine may have removed this entry since the folder was listed.
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             Err(error) => return Err(StoreError::io("read", path, error)),
         };
@@ -145,7 +145,7 @@ pub(crate) fn occupied_by(metadata: &fs::Metadata) -> u64 {
     metadata.blocks() * 512
 }
 
-/// Says whether the error means that a file is missing, or shorter than it was.
+/// Returns whether `error` indicates a missing or truncated file.
 pub(crate) fn is_missing_content(error: &io::Error) -> bool {
     matches!(
         error.kind(),

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-/// An engine of this build.
+/// A supported storage engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum EngineKind {
     /// Log-structured, on disk; the default.
     Fjall,
-    /// On disk. Compared to fjall, it is slower, takes more space and opens more slowly. It refuses writes while a long
-    /// snapshot is open.
+    /// On disk. Slower than fjall in use and at startup, and takes more space. Refuses writes while a `long_snapshot`
+    /// is open, for example during an export.
     Sled,
     /// In memory, for tests. The data is lost when the process ends.
     Memory,

@@ -1,5 +1,5 @@
-//! The file `ENGINE`, which names the engine that wrote a folder. It is written last, so it also shows that the folder
-//! was created completely.
+//! The `ENGINE` file, which records the engine that created a store. It is written last, so its presence also proves
+//! that creation finished.
 
 use crate::{EngineKind, OpenError, durable_file};
 use cluster_core::ports::datastore::StoreError;
@@ -7,7 +7,7 @@ use std::path::Path;
 
 const FILE: &str = "ENGINE";
 
-/// Says whether `folder` was created completely.
+/// Returns whether `folder` has an `ENGINE` file, meaning that the store's creation finished.
 ///
 /// # Errors
 /// [`OpenError::OtherEngine`] when another engine wrote it.

@@ -36,14 +36,14 @@ const PROBE_LEN: u64 = 1024 * 1024;
 
 /// A [`Datastore`] over fjall.
 ///
-/// * A flushed commit is one batch in the journal and one `fdatasync`. The journal file is created with its full
-///   length, so that `fdatasync` rarely has to write a new length too.
+/// * A flushed commit is one journal batch and one `fdatasync`. The journal is created at its full length, so
+///   `fdatasync` rarely has to update the file size too.
 /// * A lazy commit is one batch in the journal, without a sync. The journal has all commits in their order, so a crash
 ///   can lose only the latest ones.
-/// * Snapshots show the state after a commit, never a part of one.
+/// * A snapshot never sees a partially applied commit.
 /// * After a failed write the store is read-only. The old handle still serves reads until [`Datastore::recover`]
-///   reopens the files. The recovery first copies the journals to new files, because the system may show data in the
-///   old ones that never reached the disk (`sync_failure`).
+///   reopens the files. Recovery first copies the journals to new files, because the page cache may hold journal data
+///   that never reached the disk (see `sync_failure`).
 pub struct FjallStore {
     folder: PathBuf,
     budget: MemoryBudget,
@@ -54,7 +54,7 @@ pub struct FjallStore {
     remains: Remains,
 }
 
-/// The open engine, and the view that new snapshots share.
+/// The open database, and the `View` of the latest commit that is handed to new snapshots.
 struct Opened {
     view: Arc<View>,
     engine: Arc<Engine>,
@@ -66,8 +66,8 @@ impl Opened {
         Self { view: View::take(&engine), engine }
     }
 
-    /// Says whether a reader still uses the files. Two references to the engine are normal: one here, and one in the
-    /// view.
+    /// Returns whether any reader still uses the database. Without readers, `engine` has two references: this struct's
+    /// and the view's.
     fn is_read(&self) -> bool {
         Arc::strong_count(&self.view) > 1 || Arc::strong_count(&self.engine) > 2
     }
@@ -75,7 +75,7 @@ impl Opened {
 
 impl FjallStore {
     /// Opens the store in `folder`, or creates it if the folder is empty, with `memory_budget` bytes for caches and
-    /// buffers. An incomplete end of the journal that was never synced is cut off.
+    /// buffers. Truncates any torn, unsynced write at the end of the journal.
     ///
     /// # Errors
     /// [`OpenError::OtherEngine`]; [`StoreError::Locked`] while another handle or process has it open;
@@ -107,8 +107,8 @@ impl FjallStore {
         let opened = Engine::open(&database, budget, Arc::clone(&lock), complete);
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&failure, error))?;
         if !complete {
-            // The engine does not sync the names of its new folders. A power cut could lose them, and the journal with
-            // them.
+            // fjall does not sync the directory entries of the folders it creates, so a power cut could lose those
+            // folders and the journal inside.
             durable_file::sync_folders(&database)?;
             engine_marker::write(folder, EngineKind::Fjall)?;
         }
@@ -122,8 +122,8 @@ impl FjallStore {
             remains: Remains::default(),
         };
         if let Some(disk_full) = disk_full {
-            // A write failed before the restart, so the journals must be copied, but the disk is too full. The store
-            // stays read-only until `recover` has copied them.
+            // The previous run had a write failure, and recovering from it requires copying the journals, for which
+            // there is no disk space. Stay read-only until `recover` succeeds.
             store.fail(disk_full);
         }
         Ok(store)
@@ -156,9 +156,8 @@ impl FjallStore {
         }
     }
 
-    /// Checks that a successful sync covers everything written before it. The system reports a write error only once.
-    /// If a thread of the engine got that error, our own sync succeeds although data is missing, and only the engine's
-    /// state shows the failure.
+    /// Checks that a seemingly successful sync lost no data. The kernel reports a write error only once: if a fjall
+    /// background thread received it, our sync succeeds, and the only sign of failure is that the database is poisoned.
     fn confirm_sync(&self, engine: &Engine) -> Result<(), StoreError> {
         if engine.is_poisoned() {
             let source = io::Error::other(failure::BACKGROUND_FAILURE);
@@ -172,8 +171,8 @@ impl FjallStore {
         self.gate.change(|opened| opened.view = View::take(&opened.engine));
     }
 
-    /// Replaces the view by a current one, so that the engine can delete files that only the old view needs. Does
-    /// nothing while somebody writes.
+    /// Replaces the shared `View` with a fresh one, so that fjall can delete files that only the old view references.
+    /// Does nothing while a write is in progress.
     fn refresh(&self) {
         if let Ok(writer) = self.writer.try_lock() {
             self.publish(&writer);
@@ -195,8 +194,8 @@ impl Datastore for FjallStore {
         Ok(Box::new(FjallSnapshot(view)))
     }
 
-    /// Commits continue while the snapshot is open. But the engine frees no write buffer or table until the snapshot is
-    /// dropped, so memory grows with what is written (about 0.8 GiB for 500,000 pins).
+    /// Commits continue while the snapshot is open, but fjall frees no memtable or SSTable until it is dropped. Memory
+    /// use therefore grows with the data written (about 0.8 GiB for 500,000 pins).
     fn long_snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError> {
         self.snapshot()
     }
@@ -291,7 +290,7 @@ impl Datastore for FjallStore {
         if self.remains.are_due(last, rows) {
             engine.merge(Space::Indexes)?;
         }
-        // The old view still refers to the tables from before the merge, and so keeps them on the disk.
+        // Replace the view, which would otherwise keep the pre-compaction SSTables on disk.
         self.refresh();
         Ok(())
     }
@@ -306,9 +305,8 @@ impl Datastore for FjallStore {
         }
         let settled = settled?;
         drop(engine);
-        // All rows are in tables now. If there is only one journal, empty it, so that the next start is quick. If there
-        // are older ones, the engine will replay them, and needs the newest one too: without it, rows that were deleted
-        // later would come back.
+        // Once all rows are flushed to SSTables, truncate the journal to speed up the next start. This is safe only
+        // with a single journal: replaying older journals without the newest would resurrect deleted rows.
         if settled && let [only] = &*journal::list(&self.folder.join("db"))? {
             journal::truncate(only, 0)?;
         }
@@ -316,20 +314,20 @@ impl Datastore for FjallStore {
     }
 }
 
-/// Records that the disk failed while the files were opened. The system reports such an error only once, so the next
-/// opening would not see it.
+/// Records a disk error that occurred while opening the store. The kernel reports a write error only once, so the next
+/// attempt to open the store would miss it.
 fn note_disk_error(failure: &SyncFailure, error: &StoreError) {
     if matches!(error, StoreError::Io { .. } | StoreError::DiskFull { .. }) {
         failure.note();
     }
 }
 
-/// Returns the marker with its own commit counted as synced.
+/// Returns `marker` updated to say that all commits up to `marker.number` are synced.
 fn synced(marker: CommitMarker) -> CommitMarker {
     CommitMarker { number: marker.number, synced: marker.number }
 }
 
-/// Removes the files of an interrupted creation. Refuses if they hold rows.
+/// Removes a database whose creation was interrupted. Fails instead if the database contains rows.
 fn remove_unfinished(folder: &Path, database: &Path) -> Result<(), StoreError> {
     if !database.is_dir() {
         return Ok(());
@@ -341,7 +339,7 @@ fn remove_unfinished(folder: &Path, database: &Path) -> Result<(), StoreError> {
     durable_file::remove_folder(database)
 }
 
-/// Says whether any keyspace has a table. The engine's own keyspace, number 0, does not count.
+/// Returns whether any keyspace has an SSTable, ignoring fjall's internal keyspace 0.
 fn holds_tables(database: &Path) -> Result<bool, StoreError> {
     let keyspaces = database.join("keyspaces");
     for keyspace in durable_file::entries(&keyspaces)? {

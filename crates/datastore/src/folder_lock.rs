@@ -1,4 +1,4 @@
-//! A lock that lets only one owner use a folder, in this process or any other.
+//! An exclusive lock on a folder, effective both within and across processes.
 
 use cluster_core::ports::datastore::StoreError;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -6,8 +6,8 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How long to wait for the lock. Whoever started another program just now, or is being killed, holds a released lock a
-/// moment longer.
+/// How long to wait for the lock. It may still be held briefly by a process that is being killed, or by a just-forked
+/// child that inherited the file descriptor.
 const PATIENCE: Duration = Duration::from_millis(200);
 /// Pause between two attempts to get the lock.
 const PAUSE: Duration = Duration::from_millis(5);

@@ -12,7 +12,8 @@ const READERS_DEADLINE: Duration = Duration::from_millis(500);
 /// How often the recovery checks for open snapshots.
 const READERS_POLL: Duration = Duration::from_millis(2);
 
-/// Holds the handle `H` of an engine on disk. After a failed write only readers get it, until the files were reopened.
+/// Controls access to an on-disk engine's handle `H`. After a failed write, only reads are allowed until the store is
+/// reopened.
 pub(crate) struct Gate<H> {
     folder: PathBuf,
     state: RwLock<State<H>>,
@@ -25,7 +26,7 @@ enum State<H> {
 }
 
 impl<H> Gate<H> {
-    /// Makes an open gate for a handle on `folder`.
+    /// Wraps the handle of the store in `folder`, initially allowing reads and writes.
     pub(crate) fn new(folder: &Path, handle: H) -> Self {
         Self { folder: folder.to_owned(), state: RwLock::new(State::Open(handle)) }
     }
@@ -50,7 +51,7 @@ impl<H> Gate<H> {
         }
     }
 
-    /// Calls `pick` with the handle, also after a failed write.
+    /// Calls `pick` with the handle, even if a failed write has made the store read-only.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] while a recovery has dropped the old handle and not opened a new one,
@@ -95,10 +96,11 @@ impl<H> Gate<H> {
         error
     }
 
-    /// Drops the failed handle, so that the files can be reopened. Waits a moment for readers that still use it.
+    /// Drops the handle after a failed write, so that the files can be reopened. First waits briefly for readers to
+    /// finish.
     ///
     /// # Errors
-    /// [`StoreError::ReadOnly`] when readers still use it after that.
+    /// [`StoreError::ReadOnly`] if readers still use the handle after `READERS_DEADLINE`.
     pub(crate) fn drop_failed(&self, is_read: impl Fn(&H) -> bool) -> Result<(), StoreError> {
         let mut state = self.state_mut();
         let State::Failed { handle, cause } = &mut *state else { return Ok(()) };
@@ -118,7 +120,7 @@ impl<H> Gate<H> {
         *self.state_mut() = State::Open(handle);
     }
 
-    /// Closes the gate. Returns the handle; `None` if the gate was closed already.
+    /// Marks the store as closed and returns its handle, or `None` if it was already closed.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] after a failed write: lazy commits may be lost.
@@ -130,11 +132,11 @@ impl<H> Gate<H> {
         }
     }
 
-    /// Writes and syncs `len` bytes to a test file. This shows whether the disk has room for what reopening writes,
-    /// before the old handle is dropped.
+    /// Writes and syncs `len` bytes to a scratch file. Recovery uses this to check that the disk has room to reopen the
+    /// store, before giving up the old handle.
     ///
     /// # Errors
-    /// When the disk does not accept them.
+    /// If the write or the sync fails.
     pub(crate) fn probe(&self, len: u64) -> Result<(), StoreError> {
         let path = self.folder.join("PROBE");
         let written = File::create(&path).and_then(|mut file| {

@@ -27,7 +27,8 @@ use std::{
 /// Name of the first generation.
 const FIRST: &str = "1";
 
-/// The generations of one peer's state. The folder stays locked until this, and every [`Building`] from it, is dropped.
+/// A peer's `store/` folder, whose numbered subfolders (generations) each hold a complete store. The folder stays
+/// locked until this value and every [`Building`] created from it are dropped.
 #[derive(Debug)]
 pub struct Generations {
     root: PathBuf,
@@ -36,8 +37,8 @@ pub struct Generations {
 }
 
 impl Generations {
-    /// Opens the folder, or creates it. Removes what an interrupted build or switch left behind. If there was such an
-    /// interruption, logs whether the old or the new state is in use.
+    /// Opens or creates the folder. If a replacement of the store (such as an import) was interrupted, removes its
+    /// leftovers and logs whether the old or the new state is in use.
     ///
     /// # Errors
     /// [`StoreError::Locked`] while somebody else uses the folder. [`StoreError::Damaged`] when `CURRENT` names no
@@ -58,7 +59,7 @@ impl Generations {
     fn create_first(&self) -> Result<(), StoreError> {
         let names = self.names()?;
         let folder = self.root.join(FIRST);
-        // An interrupted creation leaves this folder empty.
+        // Accept an empty first generation: it is left over from an interrupted earlier call.
         let is_unused = fs::read_dir(&folder).is_ok_and(|mut entries| entries.next().is_none());
         if !(names.is_empty() || (names == [FIRST] && is_unused)) {
             let detail = format!("the file is missing, but there are generations: {}", names.join(", "));
@@ -68,7 +69,7 @@ impl Generations {
         durable_file::replace(&self.root.join(CURRENT), &format!("{FIRST}\n"))
     }
 
-    /// Reads which generation is the current one. It is read each time, because a finished build changes it.
+    /// Reads the current generation's name from `CURRENT`. Not cached, because `Building::finish` changes it.
     fn current_name(&self) -> Result<String, StoreError> {
         let path = self.root.join(CURRENT);
         let text = durable_file::read(&path)?.unwrap_or_default();
@@ -81,8 +82,7 @@ impl Generations {
         Ok(name.to_owned())
     }
 
-    /// Removes generations that nobody needs: interrupted builds, and old generations that were not removed after a
-    /// switch.
+    /// Removes unused generations: those left half-built, and those that were replaced but not yet deleted.
     fn remove_leftovers(&self) -> Result<(), OpenError> {
         let current = self.current_name()?;
         if let Some(purpose) = self.note(&current, BUILT)? {
@@ -96,8 +96,7 @@ impl Generations {
             let folder = self.root.join(&name);
             let interrupted = self.note(&name, BUILDING)?.or(self.note(&name, BUILT)?);
             if interrupted.is_some() || number(&name) > number(&current) {
-                // If the process was killed right after it created the folder, the file that names the purpose is
-                // missing.
+                // The purpose is unknown if the process was killed before it could write the `BUILDING` file.
                 let what = interrupted
                     .map_or("a replacement of the whole state".to_owned(), |what| what.to_string());
                 tracing::warn!(
@@ -111,7 +110,7 @@ impl Generations {
         Ok(())
     }
 
-    /// Reads from `file` what a generation is or was built for.
+    /// Reads the `BuildPurpose` of generation `name` from its marker `file` (`BUILDING` or `BUILT`).
     fn note(&self, name: &str, file: &str) -> Result<Option<BuildPurpose>, StoreError> {
         let text = durable_file::read(&self.root.join(name).join(file))?;
         Ok(text.as_deref().and_then(BuildPurpose::parse))
@@ -127,19 +126,19 @@ impl Generations {
         Ok(names)
     }
 
-    /// Opens the current generation. Only one handle may be open at a time: close it and drop its snapshots before the
-    /// next call. A store in memory is empty each time.
+    /// Opens the current generation's store. Only one handle may be open at a time: close it and drop its snapshots
+    /// before calling this again. With the in-memory engine, every call returns an empty store.
     ///
     /// # Errors
-    /// The errors of the engine.
+    /// If the engine cannot open the store.
     pub fn current(&self) -> Result<Arc<dyn Datastore>, OpenError> {
         open_engine(&self.root.join(self.current_name()?), self.options)
     }
 
-    /// Creates a new generation beside the current one, to be filled.
+    /// Creates an empty generation next to the current one, for the caller to fill.
     ///
     /// # Errors
-    /// The errors of the disk and the engine.
+    /// If the generation's folder or store cannot be created.
     pub fn build(&self, purpose: BuildPurpose) -> Result<Building, OpenError> {
         let highest = self.names()?.iter().filter_map(|name| number(name)).max().unwrap_or(0);
         let name = (highest + 1).to_string();

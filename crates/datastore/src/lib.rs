@@ -1,8 +1,9 @@
-//! The engines of the [`Datastore`](cluster_core::ports::datastore::Datastore) port, the folders that they use, and the
-//! test suite that every engine passes.
+//! Implementations of the [`Datastore`](cluster_core::ports::datastore::Datastore) trait, their folder layout, and a
+//! conformance test suite.
 //!
 //! * [`FjallStore`]: a log-structured engine on disk, the default.
-//! * [`SledStore`]: an optional engine on disk, a tree over a log. It is slower than fjall, and its files are larger.
+//! * [`SledStore`]: an optional engine on disk, a log-structured B-tree. It is slower than fjall, and its files are
+//!   larger.
 //! * [`MemoryStore`]: rows in memory, with simulated power cuts and failed writes, for tests and the simulator.
 //! * [`Generations`]: the folder `store/` with its generations and the file `CURRENT`.
 //! * [`conformance`]: the test suite of the port.

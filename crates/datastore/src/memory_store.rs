@@ -15,8 +15,8 @@ use std::path::Path;
 
 /// A [`Datastore`] in memory. It is deterministic: it uses no threads, clocks or random numbers.
 ///
-/// It knows which commits would be durable on a disk, and [`MemoryStore::power_cut`] returns what would be left.
-/// Snapshots cost nothing. The cost of a commit depends only on what it writes.
+/// It tracks which commits would be durable on a real disk, so that [`MemoryStore::power_cut`] can simulate a crash.
+/// Snapshots copy no data, and the cost of a commit depends only on its size.
 #[derive(Clone, Default)]
 pub struct MemoryStore {
     state: Locked,
@@ -28,7 +28,7 @@ impl MemoryStore {
         Self::default()
     }
 
-    /// Returns a new store with what a power cut would leave now: all commits up to the last flush.
+    /// Simulates a power cut: returns a new store with only the commits up to the last flush.
     #[must_use]
     pub fn power_cut(&self) -> Self {
         let state = self.state.read();
@@ -112,7 +112,7 @@ impl Datastore for MemoryStore {
         match std::mem::take(&mut state.mode) {
             Mode::Open => {}
             Mode::Failed { left, .. } => {
-                // As on a disk, reopening reads back everything that is left, and makes it durable.
+                // Mimic an on-disk engine, where reopening replays whatever survived the failure and makes it durable.
                 match left {
                     Left::Batch(batch) => state.apply(batch, Durability::Flushed),
                     Left::Durable => state.rows = state.rows.at(state.durable),

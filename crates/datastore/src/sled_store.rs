@@ -1,4 +1,4 @@
-//! The optional engine on disk: sled, a tree over a log.
+//! The optional on-disk engine: sled, a log-structured B-tree.
 
 mod data_files;
 mod engine;
@@ -21,31 +21,30 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Folder of the engine inside the folder of the store.
 const DATABASE: &str = "sled";
-/// The cache gets the memory budget divided by this number. The engine's cache grows to several times the size that is
-/// set, and each page needs some memory too.
+/// The memory budget is divided by this to get sled's cache size, because the cache grows to several times its
+/// configured size and sled has per-page overhead too.
 const BUDGET_PER_CACHE: u64 = 4;
 /// Smallest useful cache, in bytes.
 const SMALLEST_CACHE: u64 = 4 * 1024 * 1024;
-/// Lazy commits wait in memory. Once they have this many bytes together, all of them are flushed.
+/// Lazy commits are buffered in memory, and flushed once they total this many bytes.
 const MOST_PENDING: usize = 4 * 1024 * 1024;
-/// A log in which only this many bytes are used cannot hold a row. An interrupted creation leaves such a log.
+/// If sled's log has only zeros past this offset, it holds no rows and is left over from an interrupted creation.
 const UNUSED_LOG: usize = 4096;
-/// A recovery first writes at least this many bytes, to test whether the disk has room for what opening the engine
-/// writes: the rest of the last segment of its log, and the positions of all pages.
+/// Minimum size of the test write with which recovery checks for disk space. Reopening sled needs room for the rest of
+/// the last log segment and a snapshot of the page table.
 const PROBE_LEN: u64 = 4 * pieces::SEGMENT as u64;
 
 /// A [`Datastore`] over sled.
 ///
-/// * A flushed commit is one atomic batch of the engine, the engine's flush, and an `fdatasync`, because that flush
-///   does not sync.
+/// * A flushed commit is one atomic sled batch, a sled flush, and an `fdatasync`, because sled's flush does not sync.
 /// * A lazy commit stays in memory until the next flushed one, and reaches the engine in the same batch.
 /// * The engine has no snapshots. The row versions that open snapshots need are kept in memory. While a long snapshot
 ///   is open, commits get [`StoreError::Busy`].
-/// * All trees of the port share one tree of the engine.
-/// * After a failed write the store is read-only. The old handle still serves reads, as far as the engine can, until
-///   [`Datastore::recover`] reopens the files. If a sync failed, the recovery first copies all files, because the
-///   system may show data in the old ones that never reached the disk (`sync_failure`). That needs space for a second
-///   copy of the log, which is nearly the whole store.
+/// * All `Tree`s share a single sled tree.
+/// * After a failed write the store is read-only. The old handle still serves reads, as far as sled can, until
+///   [`Datastore::recover`] reopens the files. If a sync failed, recovery first copies all files, because the page
+///   cache may hold data that never reached the disk (see `sync_failure`). This needs space for a second copy of the
+///   log, which is nearly the whole store.
 ///
 /// A quarter of the memory budget is the engine's cache. The engine also keeps some data of each page in memory, so it
 /// needs more memory as the store grows.
@@ -61,7 +60,7 @@ pub struct SledStore {
 
 impl SledStore {
     /// Opens the store in `folder`, or creates it if the folder is empty, with `memory_budget` bytes for caches and
-    /// buffers. An incomplete end of the log that was never synced is cut off.
+    /// buffers. Discards any torn, unsynced write at the end of the log.
     ///
     /// # Errors
     /// [`OpenError::OtherEngine`]; [`StoreError::Locked`] while another handle or process has it open;
@@ -111,14 +110,14 @@ impl SledStore {
         self.gate.fail(error)
     }
 
-    /// Opens and closes the engine once more, because only opening writes down the positions of all pages. The next
-    /// start then reads those positions instead of the whole log, and is quick. So it does not notice damaged pages:
-    /// they are noticed when they are read.
+    /// Reopens and closes sled to make it checkpoint its page table, which it does only on open. The next start is then
+    /// fast, because it loads the checkpoint instead of scanning the log. As a result, corrupt pages are detected only
+    /// when they are read.
     fn arrange(&self) {
         let arranged = Engine::open(&self.folder.join(DATABASE), self.cache, Arc::clone(&self.lock), true);
         if let Err(error) = arranged {
             note_disk_error(&self.failure, &error);
-            // All data is durable, so this is no failure. The next start reports the error if it persists.
+            // Only warn, since all data is already durable. If the error persists, the next start reports it.
             tracing::warn!(store = %self.folder.display(), %error, "cannot write a checkpoint while closing the store; no data is lost, but the next start will be slow");
         }
     }
@@ -207,7 +206,8 @@ impl Datastore for SledStore {
         false
     }
 
-    /// Deleted rows leave nothing behind in the engine. This only forgets row versions that dropped snapshots needed.
+    /// sled has no tombstones to compact, so this only frees the row versions kept for snapshots that have since been
+    /// dropped.
     fn tidy(&self) -> Result<(), StoreError> {
         self.gate.writable(Arc::clone)?.prune();
         Ok(())
@@ -222,7 +222,7 @@ impl Datastore for SledStore {
             }
             return Err(error);
         }
-        // While snapshots still read from the engine, it cannot be reopened.
+        // Skip the checkpoint if a snapshot still holds the engine, since writing it requires reopening sled.
         if let Some(engine) = Arc::into_inner(engine) {
             drop(engine);
             self.arrange();
@@ -231,23 +231,23 @@ impl Datastore for SledStore {
     }
 }
 
-/// Copies all files of the engine to new ones. This is needed after a failed sync, because the system may show data in
-/// the old ones that never reached the disk.
+/// Replaces each of sled's files with a fresh copy. Needed after a failed sync, when the page cache may hold data that
+/// never reached the disk.
 fn rewrite_files(failure: &SyncFailure, database: &Path) -> Result<(), StoreError> {
     open_tree::wait_until_released(database)?;
     failure.rewrite_files(&durable_file::files_below(database)?)
 }
 
-/// Records that the disk failed while the files were opened. The system reports such an error only once, so the next
-/// opening would not see it. A full disk needs no record: the engine notices it when it hands its data to the system,
-/// before anything can be lost.
+/// Records an I/O error that occurred while opening the store. The kernel reports a write error only once, so the next
+/// attempt would miss it. A full disk need not be recorded: it makes the `write` call itself fail, before any data can
+/// be lost.
 fn note_disk_error(failure: &SyncFailure, error: &StoreError) {
     if matches!(error, StoreError::Io { .. }) {
         failure.note();
     }
 }
 
-/// Removes the files of an interrupted creation. Refuses if they hold rows.
+/// Removes a database whose creation was interrupted. Fails instead if the database contains rows.
 fn remove_unfinished(folder: &Path, cache: u64) -> Result<(), StoreError> {
     let database = folder.join(DATABASE);
     if !database.is_dir() {
@@ -259,8 +259,8 @@ fn remove_unfinished(folder: &Path, cache: u64) -> Result<(), StoreError> {
         Err(error) => return Err(StoreError::io("read", log, error)),
         Ok(found) => match Engine::holds_rows(&database, cache) {
             Ok(holds_rows) => holds_rows,
-            // The log cannot be opened: the creation was interrupted early, or the log is damaged. If it is long,
-            // assume that it is damaged.
+            // sled cannot open the log, so it is either half-created or corrupt. Assume that a log longer than one
+            // segment holds rows and must not be deleted.
             Err(_) if found.len() > pieces::SEGMENT as u64 => true,
             Err(_) => {
                 let bytes = std::fs::read(&log).map_err(|error| StoreError::io("read", &log, error))?;

@@ -1,4 +1,4 @@
-//! Stored keys: the number of the tree is put before the key, so that several trees can share a keyspace.
+//! On-disk keys, which are prefixed with the tree's number so that several trees can share a keyspace.
 
 use cluster_core::ports::datastore::Tree;
 use std::ops::Bound;
@@ -14,7 +14,7 @@ pub(crate) fn stored_key(tree: Tree, key: &[u8]) -> Vec<u8> {
     stored
 }
 
-/// Returns the range of stored keys inside a tree; `None` when no key can be in it.
+/// Converts a key range in `tree` to a range of prefixed keys. Returns `None` if the range is empty.
 pub(crate) fn stored_range(tree: Tree, from: Bound<&[u8]>, to: Bound<&[u8]>) -> Option<StoredRange> {
     if is_empty_range(from, to) {
         return None;
@@ -32,8 +32,8 @@ pub(crate) fn stored_range(tree: Tree, from: Bound<&[u8]>, to: Bound<&[u8]>) -> 
     Some((start, end))
 }
 
-/// Says whether no key can be between two bounds. Some engines refuse such ranges, but the port promises an empty
-/// result.
+/// Returns whether the bounds describe an empty or inverted range. Some engines reject such ranges, but a `Datastore`
+/// must return an empty result.
 pub(crate) fn is_empty_range(from: Bound<&[u8]>, to: Bound<&[u8]>) -> bool {
     match (from, to) {
         (Bound::Unbounded, _) | (_, Bound::Unbounded) => false,

@@ -1,9 +1,8 @@
 //! Recovery from a failed sync: the files are copied to new ones.
 //!
-//! After a failed sync, the system still shows the data that it could not write, as if it were on the disk. Every later
-//! handle and process sees it, and their syncs succeed without writing anything. Writing the same bytes to the same
-//! place again does not help: on ext4, a power cut can lose them even after a successful sync. So the data must be read
-//! back and written to a new file.
+//! After a failed sync, the kernel keeps the unwritten data in the page cache and treats it as clean. Later reads from
+//! any process see the data, and later syncs succeed without writing it. Rewriting it in place does not help: on ext4,
+//! a power cut can lose it even after a successful sync. It must be read back and written to a new file.
 
 use crate::durable_file;
 use cluster_core::ports::datastore::StoreError;
@@ -12,16 +11,16 @@ use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// File that tells the next process about the failure.
+/// Marker file that records a failed sync across restarts.
 const NOTE: &str = "SYNC-FAILED";
 /// After a failed sync, each file of the engine is copied to this temporary file, which then replaces it. The temporary
 /// file is not in the engine's folder, because the engines read every file there.
 const COPY: &str = "COPY";
-/// Bytes copied at a time. If all of them are zero, the copy gets a hole there, which takes no space. Journals end with
-/// many zeros.
+/// Block size for copying. All-zero blocks, which are common at the end of a journal, are skipped to keep the copy
+/// sparse.
 const PART: usize = 64 * 1024;
 
-/// Remembers whether data may be missing on the disk although the system shows it.
+/// Tracks whether a sync has failed, in which case the page cache may hold data that is not on disk.
 #[derive(Debug)]
 pub(crate) struct SyncFailure {
     folder: PathBuf,
@@ -29,8 +28,8 @@ pub(crate) struct SyncFailure {
 }
 
 impl SyncFailure {
-    /// Reads whether an earlier process noted a failure in the `folder` of the store. Removes the unfinished copy that
-    /// a killed recovery may have left there.
+    /// Checks the store's `folder` for a sync failure recorded by an earlier run. Also removes any partial copy left by
+    /// an interrupted recovery.
     ///
     /// # Errors
     /// When the folder cannot be read, or the unfinished copy cannot be removed.
@@ -47,13 +46,13 @@ impl SyncFailure {
         Ok(Self { folder: folder.to_owned(), is_noted: AtomicBool::new(is_noted) })
     }
 
-    /// Records a failure, for this process and the next.
+    /// Records a sync failure, both in memory and in a marker file for the next run.
     pub(crate) fn note(&self) {
         if self.is_noted.swap(true, Ordering::SeqCst) {
             return;
         }
-        // This file needs no sync. After a power cut it may be missing, but then the system shows only what is really
-        // on the disk.
+        // The marker need not be synced: a power cut that loses it also clears the page cache, so no recovery is needed
+        // then.
         if let Err(error) = File::create(self.folder.join(NOTE)) {
             tracing::warn!(
                 store = %self.folder.display(),
@@ -63,7 +62,7 @@ impl SyncFailure {
         }
     }
 
-    /// Says whether there was a failure since the files were last rewritten.
+    /// Returns whether there was a failure since the files were last rewritten.
     pub(crate) fn is_noted(&self) -> bool {
         self.is_noted.load(Ordering::SeqCst)
     }
@@ -77,7 +76,7 @@ impl SyncFailure {
         let copy = self.folder.join(COPY);
         for file in files {
             if let Err(error) = copy_synced(file, &copy) {
-                // Free the space. The next recovery or start copies the files again.
+                // Remove the partial copy to free disk space. The next recovery or start tries again.
                 let _ = fs::remove_file(&copy);
                 return Err(StoreError::io("rewrite", file, error));
             }
@@ -90,8 +89,8 @@ impl SyncFailure {
     }
 }
 
-/// Copies a file by reading and writing it. `fs::copy` will not do: the system may let both files share blocks, and
-/// those blocks were never written.
+/// Copies a file with plain reads and writes. `fs::copy` might create a reflink, sharing the very disk blocks that were
+/// never written.
 fn copy_synced(from: &Path, to: &Path) -> io::Result<()> {
     let (mut source, mut target) = (File::open(from)?, File::create(to)?);
     let mut part = vec![0; PART];

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 /// The open snapshots of a store.
 #[derive(Debug, Default)]
 pub(crate) struct Views {
-    /// How many open snapshots show each commit.
+    /// The number of open snapshots at each commit number.
     open: BTreeMap<u64, usize>,
     /// Number of long snapshots, which may stay open for minutes.
     long: usize,
@@ -29,12 +29,12 @@ impl Views {
         }
     }
 
-    /// Returns the oldest commit that a snapshot shows.
+    /// Returns the commit number of the oldest open snapshot.
     pub(crate) fn oldest(&self) -> Option<u64> {
         self.open.keys().next().copied()
     }
 
-    /// Says whether a long snapshot is open.
+    /// Returns whether a long snapshot is open.
     pub(crate) fn any_long(&self) -> bool {
         self.long > 0
     }

@@ -1,8 +1,8 @@
 //! Measures how fast files become blocks, compared with hashing alone.
 //!
-//! Usage: `cargo run --release -p cluster-unixfs --example speed [MIB]`. The bytes are random, and not read from a
-//! disk. Speeds are per second of processor time, because other programs may use the machine. Only the import with two
-//! hashing threads is measured in elapsed time.
+//! Usage: `cargo run --release -p cluster-unixfs --example speed [MIB]`. The input is random data in memory. Speeds are
+//! based on CPU time, so that other load does not skew them; only the import with two hashing threads uses wall-clock
+//! time.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_unixfs::{
@@ -12,12 +12,12 @@ use rand::{RngCore as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use std::{collections::VecDeque, hint::black_box, sync::mpsc, thread, time::Instant};
 
-/// How often every measurement is repeated; the best result of each counts.
+/// Number of runs per benchmark; the fastest is reported.
 const RUNS: usize = 15;
-/// How many chunks may wait for a thread.
+/// Capacity, in chunks, of each channel between threads.
 const WAITING: usize = 4;
 
-/// Something to measure, which processes the given bytes.
+/// A benchmark body, called with the input data.
 type Run = Box<dyn Fn(&[u8])>;
 
 fn main() {
@@ -59,7 +59,7 @@ fn main() {
     }
 }
 
-/// Returns how long this thread has used the processor, in seconds.
+/// Returns this thread's CPU time in seconds.
 fn worked() -> f64 {
     let status = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
     status.split(' ').next().unwrap().parse::<f64>().unwrap() / 1e9
@@ -88,7 +88,8 @@ fn import(mut data: &[u8], options: &Options) {
     black_box(file.finish().unwrap());
 }
 
-/// Splits the file on one thread, hashes the chunks on two others in turn, and links them on this one.
+/// Imports `data` in a pipeline: one thread chunks it, two hash alternate chunks, and the calling thread builds the
+/// tree.
 fn import_on_threads(mut data: &[u8], options: &Options) {
     let format = LeafFormat::new(options);
     thread::scope(|scope| {

@@ -1,6 +1,6 @@
 //! Permissions and modification times that files and folders may have.
 
-/// What a file system knows about an entry besides its content. `ipfs add` stores it only on request.
+/// The optional mode and modification time of a file, folder or symlink. `ipfs add` stores them only on request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Attributes {
     /// Unix permissions, as in `0o644`. For a file, 0 means that no permissions are stored.
@@ -19,17 +19,17 @@ pub struct Mtime {
 }
 
 impl Attributes {
-    /// Tells whether there is nothing to store.
+    /// Returns `true` if neither `mode` nor `mtime` is set.
     pub fn is_empty(&self) -> bool {
         self.mode.is_none() && self.mtime.is_none()
     }
 
-    /// Returns the attributes that a file stores.
+    /// Returns the attributes to store for a file: a mode of 0 is omitted.
     pub(crate) fn of_file(self) -> Self {
         Self { mode: self.mode.filter(|mode| *mode != 0), ..self }
     }
 
-    /// Returns the attributes that a symlink stores.
+    /// Returns the attributes to store for a symlink: the mode is omitted.
     pub(crate) fn of_symlink(self) -> Self {
         Self { mode: None, ..self }
     }

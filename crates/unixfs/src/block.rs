@@ -13,18 +13,18 @@ pub struct Block {
     pub data: Bytes,
 }
 
-/// What a folder stores about an entry, besides the entry's name.
+/// The CID and cumulative size of a file, folder or symlink, as stored in its parent folder's link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Link {
-    /// The CID of the entry's root block. If the options allow it, the CID of a small entry contains the whole entry
-    /// (see [`cid_format::inlined`]). Every other CID can be converted to a [`Cid`] with [`cid_format::shorten`].
+    /// The CID of the entry's root block. If inlining is enabled, a small entry is embedded in this CID (see
+    /// [`cid_format::inlined`]). Any other CID can be converted to a [`Cid`] with [`cid_format::shorten`].
     pub cid: LongCid,
     /// Size of the root block and of all blocks below it; a block that is linked twice counts twice. This is the size
     /// that `ipfs add` prints.
     pub cumulative_size: u64,
 }
 
-/// Makes the CID of a block. Returns no block to store if the CID itself contains it.
+/// Computes the CID of a block. Also returns the `Block` to store, unless it is inlined in the CID.
 pub(crate) fn name_block(
     cids: CidFormat,
     codec: u64,

@@ -1,4 +1,4 @@
-//! CAR files: archives that first name their root blocks, and then contain one block after the other.
+//! CAR files: a header that lists the root CIDs, followed by a sequence of blocks.
 
 mod header;
 mod reader;
@@ -9,7 +9,7 @@ pub use reader::{CarError, CarReader};
 use crate::Block;
 use prost::encoding::encode_varint;
 
-/// Returns the bytes that precede the data of a block in a CAR file.
+/// Returns the length prefix and CID that precede a block's data in a CAR file.
 pub fn before_block(block: &Block) -> Vec<u8> {
     let cid = block.cid.to_bytes();
     let mut bytes = Vec::with_capacity(cid.len() + 5);

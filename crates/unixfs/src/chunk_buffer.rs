@@ -6,33 +6,33 @@ use crate::{
     leaf::{Chunk, ROOM_BEFORE, ROOM_BEHIND},
 };
 
-/// How many bytes are requested at once if the length of the chunk is not known in advance. Those after the end of the
-/// chunk have to be copied, so more would be slower.
+/// Read size when the chunk length is not known in advance. Bytes read past a chunk boundary must be copied to the next
+/// buffer, so larger reads would be slower.
 const STEP: usize = 64 << 10;
 
-/// Bytes of a file that are being split into chunks.
+/// Buffers the bytes of a file and splits them into chunks.
 #[derive(Debug)]
 pub struct ChunkBuffer {
     chunker: Chunker,
-    /// First [`ROOM_BEFORE`] free bytes, then bytes of the file, then space for more.
+    /// Layout: [`ROOM_BEFORE`] bytes of headroom, the buffered file data, then spare space.
     buffer: Vec<u8>,
     /// How many bytes to reserve for the next buffer.
     size: usize,
     /// Where the unfinished chunk starts in the buffer.
     start: usize,
-    /// Where the next bytes of the file go.
+    /// The offset in `buffer` just past the buffered data.
     end: usize,
-    /// How far the chunker has searched for an end of the chunk.
+    /// How many bytes of the unfinished chunk have been searched for a boundary.
     scanned: usize,
 }
 
 impl ChunkBuffer {
-    /// Starts to split a file.
+    /// Creates an empty buffer that splits its input with `chunker`.
     pub fn new(chunker: Chunker) -> Self {
         Self { chunker, buffer: Vec::new(), size: 0, start: ROOM_BEFORE, end: ROOM_BEFORE, scanned: 0 }
     }
 
-    /// Copies bytes from the front of `data` and returns how many. This may complete chunks.
+    /// Buffers a prefix of `data` and returns its length. Call `next_chunk` afterwards to take any completed chunks.
     pub fn write(&mut self, data: &[u8]) -> usize {
         let count = data.len().min(self.wanted());
         self.make_room(count);
@@ -45,7 +45,7 @@ impl ChunkBuffer {
     pub fn space(&mut self) -> &mut [u8] {
         let mut count = self.wanted();
         if self.size == 0 {
-            // Start with little space, because clearing it takes time, and most files are small.
+            // Start with a small slice: it has to be zeroed, and most files are small.
             count = count.min(STEP.max(3 * (self.end - self.start)));
         }
         self.make_room(count);
@@ -53,13 +53,14 @@ impl ChunkBuffer {
         &mut self.buffer[self.end..]
     }
 
-    /// Says that `count` bytes were read into [`ChunkBuffer::space`]. This may complete chunks.
+    /// Records that `count` bytes were read into [`ChunkBuffer::space`]. Call `next_chunk` afterwards to take any
+    /// completed chunks.
     pub fn advance(&mut self, count: usize) {
         self.end += count.min(self.buffer.len().saturating_sub(self.end));
         self.buffer.truncate(self.end);
     }
 
-    /// Returns how many more bytes of the file to take at once.
+    /// Returns the preferred size of the next read.
     fn wanted(&self) -> usize {
         let missing = self.chunker.longest().saturating_sub(self.end - self.start);
         if self.chunker.is_fixed() && missing > 0 && self.chunker.longest() >= STEP { missing } else { STEP }
@@ -75,7 +76,7 @@ impl ChunkBuffer {
         self.buffer.resize(self.end, 0);
     }
 
-    /// Returns the next chunk, if its end is known already.
+    /// Returns the next chunk, or `None` if more input is needed to find its end.
     pub fn next_chunk(&mut self) -> Option<Chunk> {
         let waiting = self.buffer.get(self.start..self.end)?;
         let length = self.chunker.first_chunk(waiting, &mut self.scanned)?;

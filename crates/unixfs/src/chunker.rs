@@ -7,19 +7,19 @@ mod scan;
 
 pub use parse::ChunkerError;
 
-/// The longest block in bytes, a limit of bitswap.
+/// Maximum block size in bytes, as imposed by bitswap.
 pub const MAX_BLOCK: usize = 2 << 20;
-/// The longest chunk in bytes: the node around it needs some bytes of the block.
+/// Maximum chunk size in bytes, which leaves room in the block for the dag-pb and UnixFS framing.
 pub const MAX_CHUNK: usize = MAX_BLOCK - 256;
 
-/// A way to split files into chunks. It is parsed from its name for `ipfs add --chunker`, as in
+/// A chunking algorithm and its parameters. Parsed from the syntax of `ipfs add --chunker`, as in
 /// `"rabin-16-1024-4096".parse()`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Chunker(Kind);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Chunks of one size.
+    /// Fixed-size chunks.
     Size(usize),
     /// Splits by content, with Rabin fingerprints.
     Rabin { min: usize, average: usize, max: usize },
@@ -44,7 +44,7 @@ impl Chunker {
         }
     }
 
-    /// Says whether the ends of chunks are independent of the content.
+    /// Returns whether this is a fixed-size chunker rather than a content-defined one.
     pub(crate) fn is_fixed(self) -> bool {
         matches!(self.0, Kind::Size(_))
     }

@@ -6,13 +6,12 @@ use crate::{HashFunction, ImportError, OptionsError};
 use cid::{Cid, CidGeneric, Version};
 use multihash::Multihash;
 
-/// Codec of nodes with links.
+/// The multicodec code for `dag-pb`.
 pub(crate) const DAG_PB: u64 = 0x70;
-/// Codec of plain bytes.
+/// The multicodec code for `raw`.
 pub(crate) const RAW: u64 = 0x55;
 
-/// How new CIDs are made: their version, their hash function, and up to which length they contain the block itself
-/// instead of its hash.
+/// The settings for new CIDs: version, hash function, and the maximum size of blocks to inline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CidFormat {
     version: Version,
@@ -31,7 +30,7 @@ impl CidFormat {
     /// Chooses version and hash function.
     ///
     /// # Errors
-    /// If version 0 is combined with another function than sha2-256.
+    /// If CIDv0 is combined with a hash function other than sha2-256.
     pub fn new(version: Version, hash: HashFunction) -> Result<Self, OptionsError> {
         if version == Version::V0 && hash != HashFunction::SHA2_256 {
             return Err(OptionsError::HashNeedsVersion1);
@@ -39,7 +38,7 @@ impl CidFormat {
         Ok(Self { version, hash, inline_limit: None })
     }
 
-    /// Puts blocks of up to `limit` bytes into their CIDs, so that nobody has to store them.
+    /// Inlines blocks of up to `limit` bytes in identity CIDs, so that they need not be stored.
     ///
     /// # Errors
     /// If the limit is higher than [`MAX_INLINED`].
@@ -51,7 +50,7 @@ impl CidFormat {
         Ok(self)
     }
 
-    /// Returns the version of CIDs of nodes. Raw blocks and inlined blocks always get version 1.
+    /// Returns the CID version used for dag-pb nodes. Raw and inlined blocks always use CIDv1.
     pub fn version(self) -> Version {
         self.version
     }
@@ -59,7 +58,7 @@ impl CidFormat {
     /// Makes the CID of a block.
     ///
     /// # Errors
-    /// If the hash function is `identity`, which puts the block into the CID, and the block is too long for that.
+    /// If the hash function is `identity` and the block is too large to inline.
     pub(crate) fn cid(self, codec: u64, block: &[u8]) -> Result<LongCid, ImportError> {
         if self.hash == HashFunction::IDENTITY || self.inline_limit.is_some_and(|limit| block.len() <= limit)
         {
@@ -76,29 +75,29 @@ impl CidFormat {
     }
 }
 
-/// Returns the content that the CID itself contains, if any.
+/// Returns the data inlined in an identity CID, or `None` for any other CID.
 pub fn inlined<const S: usize>(cid: &CidGeneric<S>) -> Option<&[u8]> {
     (cid.hash().code() == HashFunction::IDENTITY.code()).then(|| cid.hash().digest())
 }
 
-/// Says whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function.
+/// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function.
 pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool> {
     let hash = HashFunction::from_code(cid.hash().code()).ok()?;
     let digest = cid.hash().digest();
     if hash == HashFunction::IDENTITY {
         return Some(digest == data);
     }
-    // A hash may be truncated, but not so far that other data with the same hash is easy to find.
+    // Accept a truncated digest, unless it is so short that collisions are easy to find.
     Some(digest.len() >= HashFunction::SHORTEST && hash.digest(data).as_ref().starts_with(digest))
 }
 
-/// Converts to [`Cid`]; `None` if the CID contains a block that is too long for this type.
+/// Converts to [`Cid`]. Returns `None` if the inlined data does not fit in that type.
 pub fn shorten(cid: &LongCid) -> Option<Cid> {
     let hash = cid.hash().resize().ok()?;
     Cid::new(cid.version(), cid.codec(), hash).ok()
 }
 
-/// Converts to [`LongCid`], which has room for a small block.
+/// Converts to [`LongCid`], the wider type used for CIDs that may inline a block.
 pub fn lengthen(cid: &Cid) -> LongCid {
     // The hash always fits, because a `LongCid` has more room for it.
     let hash = cid.hash().resize().unwrap_or_default();

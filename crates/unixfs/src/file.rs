@@ -3,7 +3,7 @@
 use crate::{Attributes, Block, ChunkBuffer, FileTree, ImportError, LeafFormat, Link, Options};
 use std::collections::VecDeque;
 
-/// Imports one file, on one thread, while its bytes arrive.
+/// A streaming, single-threaded importer for one file.
 ///
 /// Pass the bytes to [`FileImport::write`], or read them into [`FileImport::space`] and then call
 /// [`FileImport::advance`]. After each call, take the finished blocks from [`FileImport::next_block`]; otherwise they
@@ -27,11 +27,10 @@ impl FileImport {
         }
     }
 
-    /// Copies bytes from the front of `data` into the file, hashes the chunks that this completes, and returns how many
-    /// bytes it took.
+    /// Appends a prefix of `data` to the file and hashes any completed chunks. Returns the number of bytes consumed.
     ///
     /// # Errors
-    /// If the options put blocks into their CIDs, and a block is too long for that.
+    /// If the hash function is `identity` and a block is too large to inline.
     pub fn write(&mut self, data: &[u8]) -> Result<usize, ImportError> {
         let count = self.chunks.write(data);
         self.link_chunks()?;
@@ -43,7 +42,7 @@ impl FileImport {
         self.chunks.space()
     }
 
-    /// Says that `count` bytes were read into [`FileImport::space`].
+    /// Records that `count` bytes were read into [`FileImport::space`], and hashes any completed chunks.
     ///
     /// # Errors
     /// As [`FileImport::write`].
@@ -64,7 +63,7 @@ impl FileImport {
         self.ready.pop_front()
     }
 
-    /// Ends the file. Returns its root, and all blocks that were not taken yet.
+    /// Finishes the import. Returns the blocks not yet taken with `next_block`, and the link to the file's root.
     ///
     /// # Errors
     /// As [`FileImport::write`].

@@ -37,7 +37,8 @@ fn read_car(bytes: &[u8], size: usize) -> (Vec<Block>, Result<(), String>) {
     (blocks, end)
 }
 
-/// Inspects a dag-pb node, and lists it as a folder until another block is needed.
+/// Parses the bytes as a dag-pb node and tries to list it as a folder, stopping when the reader asks for a second
+/// block.
 pub fn node(bytes: &[u8]) {
     let Ok(hash) = multihash::Multihash::wrap(0x12, &[0; 32]) else { return };
     let cid = LongCid::new_v1(DAG_PB, hash);

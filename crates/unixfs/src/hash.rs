@@ -8,8 +8,8 @@ use sha3::Digest as _;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct HashFunction(u64);
 
-/// The names for `ipfs add --hash`, with their codes. The blake2 functions are missing: their names contain the length
-/// of the digest, and are parsed.
+/// The names accepted by `ipfs add --hash`, with their multihash codes. blake2 names include the digest length, so they
+/// are parsed rather than listed here.
 const NAMES: &[(&str, u64)] = &[
     ("identity", 0x00),
     ("sha1", 0x11),
@@ -44,13 +44,13 @@ impl HashFunction {
     pub(crate) const IDENTITY: Self = Self(0x00);
     /// The shortest digest that counts as secure, in bytes.
     pub(crate) const SHORTEST: usize = 20;
-    /// The default, and the only function that CIDs of version 0 allow.
+    /// The default, and the only hash function that CIDv0 allows.
     pub const SHA2_256: Self = Self(0x12);
 
     /// Finds a function by its name for `ipfs add --hash`, ignoring case.
     ///
     /// # Errors
-    /// With Kubo's text, if the name is unknown or Kubo does not accept the function.
+    /// If the name is unknown or Kubo does not accept the function. The message matches Kubo's.
     pub fn from_name(name: &str) -> Result<Self, OptionsError> {
         let name = name.to_lowercase();
         let blake2 = |prefix: &str, first: u64, longest: u64| {
@@ -131,7 +131,7 @@ impl AsRef<[u8]> for Digest {
     }
 }
 
-/// Returns a digest of 64 bytes. SHAKE-256 allows any length, but Go's libraries use this one.
+/// Computes SHAKE-256 with a 64-byte output, the length that Go's libraries use.
 fn shake_256(data: &[u8]) -> Digest {
     use shake::{ExtendableOutput as _, Update as _, XofReader as _};
     let mut hasher = shake::Shake256::default();
@@ -144,7 +144,7 @@ fn shake_256(data: &[u8]) -> Digest {
 fn blake2b(data: &[u8], length: usize) -> Digest {
     use blake2::digest::{Update as _, VariableOutput as _};
     let mut bytes = [0; 64];
-    // Neither call fails, because there are only codes for valid lengths.
+    // Neither call can fail: `length` comes from a blake2b multihash code, so it is always valid.
     if let Ok(mut hasher) = blake2::Blake2bVar::new(length) {
         hasher.update(data);
         let _ = hasher.finalize_variable(&mut bytes[..length]);

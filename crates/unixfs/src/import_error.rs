@@ -1,12 +1,12 @@
-//! Why content cannot become blocks.
+//! Errors from importing files and folders.
 
-/// Content that the chosen options do not allow.
+/// The content cannot be imported with the chosen options.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
-    /// The hash function `identity` puts blocks into their CIDs, and this block is too long for that.
+    /// The hash function is `identity`, and a block of this size is too large to inline in its CID.
     #[error("digest too large: identity digest got {0} bytes, maximum 128")]
     TooLongToInline(usize),
-    /// Names in a folder have the same hash, so no depth of shards can separate them.
+    /// Two names in a sharded folder have colliding hashes, so the HAMT cannot separate them.
     #[error("sharded directory too deep")]
     TooDeep,
 }

@@ -10,12 +10,13 @@ use nodes::{Nodes, Part};
 use std::collections::VecDeque;
 use trickle::Trickle;
 
-/// Links the leaves of a file, which must come in order, and returns the root.
+/// Builds a file's DAG from its leaves, which must be pushed in order.
 #[derive(Debug)]
 pub struct FileTree {
     options: Options,
     attributes: Attributes,
-    /// The first leaf. It is held back because it may be the whole file, and then needs the file's attributes.
+    /// The first leaf, held back until a second arrives: a sole leaf becomes the root and must carry the file's
+    /// attributes.
     first: Option<Leaf>,
     shape: Shape,
 }
@@ -39,7 +40,7 @@ impl FileTree {
     /// Adds the next leaf, and appends finished blocks to `ready`.
     ///
     /// # Errors
-    /// If the options put nodes into their CIDs, and a node is too long for that.
+    /// If the hash function is `identity` and a node is too large to inline.
     pub fn push(&mut self, leaf: Leaf, ready: &mut VecDeque<Block>) -> Result<(), ImportError> {
         if matches!(self.shape, Shape::Balanced(ref tree) if tree.is_empty()) && self.first.is_none() {
             self.first = Some(leaf);
@@ -67,7 +68,7 @@ impl FileTree {
     /// Ends the file, appends its last blocks to `ready`, and returns the root.
     ///
     /// # Errors
-    /// If the options put nodes into their CIDs, and a node is too long for that.
+    /// If the hash function is `identity` and a node is too large to inline.
     pub fn finish(self, ready: &mut VecDeque<Block>) -> Result<Link, ImportError> {
         let mut nodes = Nodes { options: &self.options, ready };
         match self.shape {

@@ -7,17 +7,17 @@ use crate::{
 };
 use bytes::Bytes;
 
-/// A chunk of a file. Its buffer has free bytes before the chunk, for the start of a node around it.
+/// A chunk of a file. Its buffer has headroom, so that the chunk can be wrapped in a dag-pb node without copying.
 #[derive(Debug)]
 pub struct Chunk(Vec<u8>);
 
-/// How many free bytes precede a chunk in its buffer.
+/// Bytes reserved before a chunk for the dag-pb and UnixFS headers.
 pub(crate) const ROOM_BEFORE: usize = 16;
-/// How many bytes should be free after a chunk, for the end of a node around it.
+/// Bytes reserved after a chunk for the trailing UnixFS fields.
 pub(crate) const ROOM_BEHIND: usize = 8;
 
 impl Chunk {
-    /// Takes a buffer that has [`ROOM_BEFORE`] free bytes and then the chunk.
+    /// Wraps a buffer that holds [`ROOM_BEFORE`] bytes of headroom followed by the chunk's data.
     pub(crate) fn behind_room(buffer: Vec<u8>) -> Self {
         Self(buffer)
     }
@@ -30,7 +30,7 @@ impl Chunk {
         Self(buffer)
     }
 
-    /// Returns the bytes of the file.
+    /// Returns the chunk's data, without the headroom.
     pub fn bytes(&self) -> &[u8] {
         &self.0[ROOM_BEFORE..]
     }
@@ -46,7 +46,7 @@ pub struct Leaf {
 }
 
 impl Leaf {
-    /// Returns the block to store, unless the CID contains it.
+    /// Returns the block to store, or `None` if it is inlined in its CID.
     pub fn block(&self) -> Option<Block> {
         let cid =
             cid_format::inlined(&self.cid).is_none().then(|| cid_format::shorten(&self.cid)).flatten()?;
@@ -54,20 +54,19 @@ impl Leaf {
     }
 }
 
-/// Makes leaves. Each depends only on its chunk, so they can be made on several threads and in any order.
+/// Encodes and hashes chunks into leaves. Leaves are independent, so this can be done in parallel and in any order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeafFormat {
     cids: crate::CidFormat,
-    /// `None` for raw leaves.
+    /// The UnixFS type of leaf nodes; `None` for raw leaves.
     kind: Option<Kind>,
 }
 
 impl LeafFormat {
-    /// Takes the options that leaves depend on.
+    /// Creates the leaf format that `options` specify.
     pub fn new(options: &Options) -> Self {
         let kind = match options.layout {
-            // `Raw` would be right here too. But Kubo has always written `File`, and any other type would change the
-            // CIDs.
+            // `Raw` would be valid too, but Kubo uses `File` for balanced leaves, and our CIDs must match.
             Layout::Balanced => Kind::File,
             Layout::Trickle => Kind::Raw,
         };
@@ -77,7 +76,7 @@ impl LeafFormat {
     /// Makes and hashes the leaf of a chunk; this takes nearly all the time of an import.
     ///
     /// # Errors
-    /// If the options put chunks into their CIDs, and the chunk is too long for that.
+    /// If the hash function is `identity` and the chunk is too large to inline.
     pub fn leaf(&self, chunk: Chunk) -> Result<Leaf, ImportError> {
         let (file_size, mut buffer) = (chunk.bytes().len() as u64, chunk.0);
         let (codec, start) = match self.kind {
@@ -98,14 +97,15 @@ impl LeafFormat {
         }
     }
 
-    /// Adds the attributes of the file to a leaf that is the whole file. Raw leaves cannot store any.
+    /// Adds `attributes` to the only leaf of a single-chunk file. A raw leaf cannot store them and is returned
+    /// unchanged.
     pub(crate) fn with_attributes(&self, leaf: Leaf, attributes: Attributes) -> Result<Leaf, ImportError> {
         if self.kind.is_none() || attributes.is_empty() {
             return Ok(leaf);
         }
         match DagNode::read(&leaf.data).and_then(|node| UnixFs::read(node.data)) {
             Ok(node) => self.node(&UnixFs { attributes, ..node }),
-            // This never happens, because `LeafFormat::leaf` wrote the node.
+            // Unreachable: `LeafFormat::leaf` encoded this node, so it always parses.
             Err(_) => Ok(leaf),
         }
     }
@@ -117,7 +117,7 @@ impl LeafFormat {
     }
 }
 
-/// Writes a node around the chunk without moving it. Returns where the node starts in the buffer.
+/// Wraps the chunk in a dag-pb node in place, using the buffer's headroom. Returns the offset at which the node starts.
 fn wrap(buffer: &mut Vec<u8>, kind: Kind) -> usize {
     let length = buffer.len() - ROOM_BEFORE;
     put_varint(buffer, 3, length as u64);

@@ -1,10 +1,10 @@
 //! UnixFS: turns files and folders into blocks, with the same CIDs as Kubo, and reads them again.
 //!
-//! This crate performs no input or output, never waits, and starts no threads: bytes and names go in, blocks and roots
-//! come out.
+//! This crate does no I/O, never blocks and spawns no threads. The caller feeds in file data and names, and gets back
+//! blocks and root CIDs.
 //!
-//! * **Blocks** are ready after each piece of a file, a few at a time ([`FileImport::next_block`]). The caller stores
-//!   them and continues, so a file of any size needs only a few MiB of memory.
+//! * **Blocks** are produced incrementally as file data is written ([`FileImport::next_block`]). If the caller stores
+//!   them as it goes, a file of any size needs only a few MiB of memory.
 //! * **Roots** come at the end: [`FileImport::finish`] and [`symlink`] return a [`Link`] with the CID and the size that
 //!   `ipfs add` prints. A file outside of any folder needs nothing else.
 //! * **Entries** of folders go into a [`Tree`], in any order. [`Tree::finish`] returns the blocks of all folders and

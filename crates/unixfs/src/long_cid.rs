@@ -1,10 +1,10 @@
-//! CIDs that can contain a block.
+//! A CID type large enough for inlined blocks.
 
 use cid::CidGeneric;
 
-/// A CID that can contain a small block instead of its hash, as with `ipfs add --inline`. The usual type,
-/// [`Cid`](cid::Cid), is too short for that.
+/// A CID with room for an inlined block, as produced by `ipfs add --inline`. The standard [`Cid`](cid::Cid) holds only
+/// 64 bytes of digest.
 pub type LongCid = CidGeneric<MAX_INLINED>;
 
-/// The longest block that a CID may contain, in bytes.
+/// Maximum size in bytes of a block inlined in a CID.
 pub const MAX_INLINED: usize = 128;

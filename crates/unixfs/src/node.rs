@@ -1,4 +1,4 @@
-//! Encodes and decodes nodes: dag-pb outside, a UnixFS message inside.
+//! Encodes and decodes dag-pb nodes and the UnixFS messages in their `Data` field.
 
 mod dag_pb;
 mod fields;

@@ -10,20 +10,21 @@ pub use profile::Profile;
 
 use crate::{Chunker, CidFormat};
 
-/// How content becomes blocks. The default is that of `ipfs add`.
+/// Options for importing content. The defaults match `ipfs add`.
 ///
-/// The same content gets the same CID only with the same options. [`AddFlags`] makes them from the choices of a user.
+/// The same content gets the same CID only with the same options. Use [`AddFlags`] to derive them from `ipfs add`
+/// flags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Options {
     /// How files are split into chunks.
     pub chunker: Chunker,
     /// How the chunks of a file are linked.
     pub layout: Layout,
-    /// Limit on the links of a node in a file's tree.
+    /// Maximum number of links per node in a file's DAG.
     pub file_links: FileLinks,
-    /// Whether chunks are stored as plain blocks, without a node around them.
+    /// Whether chunks are stored as `raw` blocks instead of being wrapped in dag-pb nodes.
     pub raw_leaves: bool,
-    /// How blocks get their CIDs.
+    /// The CID version, hash function and inline limit.
     pub cids: CidFormat,
     /// When and how folders are split into several blocks.
     pub sharding: Sharding,
@@ -41,7 +42,7 @@ pub enum Layout {
     Trickle,
 }
 
-/// Limit on the links of a node in a file's tree.
+/// Maximum number of links per node in a file's DAG.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FileLinks(usize);
 
@@ -52,10 +53,10 @@ impl Default for FileLinks {
 }
 
 impl FileLinks {
-    /// Returns this limit, if it is valid.
+    /// Validates and wraps `limit`.
     ///
     /// # Errors
-    /// If the limit is below 2: the tree could not grow.
+    /// If `limit` is less than 2.
     pub fn new(limit: usize) -> Result<Self, OptionsError> {
         if limit < 2 { Err(OptionsError::FileLinks(limit)) } else { Ok(Self(limit)) }
     }
@@ -66,21 +67,20 @@ impl FileLinks {
     }
 }
 
-/// Says which folders are split into shards, and how many links each shard may have. The shards of a folder are a tree
-/// of blocks in which the hash of a name leads to its entry (a HAMT).
+/// Controls when a folder is sharded into a HAMT, and the HAMT's fanout.
 ///
-/// Kubo 0.43 leaves some folders whole although they are slightly above the threshold, because it no longer counts the
-/// name of an entry that it has updated. Which folders these are depends on the order of the updates. This crate
-/// splits them.
+/// This crate shards every folder above the threshold. Kubo 0.43 leaves some unsharded if they are only slightly above
+/// it, depending on the order of updates, because its size estimate omits the names of updated entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sharding {
-    /// Folders of more bytes than this are split. 0 switches splitting off, whatever the other settings are.
+    /// Folders whose estimated size exceeds this many bytes are sharded. 0 disables sharding, regardless of the other
+    /// fields.
     pub threshold: usize,
-    /// How the bytes of a folder are counted.
+    /// How a folder's size is estimated for comparison with `threshold`.
     pub estimate: SizeEstimate,
     /// Folders with more entries than this are split as well.
     pub max_links: Option<usize>,
-    /// Limit on the links of each shard.
+    /// Maximum number of links per shard.
     pub fanout: Fanout,
 }
 
@@ -98,7 +98,7 @@ impl Default for Sharding {
 /// How the size of a folder is estimated, to decide whether to split it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SizeEstimate {
-    /// The names and CIDs only.
+    /// The total length of the entries' names and CIDs.
     #[default]
     Links,
     /// The exact size of the folder as a single block.
@@ -107,7 +107,7 @@ pub enum SizeEstimate {
     Disabled,
 }
 
-/// Limit on the links of a shard.
+/// Maximum number of links per HAMT shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fanout(usize);
 
@@ -118,7 +118,7 @@ impl Default for Fanout {
 }
 
 impl Fanout {
-    /// Returns this limit, if it is valid.
+    /// Validates and wraps `limit`.
     ///
     /// # Errors
     /// If the limit is not a power of two between 8 and 1024.
@@ -134,12 +134,12 @@ impl Fanout {
         self.0
     }
 
-    /// Returns how many bits of a name's hash select a link.
+    /// Returns the number of hash bits consumed at each level of the HAMT.
     pub(crate) fn bits(self) -> u32 {
         self.0.ilog2()
     }
 
-    /// Returns how many hexadecimal digits precede each name in a shard.
+    /// Returns the length of the hexadecimal slot prefix of link names in a shard.
     pub(crate) fn digits(self) -> usize {
         (self.bits() as usize).div_ceil(4)
     }

@@ -21,7 +21,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Readers do not check that a block matches its CID. Check blocks from others with [`crate::cid_format::matches`].
+//! Readers do not check that a block matches its CID. Verify untrusted blocks with [`crate::cid_format::matches`].
 
 mod content;
 mod file;
@@ -41,14 +41,14 @@ use crate::{
 use bytes::Bytes;
 use cid::Cid;
 
-/// What a reader needs or returns next.
+/// The result of a reader's `step` method.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<T> {
-    /// It needs this block. It asks for the same block again until it is supplied.
+    /// The reader needs this block, and keeps asking for it until it is passed to `supply`.
     Need(Cid),
-    /// It has read an item.
+    /// The reader produced an item.
     Ready(T),
-    /// It has read everything.
+    /// The reader has finished.
     End,
 }
 
@@ -72,7 +72,7 @@ pub enum ReadError {
     /// A file or symlink was opened as a folder.
     #[error("{0} is not a folder")]
     NotAFolder(Box<LongCid>),
-    /// The tree of blocks has more levels than that of any real file or folder.
+    /// The DAG is deeper than any legitimate file or folder would be.
     #[error("the tree of blocks has too many levels at {0}")]
     TooDeep(Box<LongCid>),
     /// A folder has no entry of this name.
@@ -80,7 +80,7 @@ pub enum ReadError {
     NoEntry {
         /// The folder.
         folder: Box<LongCid>,
-        /// The name. Bytes that are not text are replaced.
+        /// The name that was not found, lossily converted to UTF-8.
         name: String,
     },
     /// The caller supplied a block although the reader had not asked for one.
@@ -94,11 +94,11 @@ impl ReadError {
     }
 }
 
-/// Where the content of a block is.
+/// Where to get a block's data from.
 enum Place {
-    /// The CID itself contains it.
+    /// The data is inlined in an identity CID.
     InCid(Bytes),
-    /// It is stored under this CID.
+    /// The block must be fetched by this CID.
     Stored(Cid),
 }
 

@@ -7,10 +7,10 @@ use crate::{
     node::{DagWriter, Kind, UnixFs},
 };
 
-/// Makes a symlink to `target`. It stores no permissions. There is no block to store if the CID contains the symlink.
+/// Encodes a symlink to `target`. The mode is not stored. No block is returned if the node is inlined in its CID.
 ///
 /// # Errors
-/// If the options put the symlink into its CID, and the symlink is too long for that.
+/// If the hash function is `identity` and the node is too large to inline.
 pub fn symlink(
     options: &Options,
     target: &[u8],

@@ -10,16 +10,16 @@ pub use finish::{FinishedFolder, FolderOutput, Folders};
 use crate::{Attributes, Link, Options};
 use entries::{Entries, Target};
 
-/// How many folders a path may contain: more than any file system allows.
+/// Maximum nesting depth of folders; more than any file system allows.
 const MAX_DEPTH: usize = 4096;
 
-/// Collects entries, in any order and depth, and builds their folders at the end.
+/// Collects entries by path, in any order, and builds the folder DAG in `finish`.
 ///
-/// For each entry it needs memory for the name and about 80 bytes.
+/// Uses about 80 bytes of memory per entry, plus the entry's name.
 #[derive(Debug)]
 pub struct Tree {
     options: Options,
-    /// The topmost folder is the first. Each folder comes after its parent.
+    /// All folders, starting with the root. A folder always comes after its parent.
     folders: Vec<Folder>,
 }
 
@@ -36,10 +36,10 @@ pub enum TreeError {
     /// Another entry has the same path.
     #[error("{0:?}: directory already has entry by that name")]
     Taken(String),
-    /// A part of the path is a file.
+    /// A path component that must be a folder is a file.
     #[error("{0:?} was not a directory")]
     NotAFolder(String),
-    /// The path is empty, or one of its names is empty, `.` or `..`.
+    /// The path is empty, or has a component that is empty, `.` or `..`.
     #[error("{0:?} is not a valid path")]
     BadPath(String),
     /// The path contains too many folders.
@@ -48,18 +48,19 @@ pub enum TreeError {
 }
 
 impl Tree {
-    /// Starts with an empty topmost folder. It has no name, and paths are relative to it.
+    /// Creates a tree with an empty, unnamed root folder, to which all paths are relative.
     pub fn new(options: &Options, attributes: Attributes) -> Self {
         let top = Folder { name: Box::default(), attributes, entries: Entries::default() };
         Self { options: *options, folders: vec![top] }
     }
 
-    /// Adds a file or symlink at a path such as `folder/name`, and creates the folders on the way.
+    /// Adds a file or symlink at a path such as `folder/name`, creating any missing parent folders.
     ///
     /// Names need not be valid UTF-8, as in file systems.
     ///
     /// # Errors
-    /// If the path is taken or invalid. The tree then stays as it was, except for new folders on the way.
+    /// If the path is invalid or already exists. The tree is then unchanged, except that parent folders may have been
+    /// created.
     pub fn add(&mut self, path: impl AsRef<[u8]>, link: &Link) -> Result<(), TreeError> {
         let path = path.as_ref();
         let (above, name) = match path.iter().rposition(|byte| *byte == b'/') {
@@ -72,7 +73,7 @@ impl Tree {
         if added { Ok(()) } else { Err(TreeError::Taken(text(path))) }
     }
 
-    /// Adds a folder. If it exists already, it only gets the attributes.
+    /// Adds a folder, or sets its attributes if it already exists.
     ///
     /// # Errors
     /// As [`Tree::add`].
@@ -84,7 +85,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Finds a folder or creates it.
+    /// Returns the index of the folder at `path`, creating it and its parents if necessary.
     fn open(&mut self, path: &[u8]) -> Result<usize, TreeError> {
         let mut folder = 0;
         for (depth, name) in path.split(|byte| *byte == b'/').enumerate() {
@@ -107,8 +108,8 @@ impl Tree {
         Ok(folder)
     }
 
-    /// Builds the folders. Returns an iterator over their blocks, and then over the folders themselves in the order in
-    /// which `ipfs add` prints them. The topmost comes last.
+    /// Returns an iterator that builds the folders. It yields all their blocks, and then the folders in the order that
+    /// `ipfs add` prints them, ending with the root.
     pub fn finish(self) -> Folders {
         Folders::new(self.options, self.folders)
     }

@@ -5,23 +5,23 @@
 use cluster_unixfs::{Attributes, FileImport, FolderOutput, Options, Tree};
 use std::fs;
 
-/// Returns the value of a line in the process's status, in bytes.
+/// Returns a memory field of `/proc/self/status`, in bytes.
 fn status(field: &str) -> u64 {
     let text = fs::read_to_string("/proc/self/status").unwrap();
     let line = text.lines().find_map(|line| line.strip_prefix(field)).unwrap();
     line.trim().strip_suffix(" kB").unwrap().parse::<u64>().unwrap() * 1024
 }
 
-/// Runs `run`, and returns by how much the process grew at most.
+/// Calls `run`, and returns the peak increase in resident memory.
 fn growth(run: impl FnOnce()) -> u64 {
-    // Resets the highest memory use of the process.
+    // Reset the process's peak RSS (`VmHWM`).
     fs::write("/proc/self/clear_refs", "5").unwrap();
     let before = status("VmRSS:");
     run();
     status("VmHWM:") - before
 }
 
-/// A single test, because others would use memory at the same time.
+/// All cases are in one test, because tests running in parallel would distort each other's memory measurements.
 #[test]
 fn large_files_and_folders_take_little_memory() {
     let options = Options::default();

@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Options, and the CID that they lead to.
+/// A test vector: `ipfs add` flags and the expected CID.
 type Row = (AddFlags, String);
 
 fn folder() -> PathBuf {
@@ -50,7 +50,8 @@ fn chunks(data: &[u8], options: &Options) -> Vec<Vec<u8>> {
     chunks.iter().map(|chunk| chunk.bytes().to_vec()).collect()
 }
 
-/// Imports a file with all options that split it in the same way, and hashes each kind of leaf only once.
+/// Checks one file against `rows`, which must all use the same chunker. To save time, chunks are hashed only once per
+/// leaf format.
 fn check(file: &str, data: &[u8], rows: &[Row]) -> usize {
     let chunks = chunks(data, &rows[0].0.options().unwrap());
     let has_short = chunks.iter().any(|chunk| chunk.len() <= MAX_INLINED);

@@ -8,21 +8,21 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// A base folder, and what to do with its configuration.
+/// The arguments of the `config` command.
 #[derive(Debug, Clone)]
 pub struct ConfigOptions {
     /// Base folder.
     pub base: PathBuf,
-    /// What to do.
+    /// The subcommand to run.
     pub command: ConfigCommand,
 }
 
-/// What to do with the configuration.
+/// The subcommands of `config`.
 #[derive(Debug, Clone)]
 pub enum ConfigCommand {
-    /// Show the settings in effect and where each was set. If there are mistakes, show all of them instead.
+    /// Print the effective settings and where each was set, or all errors if the configuration is invalid.
     Check,
-    /// Write the configuration in the other notation: TOML as JSON, or JSON as TOML.
+    /// Convert the configuration from TOML to JSON, or from JSON to TOML.
     Convert(ConfigConvert),
 }
 
@@ -35,7 +35,8 @@ pub struct ConfigConvert {
     pub output: Option<PathBuf>,
     /// Overwrite an existing file.
     pub force: bool,
-    /// A `service.json` must have a section for a datastore of Go IPFS Cluster. This is the name of that datastore.
+    /// The Go datastore, such as `pebble`, to write a section for in JSON output. Go IPFS Cluster requires such a
+    /// section.
     pub datastore: String,
 }
 

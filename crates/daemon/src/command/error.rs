@@ -9,13 +9,14 @@ use crate::{
     state::{OnlineExportError, StateError},
 };
 
-/// Why a command failed. Each text begins with what was being done.
+/// Why a command failed. Each message starts with the step that failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     /// Another process uses the folder.
     #[error("obtaining execution lock: {0}")]
     Lock(#[from] LockError),
-    /// Another process uses the folder, and its REST API did not export the pinset either.
+    /// `state export` found the folder locked, and the fallback of exporting through the running peer's REST API failed
+    /// too.
     #[error(
         "obtaining execution lock: {lock} Exporting through the REST API of the running peer failed too: {why}"
     )]
@@ -28,7 +29,7 @@ pub enum CommandError {
     /// The configuration has mistakes, or cannot be read.
     #[error("loading configurations: {0}")]
     Config(#[from] ConfigError),
-    /// The configuration cannot be written in the other notation.
+    /// The configuration cannot be converted between TOML and JSON.
     #[error("converting the configuration: {0}")]
     Convert(#[from] ConvertError),
     /// Standard output cannot be written.
@@ -40,7 +41,7 @@ pub enum CommandError {
     /// The identity is not valid.
     #[error("loading identity: {0}")]
     Identity(#[from] IdentityError),
-    /// An API would be open to the network.
+    /// An API would be reachable from other machines without a password.
     #[error("checking the configuration: {0}")]
     OpenApi(#[from] OpenApiError),
     /// `init` failed.
@@ -62,12 +63,12 @@ pub enum CommandError {
     /// The stored state cannot be used or changed.
     #[error("{doing}: {error}")]
     State {
-        /// What was being done.
+        /// The operation that failed, used as the prefix of the message.
         doing: &'static str,
         /// Why the command failed.
         error: StateError,
     },
-    /// The consensus is not a Merkle-CRDT. The text is that of Go IPFS Cluster.
+    /// A `state crdt` command was run on a Raft peer. The message matches Go IPFS Cluster's.
     #[error(": crdt subcommands can only be run on peers initialized with crdt consensus")]
     NoCrdt,
     /// The peer did not start, or did not stop in an orderly way.

@@ -15,9 +15,9 @@ pub(super) fn run(options: &InitOptions, environment: &Environment) -> Result<()
     Ok(())
 }
 
-/// If the new configuration cannot use the old state, moves that state aside, so that the peer can start. Call this
-/// after the new configuration was written. If the process crashes in between, the next start reports that state and
-/// configuration do not match. In the opposite order, the next start would find no state, as if the pins were lost.
+/// Moves the stored state aside if it is incompatible with the new configuration, so that the peer can start. Call this
+/// after writing the configuration: a crash between the two steps then leads to a clear mismatch error. In the opposite
+/// order, the peer would start with no state, as if its pins were lost.
 fn move_state_aside(prepared: &Prepared) {
     match state::make_way(prepared) {
         Ok(None) => {}

@@ -28,8 +28,8 @@ impl Prepared {
     }
 }
 
-/// Warns if other users of the machine can read a file that holds a secret. It is no error, since copied files are
-/// often readable.
+/// Warns if other users can read a file that holds a secret. This is only a warning, because copying a file often
+/// loosens its permissions.
 fn warn_if_readable(path: &Path) {
     let mode = fs::metadata(path).map_or(0, |metadata| metadata.permissions().mode() & 0o777);
     if mode & 0o077 != 0 {

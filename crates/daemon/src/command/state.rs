@@ -10,12 +10,12 @@ use crate::{
 };
 use std::path::PathBuf;
 
-/// A base folder, and what to do with its state.
+/// The arguments of the `state` command.
 #[derive(Debug, Clone)]
 pub struct StateOptions {
     /// Base folder.
     pub base: PathBuf,
-    /// What to do.
+    /// The subcommand to run.
     pub command: StateCommand,
 }
 

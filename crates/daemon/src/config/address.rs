@@ -1,15 +1,15 @@
-//! Whether an address fits its use, and whether other machines can reach it.
+//! Validates configured multiaddresses, and checks whether other machines can reach them.
 
 use cluster_core::Multiaddr;
 use multiaddr::Protocol;
 use std::net::Ipv4Addr;
 
-/// What an address is used for.
+/// The purpose of a configured address, which determines the forms it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AddressUse {
     /// Any address of the peer-to-peer network.
     Any,
-    /// An address that ends in a peer's ID, or a domain that names peers.
+    /// An address that ends in `/p2p/<id>`, or a `/dnsaddr/<domain>` that resolves to such addresses.
     Peers,
     /// A TCP port of a host, or a Unix socket.
     Tcp,
@@ -18,7 +18,7 @@ pub(crate) enum AddressUse {
 }
 
 impl AddressUse {
-    /// Says whether an address fits this use.
+    /// Returns whether `address` is valid for this purpose.
     pub(crate) fn allows(self, address: &Multiaddr) -> bool {
         match self {
             Self::Any | Self::Peers => true,
@@ -27,7 +27,7 @@ impl AddressUse {
         }
     }
 
-    /// Describes a valid address, for a report of a mistake.
+    /// Describes a valid address, for use in error messages.
     pub(crate) fn expected(self) -> &'static str {
         match self {
             Self::Any | Self::Peers => "a multiaddress such as \"/ip4/0.0.0.0/tcp/9096\"",
@@ -37,8 +37,8 @@ impl AddressUse {
     }
 }
 
-/// Parses a multiaddress. Everything after `/unix/` is the path of one socket. As in the whole crate, the multiaddress
-/// holds that path without its first slash.
+/// Parses a multiaddress, treating everything after `/unix/` as the socket path. By convention in this crate, the path
+/// is stored without its leading slash.
 pub(crate) fn parse(text: &str) -> Option<Multiaddr> {
     match text.strip_prefix("/unix/") {
         Some("") => None,
@@ -52,7 +52,7 @@ pub(crate) fn tcp(ip: Ipv4Addr, port: u16) -> Multiaddr {
     Multiaddr::empty().with(Protocol::Ip4(ip)).with(Protocol::Tcp(port))
 }
 
-/// Says whether this is a TCP port of a host (optionally followed by `http`, `https` or `tls/http`) or a Unix socket.
+/// Returns whether this is a host and TCP port (optionally followed by `http`, `https` or `tls/http`) or a Unix socket.
 fn tcp_or_unix(address: &Multiaddr) -> bool {
     let mut parts = address.iter();
     match (parts.next(), parts.next()) {
@@ -69,15 +69,15 @@ fn tcp_or_unix(address: &Multiaddr) -> bool {
     }
 }
 
-/// Says whether this is a UDP or TCP port of a host.
+/// Returns whether this is a UDP or TCP port of a host.
 fn udp_or_tcp(address: &Multiaddr) -> bool {
     let mut parts = address.iter();
     let parts = (parts.next(), parts.next(), parts.next());
     matches!(parts, (Some(host), Some(Protocol::Udp(_) | Protocol::Tcp(_)), None) if is_host(&host))
 }
 
-/// Says whether only this machine can reach a socket that listens at an address. Of all host names, only `localhost`
-/// counts as local: any other name may lead to another address later.
+/// Returns whether a listener on `address` is reachable only from this machine. `localhost` is the only host name
+/// considered local, because any other name may later resolve to a different address.
 pub(crate) fn is_local(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Ip4(ip)) => ip.is_loopback(),

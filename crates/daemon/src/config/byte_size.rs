@@ -21,17 +21,17 @@ const UNITS: [(&str, u64); 9] = [
 ];
 
 impl ByteSize {
-    /// Makes a size of so many mebibytes.
+    /// Creates a size of `count` MiB.
     pub const fn mebibytes(count: u64) -> Self {
         Self(count << 20)
     }
 
-    /// Returns the bytes.
+    /// Returns the size in bytes.
     pub fn bytes(self) -> u64 {
         self.0
     }
 
-    /// Reads a whole number with an optional unit; upper and lower case are the same. `None` for anything else.
+    /// Parses an integer with an optional, case-insensitive unit. Returns `None` for anything else.
     pub fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         let split = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());

@@ -17,7 +17,7 @@ pub enum ChangeConsensusError {
     /// The file has mistakes.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The file, or the copy of its previous content, cannot be written.
+    /// The configuration file or its `.old` backup cannot be written.
     #[error("cannot write {}: {source}", path.display())]
     Write {
         /// The file that cannot be written.
@@ -28,9 +28,9 @@ pub enum ChangeConsensusError {
 }
 
 impl Config {
-    /// Replaces the section of the present consensus by that of the `wanted` one, with the values that `init` would
-    /// write. All other settings keep their values, but are written in the order and with the comments of `init`. The
-    /// previous file is kept, with `.old` added to its name.
+    /// Replaces the consensus section of the configuration file with the section that `init` would write for `wanted`.
+    /// All other settings keep their values, but their order and comments are regenerated. The previous file is kept
+    /// with the suffix `.old`.
     ///
     /// # Errors
     /// The file cannot be read or written; then it is unchanged.

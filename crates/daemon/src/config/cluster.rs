@@ -219,7 +219,7 @@ impl KeyType for Option<ClusterSecret> {
     }
 }
 
-/// Addresses of a port on all interfaces.
+/// Returns the multiaddresses for listening on `port` on all interfaces.
 fn all_interfaces(port: u16) -> Vec<Multiaddr> {
     let any = Ipv4Addr::UNSPECIFIED;
     vec![tcp(any, port), Multiaddr::from(any).with(Protocol::Udp(port)).with(Protocol::Quic)]

@@ -85,7 +85,7 @@ pub enum TrustedPeers {
 }
 
 impl BatchingConfig {
-    /// Says whether changes are collected before they are announced: only when both size and age are set.
+    /// Returns whether batching is enabled, which requires both `max_batch_size` and `max_batch_age` to be non-zero.
     pub fn is_on(&self) -> bool {
         self.max_batch_size > 0 && !self.max_batch_age.is_zero()
     }
@@ -122,7 +122,7 @@ impl ConsensusConfig {
     }
 }
 
-/// The section that is present decides which consensus the peer uses.
+/// The consensus is selected by which section the file has: `consensus.crdt` or `consensus.raft`.
 impl HasKeys for ConsensusConfig {
     fn keys(&mut self, walk: &mut Walk<'_>) {
         let (mut crdt, mut raft) = match std::mem::take(self) {
@@ -155,7 +155,7 @@ impl ConsensusKind {
         }
     }
 
-    /// Returns the path of the section with its settings.
+    /// Returns the dotted path of this consensus's configuration section.
     pub(crate) fn section(self) -> &'static str {
         match self {
             Self::Crdt => "consensus.crdt",
@@ -175,7 +175,7 @@ impl KeyType for TrustedPeers {
             Some(peer) => Ok(Some(peer)),
             None => wrong(quote(text), format!("{}, or \"*\"", Kind::PeerId.expected())),
         })?;
-        // One `*` among the entries means everyone.
+        // A `*` entry was parsed as `None`. If the list has one, all peers are trusted.
         Ok(peers.into_iter().collect::<Option<_>>().map_or(Self::Everyone, Self::Only))
     }
 

@@ -7,22 +7,23 @@ use super::{
 use std::path::PathBuf;
 use zeroize::Zeroizing;
 
-/// What to convert.
+/// A request to convert a configuration file between TOML and JSON.
 #[derive(Debug, Clone)]
 pub struct Conversion {
     /// The file to read; its name ends in `.toml` or `.json`.
     pub file: PathBuf,
-    /// A `service.json` must have a section for a datastore of Go IPFS Cluster. This is the name of that datastore.
+    /// The Go datastore, such as `pebble`, to write a section for in JSON output. Go IPFS Cluster requires such a
+    /// section.
     pub datastore: String,
 }
 
-/// A configuration in the other notation.
+/// The result of a conversion.
 pub struct Converted {
-    /// Its text, with the secrets.
+    /// The content of the converted file, including secrets.
     pub text: Zeroizing<String>,
-    /// Notation of the text.
+    /// Format of the text.
     pub format: ConfigFormat,
-    /// What cannot be written in the other notation, one sentence each.
+    /// One message for each part of the input that was omitted because the target format cannot express it.
     pub left_out: Vec<String>,
 }
 
@@ -32,7 +33,7 @@ impl std::fmt::Debug for Converted {
     }
 }
 
-/// Failure to convert a configuration. No text holds a secret.
+/// Failure to convert a configuration. The messages contain no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum ConvertError {
     /// The file has mistakes.
@@ -52,7 +53,7 @@ pub enum ConvertError {
         /// The name that was given.
         found: String,
     },
-    /// The other notation cannot express these settings.
+    /// Some settings cannot be expressed in the target format.
     #[error(
         "{} cannot express these settings: {}; nothing was written. Change their values, or keep the current format",
         format.file_name(), keys.join(", ")
@@ -60,7 +61,7 @@ pub enum ConvertError {
     Lost {
         /// Paths of the settings, such as `cluster.secret`.
         keys: Vec<String>,
-        /// The notation to which the file was to be converted.
+        /// The format to which the file was to be converted.
         format: ConfigFormat,
     },
     /// The file to write exists.
@@ -80,11 +81,11 @@ pub enum ConvertError {
 }
 
 impl Conversion {
-    /// Reads the file, without the environment, and writes its settings in the other notation. Then it reads the result
-    /// back. A setting that differs is an error.
+    /// Converts the file from TOML to JSON or vice versa, ignoring environment variables. Verifies the output by
+    /// parsing it again and comparing every setting with the original.
     ///
     /// # Errors
-    /// The file has mistakes, or settings that the other notation cannot express.
+    /// The file is invalid, or has settings that the target format cannot express.
     pub fn run(&self) -> Result<Converted, ConvertError> {
         if !GO_STORES.contains(&self.datastore.as_str()) {
             return Err(ConvertError::Datastore { found: self.datastore.clone() });

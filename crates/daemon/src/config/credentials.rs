@@ -26,7 +26,7 @@ impl KeyType for Option<Credentials> {
                     "at least one user with a password, or leave the key out",
                 )
             }
-            // The content of a separate file.
+            // A string value is the content of `basic_auth_credentials_file`.
             _ => (in_file(text(value)), "at least one line of user:password"),
         };
         match users {

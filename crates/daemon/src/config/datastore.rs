@@ -42,14 +42,14 @@ impl Default for DatastoreConfig {
     }
 }
 
-/// The section that is present decides which engine the store uses.
+/// The engine is selected by which section the file has: `datastore.fjall` or `datastore.sled`.
 impl HasKeys for DatastoreConfig {
     fn keys(&mut self, walk: &mut Walk<'_>) {
         let Self { engine, folder, memory_budget } = std::mem::take(self);
         let store = Some(StoreConfig { folder, memory_budget });
         let (mut fjall, mut sled) = match engine {
             EngineKind::Sled => (None, store),
-            // A store in memory has no section of its own: its settings stand in that of fjall.
+            // The in-memory engine has no section of its own, so it uses `datastore.fjall`.
             EngineKind::Fjall | EngineKind::Memory => (store, None),
         };
         let about = "The store of the pinset, with the engine fjall.";

@@ -6,9 +6,9 @@ use super::{
     walk::{HasKeys, Walk},
 };
 
-/// Declares a struct of settings. Each field is a key of the same name, with its type and default, or a [`group`] of
-/// keys. The comment of a field is also written above the key in the configuration file, and into the manual. A comment
-/// for several keys stands above the first of them.
+/// Declares a settings struct. Each field declares either a configuration key of the same name, with its type and
+/// default, or a [`group`] of keys. A field's doc comment is also written to the configuration file and to the manual.
+/// To describe several keys at once, comment only the first.
 ///
 /// ```text
 /// keys! {
@@ -21,8 +21,8 @@ use super::{
 /// }
 /// ```
 ///
-/// `rules` names a function that checks what types and [`key`](super::key::key) cannot express, such as the order of
-/// two values.
+/// `rules` names a validation function for constraints that types and [`key`](super::key::key) cannot express, such as
+/// one value having to be less than another.
 macro_rules! keys {
     (
         $(#[$about_all:meta])*
@@ -56,7 +56,7 @@ macro_rules! keys {
 }
 pub(crate) use keys;
 
-/// What stands after the `=` of a field: one key, or a group of keys.
+/// The right-hand side of a field in `keys!`: either `key(..)` or `group(..)`.
 pub(crate) trait Entry<T> {
     /// Returns the default of the field.
     fn default(self) -> T;
@@ -75,13 +75,13 @@ impl<T: KeyType> Entry<T> for Key<T> {
     }
 }
 
-/// A struct of settings inside another.
+/// The declaration of a nested settings struct.
 pub(crate) struct Group<T> {
     prefix: &'static str,
     default: T,
 }
 
-/// Declares keys whose names begin with `prefix`. A prefix that ends in a dot makes them a table.
+/// Declares a group of keys whose names start with `prefix`. If `prefix` ends in a dot, they form a nested table.
 pub(crate) fn group<T: HasKeys>(prefix: &'static str, default: T) -> Group<T> {
     Group { prefix, default }
 }

@@ -1,4 +1,4 @@
-//! The values that file and environment give to known keys, and the mistakes in them.
+//! Collects the value of each key from the configuration file and the environment, along with any errors.
 
 use super::{
     consensus::ConsensusKind,
@@ -18,14 +18,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Pairs of sections of which a peer has exactly one: the name of the group, then the names of both sections.
+/// Mutually exclusive sections, as `(parent table, section, alternative section)`. A peer uses exactly one of each
+/// pair.
 const CHOICES: [(&str, &str, &str); 2] = [("consensus", "crdt", "raft"), ("datastore", "fjall", "sled")];
 
-/// Why a `service.toml` may not have the section of a Go datastore.
+/// The error message for a `service.toml` that configures one of Go IPFS Cluster's datastores.
 const FOR_GO: &str = "this datastore belongs to the Go implementation; use [datastore.fjall]";
 
-/// A configuration while it is read: the values from file and environment, and the mistakes in them. It holds secrets,
-/// so it has no `Debug`.
+/// A configuration being loaded: the values from the file and the environment, and the errors found so far. Does not
+/// implement `Debug`, because it holds secrets.
 pub(crate) struct Document {
     pub(super) layers: Layers,
     mistakes: Vec<Mistake>,
@@ -39,8 +40,8 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    /// Starts without a file. Every key has its default. Every section is present, except those of the engine and
-    /// the consensus that were not chosen.
+    /// Creates a document in which every key has its default. It contains all sections, except those for alternatives
+    /// to `engine` and `consensus`.
     pub(crate) fn without_file(engine: EngineKind, consensus: ConsensusKind) -> Self {
         let store = if engine == EngineKind::Sled { "datastore.sled" } else { "datastore.fjall" };
         let is_there = |path: &&str| match path.split('.').next() {
@@ -84,8 +85,8 @@ impl Document {
         }
     }
 
-    /// Replaces values by those of environment variables (reference/configuration.md#variables). A variable of a
-    /// section that is absent has no effect.
+    /// Overrides values with environment variables (reference/configuration.md#variables). A variable is ignored if its
+    /// key belongs to a section that the configuration lacks.
     pub(crate) fn overlay(&mut self, environment: &Environment) {
         for section in table::SECTIONS.iter() {
             if section.optional && !self.has(section.path) {
@@ -153,8 +154,8 @@ impl Document {
         if mistakes.is_empty() { Ok(config) } else { Err(mistakes) }
     }
 
-    /// Reports sections that exclude each other, and keeps one of them, so that the rest of the configuration can still
-    /// be checked.
+    /// Records an error if two mutually exclusive sections are both present. Drops one of the two, so that the rest of
+    /// the configuration can still be validated.
     fn settle_choices(&mut self) {
         for (group, one, other) in CHOICES {
             let (one, other) = (format!("{group}.{one}"), format!("{group}.{other}"));
@@ -166,8 +167,8 @@ impl Document {
         }
     }
 
-    /// If both a secret and the path of a file with that secret are set, keeps the one that comes from an environment
-    /// variable. If both come from variables, or both from the configuration file, that is a mistake.
+    /// Resolves conflicts between a secret key and its `_file` variant, such as `secret` and `secret_file`. An
+    /// environment variable wins over the configuration file; setting both in the same source is an error.
     fn settle_secrets(&mut self) {
         for secret in table::keys().filter(|key| key.kind.is_secret()) {
             let file = format!("{}_file", secret.path);
@@ -209,7 +210,7 @@ impl Document {
             let origin = Origin::Line(entry.name_line);
             if let Some(key) = table::find(&path) {
                 match key.kind.shape(&entry.node) {
-                    // To Go, the whole number 0 means that the key is missing.
+                    // Go IPFS Cluster treats an integer value of 0 as unset.
                     Some(value) if self.format == ConfigFormat::Json && value == 0 => {}
                     Some(value) => self.layers.set(path, value.into(), origin),
                     None => {
@@ -238,7 +239,7 @@ impl Document {
         }
     }
 
-    /// Notes the folder of a Go datastore. Its other settings have no effect.
+    /// Records the `folder` setting from a Go datastore's section, and ignores the rest of the section.
     fn note_go_store(&mut self, store: &'static str, node: &Node) {
         let folder = match &node.value {
             NodeValue::Table(entries) if entries.is_empty() => return,

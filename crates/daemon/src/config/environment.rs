@@ -1,4 +1,4 @@
-//! Environment variables as a value. All code gets them as an argument, so that tests can pass other ones.
+//! A snapshot of the environment variables. It is passed around explicitly, so that tests can substitute their own.
 
 use std::{
     collections::BTreeMap,
@@ -12,7 +12,7 @@ use std::{
 pub struct Environment(BTreeMap<OsString, OsString>);
 
 impl Environment {
-    /// Takes the variables of this process.
+    /// Captures the environment of the current process.
     pub fn process() -> Self {
         Self(std::env::vars_os().collect())
     }
@@ -43,8 +43,8 @@ impl Environment {
 #[error("cannot find your home folder: give the configuration folder with --config")]
 pub struct NoHome;
 
-/// Finds a program's folder: the given one, else that of `IPFS_CLUSTER_PATH`, else the folder `usual` in the home
-/// folder.
+/// Returns the configuration folder. In order of precedence, this is `given`, `$IPFS_CLUSTER_PATH`, or the subfolder of
+/// the user's home named by `usual`.
 ///
 /// # Errors
 /// There is no home folder.

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 /// Failure to load the configuration. The messages contain no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// Two configurations in one folder.
+    /// The folder has both a `service.toml` and a `service.json`.
     #[error("both {} and {} exist, but only one may: move one of them away", toml.display(), json.display())]
     TwoFiles {
         /// Path of the `service.toml`.
@@ -19,7 +19,7 @@ pub enum ConfigError {
         /// Path of the `service.json`.
         json: PathBuf,
     },
-    /// The folder already has a configuration in the other notation.
+    /// Writing the file would leave the folder with both a `service.toml` and a `service.json`.
     #[error(
         "{} exists, and a folder has only one configuration: to write {wanted}, first move the existing file \
          away, or use another folder",
@@ -56,7 +56,7 @@ pub enum ConfigError {
     Text {
         /// The file.
         path: PathBuf,
-        /// Which encoding, and what to do.
+        /// The detected encoding, with advice on how to fix the file.
         why: NotText,
     },
     /// The text is not valid TOML or JSON.
@@ -64,20 +64,20 @@ pub enum ConfigError {
     Syntax {
         /// The file, or the URL.
         place: String,
-        /// The expected notation.
+        /// The expected format.
         format: ConfigFormat,
         /// All syntax errors.
         mistakes: Vec<SyntaxMistake>,
     },
-    /// The text is valid, but keys or values have mistakes.
+    /// The syntax is valid, but some keys or values are not.
     #[error("{} in {place}:{}", count(mistakes.len()), lines(mistakes))]
     Mistakes {
-        /// The file, the URL, or the environment.
+        /// Where the errors were found: a file, a URL, or the environment.
         place: String,
         /// All mistakes.
         mistakes: Vec<Mistake>,
     },
-    /// The file only names a `source` that serves the configuration, and it cannot be loaded from there.
+    /// The configuration cannot be loaded from the URL in the file's `source` key.
     #[error(transparent)]
     Source(#[from] SourceError),
 }

@@ -3,7 +3,7 @@
 use super::{error::ConfigError, format::ConfigFormat};
 use std::path::{Path, PathBuf};
 
-/// Paths of the configuration file in a base folder, one for each notation. Only one of the two files may exist.
+/// The paths of `service.toml` and `service.json` in a base folder. Only one of the two files may exist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigFiles {
     toml: PathBuf,
@@ -17,7 +17,7 @@ impl ConfigFiles {
         Self { toml: file(ConfigFormat::Toml), json: file(ConfigFormat::Json) }
     }
 
-    /// Returns the path of a notation's file, whether it exists or not.
+    /// Returns the path of the file for `format`, whether or not it exists.
     pub fn path(&self, format: ConfigFormat) -> &Path {
         match format {
             ConfigFormat::Toml => &self.toml,
@@ -25,7 +25,7 @@ impl ConfigFiles {
         }
     }
 
-    /// Returns the notation of the file to read.
+    /// Returns the format of the configuration file that exists.
     ///
     /// # Errors
     /// Neither file exists, or both do.
@@ -39,10 +39,10 @@ impl ConfigFiles {
         }
     }
 
-    /// Says whether `init` would overwrite a configuration of this notation.
+    /// Returns whether a file in `format` already exists, which `init` would overwrite.
     ///
     /// # Errors
-    /// The file of the other notation exists, and there may be only one.
+    /// A file in the other format exists; a folder may have only one configuration file.
     pub fn may_overwrite(&self, format: ConfigFormat) -> Result<bool, ConfigError> {
         let (wanted, exists) = (self.path(format), self.path(format.other()));
         match (wanted.exists(), exists.exists()) {

@@ -1,13 +1,13 @@
-//! The notations of a configuration.
+//! The formats of a configuration.
 
-/// Notation of a configuration file.
+/// Format of a configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum ConfigFormat {
-    /// `service.toml`, of ipfs-cluster-rs: an unknown key is a mistake, and a missing one has its default.
+    /// `service.toml`, our native format. Unknown keys are errors, and missing keys get their defaults.
     #[default]
     Toml,
-    /// `service.json`, of Go IPFS Cluster: an unknown key is ignored with a warning, and a missing one means what it
-    /// means to Go.
+    /// `service.json`, Go IPFS Cluster's format. Unknown keys are ignored with a warning, and missing keys get the
+    /// values that Go would assume.
     Json,
 }
 
@@ -20,12 +20,12 @@ impl ConfigFormat {
         }
     }
 
-    /// Recognises the notation of a text without a file name. TOML never begins with a brace.
+    /// Detects the format from the content alone. Unlike JSON, TOML never starts with `{`.
     pub(super) fn of_text(text: &str) -> Self {
         if text.trim_start().starts_with('{') { Self::Json } else { Self::Toml }
     }
 
-    /// Returns the other notation.
+    /// Returns the other format.
     pub fn other(self) -> Self {
         match self {
             Self::Toml => Self::Json,
@@ -33,7 +33,7 @@ impl ConfigFormat {
         }
     }
 
-    /// Returns the name of the notation.
+    /// Returns the name of the format.
     pub fn name(self) -> &'static str {
         match self {
             Self::Toml => "TOML",

@@ -1,10 +1,10 @@
-//! Which listen addresses were set by environment variables. An API that such an address opens to the network counts as
-//! open on purpose.
+//! Tracks which listen addresses came from environment variables. If such an address exposes an API to the network, the
+//! exposure is assumed to be intentional.
 
 use super::mistake::Origin;
 use std::collections::BTreeMap;
 
-/// The keys of listen addresses that were set by environment variables, each with the name of its variable.
+/// Maps each listen address key that was set from the environment to the name of the variable that set it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct GivenAddresses(BTreeMap<String, String>);
 
@@ -19,7 +19,7 @@ impl GivenAddresses {
         Self(given.collect())
     }
 
-    /// Returns the variable that sets a key, if one does.
+    /// Returns the name of the environment variable that set `key`, if any.
     pub(super) fn variable(&self, key: &str) -> Option<&String> {
         self.0.get(key)
     }

@@ -1,10 +1,10 @@
-//! Datastores of Go IPFS Cluster. A `service.json` has a section for one of them. Only its `folder` is read, since the
-//! state of a Go peer may be there.
+//! Go IPFS Cluster's datastores, one of which is configured in a `service.json`. We read only the `folder` setting, in
+//! order to detect state left by a Go peer.
 
 /// Names of the datastores, the default first. By default, the folder of a datastore has the datastore's name.
 pub(crate) const GO_STORES: [&str; 4] = ["pebble", "badger3", "badger", "leveldb"];
 
-/// Returns the datastore whose section has this path.
+/// Returns the name of the Go datastore for a section path such as `datastore.pebble`.
 pub(crate) fn with_section(path: &str) -> Option<&'static str> {
     let name = path.strip_prefix("datastore.")?;
     GO_STORES.into_iter().find(|store| *store == name)

@@ -129,7 +129,7 @@ impl HasKeys for Option<TlsFiles> {
     }
 }
 
-/// An ID and the private key that belongs to it.
+/// An identity is configured by two keys, `id` and `private_key`, which must match.
 impl HasKeys for Option<Identity> {
     fn keys(&mut self, walk: &mut Walk<'_>) {
         let mut id = self.as_ref().map(Identity::id);
@@ -152,7 +152,7 @@ impl HasKeys for Option<Identity> {
     }
 }
 
-/// A private key, still as text. It is checked later, together with the peer ID that must belong to it.
+/// An unparsed private key. It is validated later, when it can be checked against the configured peer ID.
 impl KeyType for Option<SecretText> {
     const KIND: Kind = Kind::Secret;
     type Rule = ();

@@ -1,4 +1,4 @@
-//! Configurations that are made without a file.
+//! Builds configurations from the defaults and the environment, without reading a file.
 
 use super::{
     consensus::ConsensusKind, document::Document, environment::Environment, error::ConfigError,
@@ -8,7 +8,8 @@ use cluster_datastore::EngineKind;
 use std::path::Path;
 
 impl Config {
-    /// Makes the configuration of a follower that does not know its cluster yet: defaults and the environment.
+    /// Builds the configuration that a follower uses before it has fetched its cluster's: the defaults, overridden by
+    /// environment variables.
     ///
     /// # Errors
     /// Environment variables have mistakes, which are reported together.

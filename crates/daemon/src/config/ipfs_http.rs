@@ -43,7 +43,7 @@ keys! {
     }
 }
 
-/// The secret as configured, and as it is sent.
+/// The API secret in two forms: the configured text, and the parsed value that is sent to the IPFS daemon.
 impl KeyType for Option<(SecretText, ApiSecret)> {
     const KIND: Kind = Kind::Secret;
     type Rule = ();

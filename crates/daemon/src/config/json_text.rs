@@ -1,4 +1,4 @@
-//! Reads JSON into nodes.
+//! Parses JSON into a `Node` tree.
 
 use super::{
     lines::Lines,
@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 /// How deep tables and lists may be nested; known keys need six levels.
 const MAX_DEPTH: usize = 32;
 
-/// Reads a text. A syntax error has its line and column, but not the text there, which may be a secret. As in Go, a key
-/// that is `null` counts as missing, and of two keys with the same name the last one counts.
+/// Parses JSON. Syntax errors give a line and column but never quote the input, which may contain secrets. As in Go, a
+/// `null` value is treated as missing, and the last of duplicate keys wins.
 pub(crate) fn read(text: &str) -> Result<Node, Vec<SyntaxMistake>> {
     let lines = Lines::of(text);
     let root: &RawValue = serde_json::from_str(text).map_err(|error| {
@@ -30,7 +30,7 @@ pub(crate) fn read(text: &str) -> Result<Node, Vec<SyntaxMistake>> {
     Ok(node(root, &Source { text, lines }, 0))
 }
 
-/// The whole text, in which lines are counted.
+/// The complete JSON input, used to find the line number of each value.
 struct Source<'a> {
     text: &'a str,
     lines: Lines<'a>,
@@ -38,7 +38,7 @@ struct Source<'a> {
 
 impl Source<'_> {
     fn line_of(&self, part: &RawValue) -> usize {
-        // Every part is a slice of the text, so its address in memory tells where in the text it begins.
+        // `part` borrows from `self.text`, so the difference between their pointers is its byte offset.
         let byte = part.get().as_ptr().addr().saturating_sub(self.text.as_ptr().addr());
         self.lines.position(byte).0
     }
@@ -50,7 +50,7 @@ fn node(part: &RawValue, source: &Source<'_>, depth: usize) -> Node {
     Node { line, value }
 }
 
-/// Reads a value whose syntax is valid; `None` if a text in it is not valid Unicode.
+/// Converts a syntactically valid JSON value. Returns `None` if it contains a string that is not valid Unicode.
 fn value(part: &RawValue, source: &Source<'_>, depth: usize) -> Option<NodeValue> {
     Some(match part.get().as_bytes().first()? {
         b'{' | b'[' if depth == MAX_DEPTH => NodeValue::Foreign("a value that is nested too deeply"),

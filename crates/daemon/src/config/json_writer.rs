@@ -4,7 +4,7 @@ use super::{key_value::KeyValue, kind::Kind, sections::Config, table, walk::Foun
 use serde_json::Value;
 use zeroize::Zeroizing;
 
-/// A table: first its values, then its tables, both in the order in which they are written.
+/// A JSON object being built. Its plain values are written before its nested objects, each in insertion order.
 #[derive(Default)]
 struct Table {
     values: Vec<(String, KeyValue)>,
@@ -42,7 +42,7 @@ impl Config {
 }
 
 impl Table {
-    /// Returns the table at a dotted path, and adds the tables that are missing on the way.
+    /// Returns the table at a dotted path, creating it and its parents if necessary.
     fn table(&mut self, path: &str) -> &mut Self {
         let Some((first, rest)) = path.split_once('.').or((!path.is_empty()).then_some((path, ""))) else {
             return self;
@@ -79,8 +79,8 @@ impl Table {
     }
 }
 
-/// Converts a value to the form that Go reads: a single address is a text, except for `peer_addresses`, where Go
-/// accepts only a list.
+/// Converts a value to the form that Go expects: a list with a single address becomes a plain string, except in
+/// `peer_addresses`, where Go accepts only a list.
 fn shape(key: &FoundKey) -> KeyValue {
     match (&*key.value, key.kind) {
         (Value::Array(items), Kind::Multiaddrs) if items.len() == 1 && key.name != "peer_addresses" => {

@@ -1,4 +1,4 @@
-//! What a key is declared with besides its name, type and comment.
+//! The `key(..)` builder used in `keys!`, which sets a key's default, validation rule and flags.
 
 use super::{
     address::AddressUse,
@@ -14,7 +14,7 @@ pub(crate) const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const MINUTE: Duration = Duration::from_secs(60);
 pub(crate) const HOUR: Duration = Duration::from_secs(60 * 60);
 
-/// A key's default, the rule for its values, and how it is written.
+/// The declaration of a configuration key: its default, its validation rule and its flags.
 pub(crate) struct Key<T: KeyType> {
     pub(super) default: T,
     pub(super) rule: T::Rule,
@@ -23,20 +23,21 @@ pub(crate) struct Key<T: KeyType> {
     pub(super) zero_is_default: bool,
 }
 
-/// How a key is written to a file.
+/// Flags that control how a key is treated when a configuration file is read or written.
 #[derive(Clone, Default)]
 pub(crate) struct Marks {
     /// Written only if it differs from its default.
     pub(super) hidden: bool,
     /// Unknown to Go IPFS Cluster: written to a `service.json` only if it differs from its default.
     pub(super) ours: bool,
-    /// The value that counts if a `service.json` lacks the key; `None` if that is the default.
+    /// The value to use if a `service.json` omits the key; `None` to use the regular default.
     pub(super) missing_in_json: Option<KeyValue>,
     /// Why the key has no effect; `None` for a key that has an effect.
     pub(super) without_effect: Option<&'static str>,
 }
 
-/// Declares a key by its default. Unless a rule allows less, a whole number is at least 1 and a duration above zero.
+/// Declares a key with the given default. Integers and durations must be positive, unless relaxed with `at_least` or
+/// `or_zero`.
 pub(crate) fn key<T: KeyType>(default: T) -> Key<T> {
     Key { default, rule: T::RULE, kind: T::KIND, marks: Marks::default(), zero_is_default: false }
 }
@@ -60,7 +61,7 @@ impl<T: KeyType> Key<T> {
         self
     }
 
-    /// Marks a key without effect. The reason is logged when somebody sets the key.
+    /// Marks a key that is accepted but has no effect. `why` is logged if the user changes the key's value.
     pub(crate) fn without_effect(mut self, why: &'static str) -> Self {
         self.marks.without_effect = Some(why);
         self
@@ -68,7 +69,7 @@ impl<T: KeyType> Key<T> {
 }
 
 impl Key<String> {
-    /// Marks a text that never contains quotes, so that quotes around a pasted value are removed.
+    /// Declares that the value never contains quotes, so that surrounding quotes left from pasting can be stripped.
     pub(crate) fn label(mut self) -> Self {
         self.kind = Kind::Label;
         self
@@ -105,7 +106,7 @@ impl Key<Duration> {
 }
 
 impl<T: KeyType<Rule = AddressUse>> Key<T> {
-    /// Says what the addresses are used for, and thereby which ones are valid.
+    /// Restricts the key to addresses that are valid for `usage`.
     pub(crate) fn used_as(mut self, usage: AddressUse) -> Self {
         self.rule = usage;
         self

@@ -1,4 +1,4 @@
-//! The types that a key can have. A type of only one key is defined beside the settings of that key.
+//! The value types of configuration keys. A type used by only one key is implemented next to that key's declaration.
 
 use super::{
     address::{self, AddressUse},
@@ -12,24 +12,24 @@ use cluster_core::{Multiaddr, Named, PeerId, go_duration};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-/// A type that a key can have: how it is read and written.
+/// A Rust type that can be read from and written to a configuration key.
 pub(crate) trait KeyType: Sized {
-    /// The form that values of this type have in file and environment.
+    /// How values of this type are represented in the configuration file and in environment variables.
     const KIND: Kind;
-    /// What a single key can require of its values.
+    /// A constraint that each key can put on its value, such as a minimum.
     type Rule: Copy;
-    /// The rule of keys that set none.
+    /// The constraint used if a key's declaration does not specify one.
     const RULE: Self::Rule;
 
     /// Converts a value from the configuration. The caller has checked that it has the form [`Self::KIND`], and is not
     /// an empty text.
     fn read(value: &Value, rule: Self::Rule) -> Result<Self, Vec<Wrong>>;
 
-    /// Returns the value in the form of [`Self::KIND`]; null means that there is none.
+    /// Serialises the value as [`Self::KIND`], or as null if it is unset.
     fn write(&self) -> KeyValue;
 }
 
-/// What is wrong with a value.
+/// Describes an invalid value: what was found and what was expected.
 pub(crate) struct Wrong {
     pub(crate) found: String,
     pub(crate) expected: String,
@@ -39,12 +39,12 @@ pub(crate) fn wrong<T>(found: impl Into<String>, expected: impl Into<String>) ->
     Err(vec![Wrong { found: found.into(), expected: expected.into() }])
 }
 
-/// Returns the text of a value. The caller has checked that the value is a text.
+/// Returns `value` as a string. The caller must have checked its type.
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Reads a list of texts. Each wrong one becomes a mistake.
+/// Parses each string in a list, collecting an error for every invalid element.
 pub(crate) fn each<T>(
     value: &Value,
     read: impl Fn(&str) -> Result<T, Vec<Wrong>>,
@@ -59,7 +59,7 @@ pub(crate) fn each<T>(
     if bad.is_empty() { Ok(good) } else { Err(bad) }
 }
 
-/// Implements [`KeyType`] for types without a rule: every value of their kind is valid.
+/// Implements [`KeyType`] for types that need no validation beyond the type check.
 macro_rules! free_types {
     ($($type:ty: $kind:ident)*) => { $(
         impl KeyType for $type {
@@ -89,7 +89,7 @@ free_types! {
     BTreeMap<String, Vec<String>>: ListMap
 }
 
-/// Implements [`KeyType`] for whole numbers. Their rule is the smallest valid number.
+/// Implements [`KeyType`] for integer types. `Rule` is the minimum allowed value.
 macro_rules! whole_numbers {
     ($($type:ty)*) => { $(
         impl KeyType for $type {
@@ -170,7 +170,7 @@ impl KeyType for Option<Duration> {
     }
 }
 
-/// The rule of a size is the smallest valid one.
+/// For sizes, `Rule` is the minimum allowed value.
 impl KeyType for ByteSize {
     const KIND: Kind = Kind::Size;
     type Rule = Self;

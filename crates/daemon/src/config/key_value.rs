@@ -1,11 +1,11 @@
-//! The value of a key on its way between file, environment and settings.
+//! The untyped representation of a key's value, used while reading and writing a configuration.
 
 use serde_json::Value;
 use std::ops::Deref;
 use zeroize::Zeroize;
 
-/// A value in the form of its [`Kind`](super::kind::Kind). It can be a secret, so it is wiped when dropped, and has no
-/// `Debug`.
+/// A JSON value that matches its key's [`Kind`](super::kind::Kind). It may be a secret, so it is zeroed on drop and
+/// does not implement `Debug`.
 #[derive(Clone, PartialEq, Default)]
 pub(crate) struct KeyValue(Value);
 
@@ -24,7 +24,7 @@ impl Deref for KeyValue {
 }
 
 impl KeyValue {
-    /// Says whether this is null, an empty text or an empty list.
+    /// Returns whether this is null, an empty text or an empty list.
     pub(crate) fn is_empty(&self) -> bool {
         self.is_null() || self.as_str() == Some("") || self.as_array().is_some_and(Vec::is_empty)
     }

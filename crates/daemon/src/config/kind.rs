@@ -4,18 +4,19 @@ use super::node::{Node, NodeValue};
 use cluster_core::pasted::bare;
 use serde_json::{Map, Value};
 
-/// Up to this number, a float can hold every whole number exactly.
+/// 2^53: an `f64` can represent every integer up to this value exactly.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
-/// The form of a key's values in file and environment. Whether a text makes sense is checked later.
+/// The type of a key's value in the file or the environment. The content of strings is validated later, by
+/// `KeyType::read`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Bool,
     Integer,
     Float,
-    /// A text that never contains quotes: a name to show to people, or one of a few allowed words.
+    /// A string that never contains quotes, such as a display name or a keyword.
     Label,
-    /// A text in which quotes may belong to the value: a name that peers share, or a path.
+    /// A string that may legitimately contain quotes, such as the cluster name or a path.
     Text,
     Duration,
     Size,
@@ -30,12 +31,12 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// Says whether a value must never be shown.
+    /// Returns whether a value must never be shown.
     pub(crate) fn is_secret(self) -> bool {
         matches!(self, Self::Secret | Self::SecretMap)
     }
 
-    /// Describes a valid value, for a report of a mistake.
+    /// Describes a valid value, for use in error messages.
     pub(crate) fn expected(self) -> &'static str {
         match self {
             Self::Bool => "true or false",
@@ -55,7 +56,7 @@ impl Kind {
         }
     }
 
-    /// Reads a boolean or a number that is written as a text.
+    /// Parses a boolean or a number from a string.
     pub(crate) fn plain(self, text: &str) -> Option<Value> {
         match self {
             Self::Bool => match bare(text) {
@@ -82,7 +83,7 @@ impl Kind {
             (Self::Float, NodeValue::Float(value)) => Some(Value::from(*value)),
             #[expect(clippy::cast_precision_loss, reason = "a probability or ratio: whole numbers are small")]
             (Self::Float, NodeValue::Integer(value)) => Some(Value::from(*value as f64)),
-            // A number or boolean may also stand in quotes.
+            // Accept quoted numbers and booleans too.
             (Self::Bool | Self::Integer | Self::Float, NodeValue::Text(value)) => self.plain(value),
             (Self::Label | Self::Text | Self::Secret, NodeValue::Text(value)) => {
                 Some(Value::from(value.as_str()))
@@ -113,7 +114,7 @@ fn shapes(kind: Kind, items: &[Node]) -> Option<Value> {
     items.iter().map(|item| kind.shape(item)).collect::<Option<Vec<_>>>().map(Value::Array)
 }
 
-/// Reads a list of texts. A single text counts as a list of one, and an empty text as an empty list.
+/// Reads a list of strings. A bare string is treated as a one-element list, and an empty string as an empty list.
 fn one_or_more(node: &Node) -> Option<Value> {
     match &node.value {
         NodeValue::Text(value) if value.is_empty() => Some(Value::Array(Vec::new())),

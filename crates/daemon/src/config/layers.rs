@@ -1,9 +1,9 @@
-//! The values of file and environment. A later value replaces an earlier one.
+//! Configuration values layered from the file and the environment. Values set later override earlier ones.
 
 use super::{key_value::KeyValue, mistake::Origin};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The sections that are present, and the values of keys by their dotted paths, each with its origin.
+/// The merged configuration: which sections are present, and each key's value and origin, indexed by dotted path.
 #[derive(Default)]
 pub(crate) struct Layers {
     sections: BTreeSet<&'static str>,
@@ -11,7 +11,7 @@ pub(crate) struct Layers {
 }
 
 impl Layers {
-    /// Makes layers with sections and no values.
+    /// Creates `Layers` in which `sections` are present but no key is set.
     pub(crate) fn with_sections(sections: impl IntoIterator<Item = &'static str>) -> Self {
         Self { sections: sections.into_iter().collect(), values: BTreeMap::new() }
     }
@@ -24,7 +24,7 @@ impl Layers {
         self.sections.insert(section);
     }
 
-    /// Removes a section. Its values stay, but nobody reads them.
+    /// Marks a section as absent. Its entries remain in `values`, but are no longer read.
     pub(crate) fn remove(&mut self, section: &str) {
         self.sections.remove(section);
     }
@@ -53,7 +53,7 @@ impl Layers {
         self.values.get(path).map_or(Origin::Default, |(_, origin)| origin.clone())
     }
 
-    /// Returns the origins of all values. A key that is not among them has its default.
+    /// Returns where each key was set. Keys missing from the map have their default values.
     pub(crate) fn origins(&self) -> BTreeMap<String, Origin> {
         self.values.iter().map(|(path, (_, origin))| (path.clone(), origin.clone())).collect()
     }

@@ -1,6 +1,6 @@
 //! Finds the line and column of a byte in a text.
 
-/// Where the lines of a text begin.
+/// An index of the byte offsets at which the lines of `text` start.
 pub(super) struct Lines<'a> {
     text: &'a str,
     starts: Vec<usize>,
@@ -12,13 +12,13 @@ impl<'a> Lines<'a> {
         Self { text, starts }
     }
 
-    /// Splits the text at a position that a parser names: line and column, both from 1, the column in bytes.
+    /// Splits the text at a position reported by a parser. `line` and `column` are 1-based, and `column` counts bytes.
     pub(super) fn split(&self, line: usize, column: usize) -> (&'a str, &'a str) {
         let start = line.checked_sub(1).and_then(|line| self.starts.get(line)).copied().unwrap_or(0);
         self.text.split_at_checked(start + column.saturating_sub(1)).unwrap_or((self.text, ""))
     }
 
-    /// Returns line and column of a byte, both from 1; columns count characters.
+    /// Converts a byte offset to a 1-based line and column. The column counts characters.
     pub(super) fn position(&self, byte: usize) -> (usize, usize) {
         let line = self.starts.partition_point(|start| *start <= byte);
         let start = self.starts[line - 1];

@@ -24,12 +24,12 @@ use std::{
 };
 use zeroize::Zeroizing;
 
-/// A configuration, with notes about the text that it was read from.
+/// A loaded configuration, with the warnings and other details collected while parsing it.
 pub(super) struct Loaded {
     pub(super) config: Config,
     /// Unknown keys, which are ignored.
     pub(super) warnings: Vec<Mistake>,
-    /// The origins of the values. A key that is not among them has its default.
+    /// Where each key was set. Keys missing from the map have their default values.
     pub(super) origins: BTreeMap<String, Origin>,
     /// Datastores of Go IPFS Cluster for which the file has a section with settings.
     pub(super) go_stores: Vec<&'static str>,
@@ -53,8 +53,8 @@ impl Config {
     /// logged.
     ///
     /// # Errors
-    /// There is no file or there are two, the file cannot be read, the URL does not answer and there is no copy of an
-    /// earlier answer, or file and environment have mistakes. All mistakes are reported together.
+    /// The folder does not have exactly one configuration file, the file is unreadable, the URL cannot be fetched and
+    /// has no cached copy, or some settings are invalid. All invalid settings are reported together.
     pub fn load(base: &Path, environment: &Environment) -> Result<Self, ConfigError> {
         Self::load_for(base, environment, Role::Peer, Lookup::UrlFirst)
     }
@@ -83,7 +83,8 @@ impl Config {
         Ok(loaded.log_warnings(&place))
     }
 
-    /// Reads the file, or what its `source` serves. Also returns the path or URL that the settings come from.
+    /// Loads the configuration file, following its `source` URL if it has one. Also returns the path or URL that the
+    /// settings came from.
     pub(super) fn load_layers(
         base: &Path,
         environment: &Environment,
@@ -122,7 +123,7 @@ impl Config {
         Ok((loaded, place))
     }
 
-    /// Returns the path of a folder's configuration, and its notation.
+    /// Returns the path of a folder's configuration, and its format.
     ///
     /// Fails if the folder has no configuration, or two.
     pub(crate) fn file(base: &Path) -> Result<(PathBuf, ConfigFormat), ConfigError> {
@@ -143,7 +144,8 @@ impl Config {
     /// the unknown keys, which are ignored.
     ///
     /// # Errors
-    /// Text and environment have mistakes, which are reported together, or the text only names a `source`.
+    /// Some settings in `text` or the environment are invalid (all are reported together), or `text` has a `source` URL
+    /// instead of settings.
     pub fn from_text(
         text: &str,
         path: &Path,
@@ -154,7 +156,7 @@ impl Config {
         Ok((loaded.config, loaded.warnings))
     }
 
-    /// As [`Config::from_text`], but also returns the other notes about the text.
+    /// Like [`Config::from_text`], but returns the whole `Loaded`, including the origin of each value.
     pub(super) fn from_layers(
         text: &str,
         path: &Path,
@@ -244,7 +246,8 @@ fn log_mistakes(warnings: &[Mistake], place: &str) {
     }
 }
 
-/// Returns the mistake of a follower whose cluster uses Raft. A follower is not a member, and Raft serves only members.
+/// Returns the error for trying to follow a Raft cluster. Raft replicates the pinset only to members, and a follower is
+/// not a member.
 fn cannot_be_followed() -> Mistake {
     let (found, expected) =
         ("raft consensus".to_owned(), "[consensus.crdt], the only one that can be followed".to_owned());
@@ -256,7 +259,7 @@ fn cannot_be_followed() -> Mistake {
 }
 
 fn missing_consensus(mut mistakes: Vec<Mistake>) -> Vec<Mistake> {
-    // A misspelt or otherwise wrong `consensus` section is already among the mistakes.
+    // Do not report the `consensus` section as missing if it was already reported as misspelt or invalid.
     if !mistakes.iter().any(|mistake| mistake.key.starts_with("consensus")) {
         let (found, expected) =
             ("no consensus section".to_owned(), "[consensus.crdt] or [consensus.raft]".to_owned());

@@ -5,11 +5,11 @@ use std::fmt;
 /// Where a value came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// A line of the file, from 1.
+    /// A line of the configuration file (1-based).
     Line(usize),
     /// An environment variable.
     Variable(String),
-    /// Nowhere: the key is missing, or the value is the default.
+    /// Neither the file nor the environment set the value.
     Default,
 }
 
@@ -29,7 +29,7 @@ pub struct Mistake {
 pub enum Problem {
     /// There is no such key.
     Unknown {
-        /// The closest known key.
+        /// The known key with the most similar name, if any.
         suggestion: Option<String>,
     },
     /// A wrong value.
@@ -41,7 +41,7 @@ pub enum Problem {
     },
     /// A key or section that this file may not have.
     Refused {
-        /// Why, and what to do instead.
+        /// Why the key is rejected, and what the user should do instead.
         reason: &'static str,
     },
 }

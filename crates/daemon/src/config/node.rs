@@ -1,12 +1,12 @@
-//! A configuration file as read, before anything is known about its keys.
+//! The syntax tree of a configuration file, before its keys are validated.
 //!
-//! The readers of TOML and JSON both produce this, so that each rule about keys exists only once.
+//! The TOML and JSON parsers both produce this tree, so validation is implemented only once.
 
 use std::collections::BTreeMap;
 
-/// A value with the line it stands on.
+/// A parsed value and its line number.
 pub(crate) struct Node {
-    /// Line of the file on which the value stands, from 1.
+    /// The 1-based line number of the value.
     pub(crate) line: usize,
     pub(crate) value: NodeValue,
 }
@@ -19,18 +19,18 @@ pub(crate) enum NodeValue {
     Text(String),
     List(Vec<Node>),
     Table(BTreeMap<String, Entry>),
-    /// A value that no key accepts, such as a date or a number out of range. The text describes the value in reports.
+    /// A value that no key accepts, such as a date or an out-of-range number. Holds a description for error messages.
     Foreign(&'static str),
 }
 
-/// A named value of a table, with the line of its name.
+/// An entry of a table: the value, and the line number of its key.
 pub(crate) struct Entry {
     pub(crate) name_line: usize,
     pub(crate) node: Node,
 }
 
 impl Node {
-    /// Describes the value for a report; `hide` leaves out what may be a secret.
+    /// Describes the value for an error message. If `hide` is set, omits any content that could be a secret.
     pub(crate) fn describe(&self, hide: bool) -> String {
         match &self.value {
             NodeValue::Bool(_) | NodeValue::Integer(_) | NodeValue::Float(_) if hide => {
@@ -48,7 +48,7 @@ impl Node {
     }
 }
 
-/// Quotes a value for a report: on one line, with control characters escaped, and cut to a readable length.
+/// Quotes a value for an error message, escaping control characters and truncating long values.
 pub(crate) fn quote(value: &str) -> String {
     const SHOWN: usize = 80;
     let mut shown: String = value.chars().take(SHOWN).collect();

@@ -20,12 +20,12 @@ pub struct OpenApiError {
 }
 
 impl Config {
-    /// Lists the APIs that are open to the network without authentication, each with one such address.
+    /// Lists the APIs that other machines can use without authentication, with one exposed address per API.
     pub fn open_apis(&self) -> Vec<OpenApiError> {
         let apis = [("api.restapi", &self.restapi), ("api.pinsvcapi", &self.pinsvcapi)];
         let apis = apis.into_iter().filter_map(|(name, api)| Some((name, api.as_ref()?)));
         let apis = apis.filter(|(_, api)| api.basic_auth_credentials.is_none()).map(|(section, api)| {
-            // The API's libp2p host can be open too: whoever reaches it needs no network secret to use the API.
+            // Check the API's libp2p addresses too: connecting to them does not require the cluster secret.
             let lists = [
                 ("http_listen_multiaddress", &api.http_listen_multiaddress),
                 ("libp2p_listen_multiaddress", &api.libp2p_listen_multiaddress),
@@ -50,7 +50,8 @@ impl Config {
             listen: listen.clone(),
             variable: self.given_addresses.variable(&format!("{section}.{key}")).cloned(),
         });
-        // Prefer an address that no variable sets: such an address may be open by mistake (see `is_meant_to_be_open`).
+        // Prefer to report an address from the file over one from the environment, because only the former may be
+        // exposed by accident (see `is_meant_to_be_open`).
         let first = open.next()?;
         Some(if first.variable.is_none() {
             first
@@ -59,10 +60,9 @@ impl Config {
         })
     }
 
-    /// Says whether the API counts as open on purpose. This is so if a variable sets the address: images and compose
-    /// files of Go IPFS Cluster open the API to other containers that way, and must go on working. It is also so with a
-    /// `service.json`, because such files come from Go IPFS Cluster, which starts with an open API. If a `service.toml`
-    /// opens the API, that may be an oversight.
+    /// Returns whether exposing this API without a password is assumed to be intentional. To keep Go IPFS Cluster's
+    /// setups working, it is if the address comes from an environment variable (as in Go's Docker images and compose
+    /// files) or from a `service.json`. An address from a `service.toml` may be an oversight.
     pub fn is_meant_to_be_open(&self, open: &OpenApiError) -> bool {
         open.variable.is_some() || self.format == ConfigFormat::Json
     }

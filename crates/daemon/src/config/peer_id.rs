@@ -1,11 +1,11 @@
-//! Peer IDs as people paste them.
+//! Lenient parsing of copy-pasted peer IDs.
 
 use cluster_core::{Cid, PeerId, pasted::bare};
 
 /// Multicodec of a libp2p key in a CID.
 const LIBP2P_KEY: u64 = 0x72;
 
-/// Reads a peer ID, in base58 or as a CID. Quotes and commas that were pasted along are ignored.
+/// Parses a peer ID in base58 or CID form, ignoring surrounding quotes and commas.
 pub(crate) fn peer_id(text: &str) -> Option<PeerId> {
     let text = bare(text);
     let of_cid = |cid: Cid| (cid.codec() == LIBP2P_KEY).then(|| PeerId::from_multihash(*cid.hash()).ok());

@@ -9,13 +9,13 @@ use std::{
 };
 
 impl Config {
-    /// Gives each TCP and UDP listener of the swarm, the REST API, the proxy and the pinning service a port of its own
-    /// that is free now. Addresses that environment variables set stay as they are.
+    /// Assigns a distinct, currently free port to each TCP and UDP listener of the swarm, the REST API, the proxy and
+    /// the pinning service. Addresses set by environment variables are left unchanged.
     ///
     /// # Errors
     /// The system has no free port for an address.
     pub fn randomize_ports(&mut self, environment: &Environment) -> io::Result<()> {
-        // The ports stay open until all are chosen, so that none is chosen twice.
+        // Keep the sockets bound until all ports are chosen, so that the OS cannot hand out the same port twice.
         let mut taken = Taken::default();
 
         let proxy = self.ipfsproxy.as_mut().map(|proxy| &mut proxy.listen_multiaddress);

@@ -21,13 +21,13 @@ const HIDDEN: &str = "XXX_hidden_XXX";
 /// The effective configuration of a base folder, without its secrets.
 #[derive(Debug, Clone)]
 pub struct Report {
-    /// The file or the URL that it was read from.
+    /// The path or URL that the configuration was read from.
     pub place: String,
     /// The settings as a `service.toml`, each with its origin.
     pub text: String,
     /// Unknown keys of the file.
     pub warnings: Vec<Mistake>,
-    /// A line for each setting without effect.
+    /// One message for each setting that was changed from its default but has no effect.
     pub without_effect: Vec<String>,
     /// APIs that anyone on the network could use.
     pub open_apis: Vec<OpenApiError>,
@@ -56,7 +56,7 @@ fn write(loaded: &Loaded) -> String {
         let path = section.path;
         let separator = if text.is_empty() { "" } else { "\n" };
         let Some(section) = there.iter().find(|section| section.path == path) else {
-            // A peer has only one engine and one consensus, so the sections of the others are not missing.
+            // Do not list unused engine and consensus sections as absent: a peer only ever has one of each.
             if !path.starts_with("datastore.") && !path.starts_with("consensus.") {
                 let _ = writeln!(text, "{separator}# [{path}] is not there: this part does not run");
             }
@@ -80,7 +80,7 @@ fn write(loaded: &Loaded) -> String {
     text
 }
 
-/// Replaces every secret by a mark.
+/// Replaces every secret in `value` with `HIDDEN`.
 fn hide(value: &Value, kind: Kind) -> Value {
     match (kind, value) {
         (Kind::SecretMap, Value::Object(users)) => {

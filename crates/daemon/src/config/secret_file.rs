@@ -13,7 +13,7 @@ pub(crate) enum SecretFileError {
     /// The file cannot be read.
     #[error("cannot read the file: {0}")]
     Read(#[from] std::io::Error),
-    /// Other users can read it.
+    /// The file's permissions give other users access.
     #[error("other users have access to the file, as its mode is {mode:04o}: run chmod 0600 on it")]
     Open {
         /// Permission bits.
@@ -30,8 +30,8 @@ pub(crate) enum SecretFileError {
     Large,
 }
 
-/// Reads the whole file, without the line break at its end. An empty file is an error: an empty secret counts as none,
-/// which would open the network or the API to everyone.
+/// Reads the secret, stripping the trailing newline. Rejects an empty file, because an empty secret is treated as unset
+/// and would open the network or the API to everyone.
 pub(crate) fn read(path: &Path) -> Result<Zeroizing<String>, SecretFileError> {
     let file = File::open(path)?;
     let mode = file.metadata()?.permissions().mode() & 0o777;

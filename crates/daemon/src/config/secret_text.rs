@@ -3,13 +3,13 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use zeroize::Zeroizing;
 
-/// The text of a secret: wiped when dropped, and hidden in `Debug`. It is serialised in clear, for the configuration
-/// files.
+/// A secret string that is zeroed on drop and redacted in `Debug` output. Serialisation does not redact it, so that it
+/// can be written to configuration files.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SecretText(Zeroizing<String>);
 
 impl SecretText {
-    /// Takes a text.
+    /// Wraps a copy of `text`.
     pub fn new(text: &str) -> Self {
         Self(Zeroizing::new(text.to_owned()))
     }

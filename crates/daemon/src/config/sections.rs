@@ -17,10 +17,10 @@ use super::{
 };
 use std::{mem, path::PathBuf};
 
-/// All settings of a peer, checked. An optional section is `None` if its part does not run.
+/// The validated configuration of a peer. An optional section is `None` if its component is disabled.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Config {
-    /// The peer itself.
+    /// General settings, such as the peer's name and the cluster secret.
     pub cluster: ClusterConfig,
     /// How the peers agree on the pinset.
     pub consensus: ConsensusConfig,
@@ -40,19 +40,19 @@ pub struct Config {
     pub allocator: AllocatorConfig,
     /// The informers.
     pub informers: InformersConfig,
-    /// Numbers for Prometheus.
+    /// Prometheus metrics.
     pub metrics: MetricsConfig,
     /// Traces of requests.
     pub tracing: TracingConfig,
     /// The store.
     pub datastore: DatastoreConfig,
-    /// Notation of the file that the settings were read from.
+    /// Format of the file that the settings were read from.
     pub format: ConfigFormat,
     /// Folders that are configured for Go IPFS Cluster's datastores, relative to the base folder.
     pub go_stores: Vec<PathBuf>,
     /// Which listen addresses were set by environment variables.
     pub given_addresses: GivenAddresses,
-    /// Where the settings came from, if the file only names a URL that serves them (`source`).
+    /// Set if the settings came from the file's `source` URL rather than from the file itself.
     pub sourced: Option<Sourced>,
 }
 
@@ -91,7 +91,7 @@ impl HasKeys for Config {
 impl Config {
     /// Lists the sections that are present, with the values of their keys.
     pub(super) fn sections(&self) -> Vec<Section> {
-        // A walk needs mutable settings, because walks can also set them. So give it a copy.
+        // Clone because `Walk` takes the settings by `&mut`, even when it only lists them.
         Walk::write(&mut self.clone())
     }
 }

@@ -1,5 +1,5 @@
-//! A configuration that is kept elsewhere: the file has only the key `source`, a URL that is fetched at every start
-//! (reference/configuration.md#the-file).
+//! Remote configurations: the local file has only the key `source`, a URL from which the settings are fetched at every
+//! start (reference/configuration.md#the-file).
 
 mod copy;
 mod fetch;
@@ -27,7 +27,7 @@ const KEY: &str = "source";
 /// Why a configuration cannot be loaded from its source. The messages contain no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
-    /// The URL does not answer, and there is no copy of an earlier answer.
+    /// The URL cannot be fetched, and there is no cached copy to fall back on.
     #[error(
         "could not fetch configuration from source: {url}: {why}; no copy was saved at {} yet: make the URL \
          reachable, or set another one with init",
@@ -36,12 +36,12 @@ pub enum SourceError {
     Fetch {
         /// The URL.
         url: Box<SourceUrl>,
-        /// Why there is no answer.
+        /// Why the fetch failed.
         why: FetchError,
-        /// Path at which the copy would be.
+        /// Where the cached copy was looked for.
         copy: PathBuf,
     },
-    /// Settings were expected at the URL or in the file, but it only names another source.
+    /// A configuration that must contain the actual settings has only a `source` URL.
     #[error(
         "{place} only names the URL of another configuration (source), but must contain the settings themselves"
     )]
@@ -51,25 +51,26 @@ pub enum SourceError {
     },
 }
 
-/// Where a configuration that is kept elsewhere came from.
+/// The origin of a remote configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sourced {
     /// The URL.
     pub url: SourceUrl,
-    /// Why the URL could not be fetched, if the copy was used for that reason.
+    /// The fetch error, if the cached copy was used as a fallback.
     pub unavailable: Option<String>,
 }
 
-/// Where to look for the configuration first.
+/// Whether to prefer the URL of a remote configuration or its locally cached copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lookup {
-    /// At the URL, and in the copy if it does not answer.
+    /// Fetch the URL, and fall back to the cached copy if that fails.
     UrlFirst,
-    /// In the copy, and at the URL if there is none.
+    /// Use the cached copy, and fetch the URL only if there is no copy.
     CopyFirst,
 }
 
-/// Finds the source of a file, if it names one. Other keys beside it have no effect and are returned as mistakes.
+/// Returns the file's `source` URL, if it has one, along with a `Mistake` for every other top-level key, since those
+/// have no effect.
 pub(super) fn find(root: &Node) -> Option<Result<(SourceUrl, Vec<Mistake>), Mistake>> {
     let NodeValue::Table(entries) = &root.value else { return None };
     let entry = entries.get(KEY)?;
@@ -99,7 +100,7 @@ pub(super) fn find(root: &Node) -> Option<Result<(SourceUrl, Vec<Mistake>), Mist
     Some(Ok((url, others.collect())))
 }
 
-/// Reads what a source serves, or the copy of it in `base`.
+/// Fetches the configuration from `url`, or reads the copy cached in `base`.
 pub(super) fn read(
     url: SourceUrl,
     base: &Path,
@@ -126,8 +127,8 @@ pub(super) fn read(
     Ok((text, Sourced { url, unavailable: Some(why.to_string()) }))
 }
 
-/// Keeps a copy of what a source served, once it is known to be valid. If the copy cannot be written, the peer starts
-/// nevertheless.
+/// Caches a fetched configuration; call this after validating it. A failure to write the copy does not prevent the peer
+/// from starting.
 pub(super) fn keep(text: &Zeroizing<String>, sourced: &Sourced, base: &Path) {
     if sourced.unavailable.is_some() {
         return;
@@ -142,7 +143,7 @@ pub(super) fn keep(text: &Zeroizing<String>, sourced: &Sourced, base: &Path) {
     }
 }
 
-/// Makes the text of a file that has only a source.
+/// Returns the content of a configuration file whose only key is `source`.
 pub(crate) fn to_text(url: &SourceUrl, format: ConfigFormat) -> Zeroizing<String> {
     match format {
         ConfigFormat::Toml => Zeroizing::new(format!(

@@ -1,4 +1,4 @@
-//! Finds the known key that a mistyped one was probably meant to be.
+//! "Did you mean" suggestions for mistyped keys.
 
 use super::table;
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('.').unwrap_or(("", path))
 }
 
-/// Counts the letters to insert, remove, replace or swap with their neighbour to get from one word to the other.
+/// Returns the edit distance between two words, counting a swap of adjacent characters as one edit.
 fn distance(from: &str, to: &str) -> usize {
     let (from, to): (Vec<char>, Vec<char>) = (from.chars().collect(), to.chars().collect());
     let mut rows = vec![(0..=to.len()).collect::<Vec<_>>()];

@@ -1,4 +1,4 @@
-//! All known keys (reference/configuration.md), as the settings declare them.
+//! The table of all known keys (reference/configuration.md), built from the `keys!` declarations.
 
 use super::{
     sections::Config,
@@ -22,12 +22,12 @@ pub(crate) fn find(path: &str) -> Option<&'static FoundKey> {
     keys().find(|key| key.path == path)
 }
 
-/// Says whether known keys are somewhere below a path.
+/// Returns whether `path` names a table that contains known keys, directly or in nested tables.
 pub(crate) fn is_table(path: &str) -> bool {
     keys().any(|key| key.path.strip_prefix(path).is_some_and(|rest| rest.starts_with('.')))
 }
 
-/// Says whether the value of a key is its default.
+/// Returns whether the value of a key is its default.
 pub(crate) fn has_default(key: &FoundKey) -> bool {
     find(&key.path).is_some_and(|default| default.value == key.value)
 }

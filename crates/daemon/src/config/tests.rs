@@ -37,7 +37,7 @@ fn mistakes(text: &str) -> Vec<String> {
     }
 }
 
-/// Returns the effective value of a key, or those of a section.
+/// Returns the effective value of the key at `path`, or all values if `path` names a section.
 fn effective(config: &Config, path: &str) -> Value {
     let sections = config.sections();
     if let Some(section) = sections.iter().find(|section| section.path == path) {
@@ -81,14 +81,14 @@ fn one_engine_has_the_store() {
     );
     assert_eq!(effective(&config, "datastore.sled"), json!({"folder": "store", "memory_budget": "64MiB"}));
     assert_eq!(parse(&config.to_toml()).unwrap(), config);
-    // A variable for the other engine has no effect.
+    // Only the variable for the configured engine takes effect.
     let environment = Environment::of([("CLUSTER_FJALL_FOLDER", "f"), ("CLUSTER_SLED_FOLDER", "s")]);
     let folder = |text: &str| parse_with(text, &environment).unwrap().datastore.folder;
     assert_eq!(folder(MINIMAL), Path::new("f"));
     assert_eq!(folder(&format!("{MINIMAL}[datastore.sled]\n")), Path::new("s"));
 }
 
-/// Returns a value for a key's variable that differs from the default, and what the configuration then holds.
+/// Returns a non-default value for a key's environment variable, and the value expected in the resulting configuration.
 fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Value) {
     let text = |text: &str| (text.to_owned(), json!(text));
     let list = |text: &str| (text.to_owned(), json!([text]));
@@ -107,7 +107,7 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "memory_budget" => text("64MiB"),
         "peer_addresses" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
         "jaeger_agent_endpoint" => text("/ip4/10.0.0.1/udp/1"),
-        // The two factors are checked together, so `companions` sets the other factor.
+        // The minimum and maximum are validated together, so `companions` sets whichever is not under test.
         "replication_factor_min" | "replication_factor_max" => ("2".to_owned(), json!(2)),
         "high_water" => ("500".to_owned(), json!(500)),
         "low_water" | "history_gossip" | "history_length" => ("5".to_owned(), json!(5)),
@@ -195,7 +195,7 @@ fn each_key_has_a_variable_of_its_own_and_tables_come_last() {
     let variables: BTreeSet<&String> = table::keys().map(|key| &key.variable).collect();
     assert_eq!(variables.len(), table::keys().count(), "two keys share a variable");
     for section in table::SECTIONS.iter() {
-        // In TOML, keys after the name of a table belong to that table.
+        // Plain keys must precede nested tables: in TOML, a key written after a table header belongs to that table.
         let mut rest = section.keys.iter().skip_while(|key| !key.name.contains('.'));
         assert!(rest.all(|key| key.name.contains('.')), "{}", section.path);
     }

@@ -1,4 +1,4 @@
-//! Reads TOML into nodes.
+//! Parses TOML into a `Node` tree.
 
 use super::{
     lines::Lines,
@@ -10,7 +10,7 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
-/// Reads a text. Each syntax error has its line and column, but not the text there, which may be a secret.
+/// Parses TOML. Syntax errors give a line and column but never quote the input, which may contain secrets.
 pub(crate) fn read(text: &str) -> Result<Node, Vec<SyntaxMistake>> {
     let lines = Lines::of(text);
     let (table, errors) = DeTable::parse_recoverable(text);

@@ -46,10 +46,10 @@ impl Config {
     }
 }
 
-/// Prints a value in one line.
+/// Formats a value as a single line of TOML.
 pub(super) fn show(value: &Value, kind: Kind) -> String {
     match (value, kind) {
-        // A single address is written as a text, several as a list (reference/configuration.md#the-file).
+        // A single address is written as a string, several as an array (reference/configuration.md#the-file).
         (Value::Array(items), Kind::Multiaddrs) if items.len() == 1 => show(&items[0], Kind::Multiaddr),
         (Value::Array(items), _) => {
             let items: Vec<String> = items.iter().map(|item| show(item, Kind::Text)).collect();

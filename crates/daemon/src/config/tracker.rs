@@ -42,7 +42,7 @@ keys! {
 }
 
 impl AllocatorConfig {
-    /// Returns the settings that apply without this section: only free space decides
+    /// Returns the settings used if the file has no `allocator.balanced` section: allocate by free space only
     /// (reference/cluster-service.md#daemon).
     pub(super) fn without_section() -> Self {
         Self { allocate_by: vec!["freespace".to_owned()] }

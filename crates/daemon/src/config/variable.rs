@@ -1,7 +1,7 @@
-//! Reads the text of an environment variable (reference/configuration.md#variables). The text may have been pasted from
-//! a file, with quotes, a comma or a line break, or as the JSON that a `service.json` would hold.
+//! Parses the values of environment variables (reference/configuration.md#variables). Tolerates values pasted from a
+//! file: they may have stray quotes, commas or newlines, or be JSON as in a `service.json`.
 //!
-//! Quotes are an error where they could belong to the value.
+//! A quoted value is rejected if it is unclear whether the quotes are part of the value.
 
 use super::{json_text, kind::Kind};
 use cluster_core::pasted::{bare, unquoted};
@@ -19,8 +19,8 @@ pub(super) fn read(kind: Kind, text: &str) -> Option<Value> {
             Some("") => Some(Value::from("")),
             Some(_) => None,
         },
-        // A secret is passed on unchanged. If pasted quotes and spaces were removed here, the text could become empty,
-        // which would count as no secret. The parsers of secrets remove them where needed.
+        // Pass secrets through unchanged: stripping quotes and spaces could leave an empty string, which means "no
+        // secret". Each secret's own parser does any stripping that it needs.
         Kind::Secret => Some(Value::from(text)),
         Kind::Multiaddrs | Kind::Texts | Kind::Map | Kind::SecretMap | Kind::ListMap => {
             let text = bare(text);
@@ -41,7 +41,7 @@ pub(super) fn read(kind: Kind, text: &str) -> Option<Value> {
     }
 }
 
-/// Describes a valid text, for a report of a mistake.
+/// Describes a valid value for a variable of this kind, for use in error messages.
 pub(super) fn expected(kind: Kind) -> &'static str {
     match kind {
         Kind::Text => "a text without quotes around it, since they would become part of it",
@@ -57,7 +57,8 @@ pub(super) fn expected(kind: Kind) -> &'static str {
     }
 }
 
-/// Splits `name:value`. `None` if there is no colon, or if name or value is in quotes: the quotes could belong to it.
+/// Splits `name:value`. Returns `None` if there is no colon, or if either side is quoted, since it is unclear whether
+/// the quotes are meant literally.
 pub(super) fn pair(text: &str) -> Option<(&str, &str)> {
     text.split_once(':').filter(|(name, value)| unquoted(name).is_none() && unquoted(value).is_none())
 }

@@ -1,4 +1,5 @@
-//! A walk through all keys. The same walk lists, reads and writes them, so that each key is declared only once.
+//! A visitor over all configuration keys. It is used for listing, reading and writing, so each key is declared only
+//! once.
 
 use super::{
     key::{Key, Marks},
@@ -12,30 +13,29 @@ use super::{
 };
 use std::path::Path;
 
-/// Settings that consist of keys: a section, a table in it, or several keys that make one setting.
+/// A settings type whose keys a `Walk` can visit: a section, a nested table, or one setting made up of several keys.
 pub(crate) trait HasKeys {
-    /// Passes each key to the walk, in the order in which files list them. Without a value for a key, its setting stays
-    /// as it is.
+    /// Passes each key to `walk`, in file order. When reading, a field is left unchanged if its key is not set.
     fn keys(&mut self, walk: &mut Walk<'_>);
 }
 
-/// A walk through all keys, for one purpose.
+/// A visitor that lists, reads or writes configuration keys, depending on its `purpose`.
 pub(crate) struct Walk<'a> {
     purpose: Purpose<'a>,
-    /// Prefix of the key names at this point of the walk.
+    /// The prefix of the group being visited, which is prepended to key names.
     prefix: String,
     sections: Vec<Section>,
     mistakes: Vec<Mistake>,
 }
 
-/// What a walk is for.
+/// The operation that a `Walk` performs on the keys it visits.
 #[derive(Clone, Copy)]
 enum Purpose<'a> {
-    /// To list all known keys with their defaults.
+    /// List all known keys with their defaults.
     List,
-    /// To set settings from layers. Paths of secret files are relative to the given folder.
+    /// Fill in the settings from the values in `Layers`. Paths of secret files are relative to the `Path`.
     Read(&'a Layers, &'a Path),
-    /// To list the keys of given settings with their values.
+    /// Collect the keys with their current values, for writing them out.
     Write,
 }
 
@@ -43,28 +43,27 @@ enum Purpose<'a> {
 pub(crate) struct Section {
     /// Dotted path of the table (`api.restapi`).
     pub(crate) path: &'static str,
-    /// Whether the component that the section configures runs only if the section is present
-    /// (reference/cluster-service.md#daemon).
+    /// Whether omitting the section disables its component (reference/cluster-service.md#daemon).
     pub(crate) optional: bool,
-    /// What that component is for: the comment above the section.
+    /// The description written as a comment above the section.
     pub(crate) about: &'static str,
-    /// Its keys, in the order in which files list them. Those of its tables come last.
+    /// The section's keys in file order, with the keys of nested tables last.
     pub(crate) keys: Vec<FoundKey>,
 }
 
 /// A key that a walk has visited.
 pub(crate) struct FoundKey {
-    /// Name inside the section. A dot separates a table from its key.
+    /// The name relative to the section; `table.key` for a key in a nested table.
     pub(crate) name: String,
     /// Dotted path from the root.
     pub(crate) path: String,
     /// Its environment variable (reference/configuration.md#variables).
     pub(crate) variable: String,
-    /// Which values it accepts.
+    /// The type of the key's value.
     pub(crate) kind: Kind,
-    /// What it is for: the comment above it. Empty if the comment of the previous key covers it.
+    /// The description written as a comment above the key. Empty if the key shares the previous key's comment.
     pub(crate) about: String,
-    /// How it is written to a file.
+    /// Flags such as `hidden`, which control when the key is written to a file.
     pub(crate) marks: Marks,
     /// Its value; null if it has none.
     pub(crate) value: KeyValue,
@@ -81,8 +80,8 @@ impl<'a> Walk<'a> {
         Self::go(Purpose::Write, settings).sections
     }
 
-    /// Sets settings from layers, and returns the mistakes. A setting with a mistake keeps its default, and the other
-    /// keys are still checked. Paths of secret files are relative to `base`.
+    /// Fills in `settings` from `layers`, and returns all errors. A key with an invalid value keeps its default, and
+    /// the remaining keys are still checked. Paths of secret files are relative to `base`.
     pub(crate) fn read(settings: &mut impl HasKeys, layers: &'a Layers, base: &'a Path) -> Vec<Mistake> {
         Self::go(Purpose::Read(layers, base), settings).mistakes
     }
@@ -93,12 +92,12 @@ impl<'a> Walk<'a> {
         walk
     }
 
-    /// Visits a section that a peer always has, even if its file lacks it.
+    /// Visits a section whose component always runs, even if the file omits the section.
     pub(crate) fn section(&mut self, path: &'static str, about: &'static str, settings: &mut impl HasKeys) {
         self.enter(path, about, false, settings);
     }
 
-    /// Visits a section that a file may lack. The component that the section configures then does not run.
+    /// Visits a section that the file may omit in order to disable the section's component.
     pub(crate) fn optional_section<T: HasKeys>(
         &mut self,
         path: &'static str,
@@ -141,7 +140,7 @@ impl<'a> Walk<'a> {
             return self.list_key(name, about, value, key);
         }
         let Some((given, name)) = self.given(name, key.kind) else { return };
-        // An empty text means that there is no value.
+        // Treat an empty string as unset.
         if given.is_null() || given.as_str() == Some("") || key.zero_is_default && *given == 0 {
             return;
         }
@@ -153,8 +152,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Returns the value of a key, and the name of the key that sets it: for a secret this can be the key with `_file`
-    /// added to its name.
+    /// Returns the configured value of `name`, and the key that supplied it: `name` itself, or `<name>_file` for a
+    /// secret read from a file.
     fn given(&mut self, name: &str, kind: Kind) -> Option<(KeyValue, String)> {
         let Purpose::Read(layers, base) = self.purpose else { return None };
         let file_key = format!("{name}_file");
@@ -172,7 +171,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Says whether a layer has a non-empty value for a key.
+    /// Returns whether the file or the environment sets the key to a non-empty value.
     pub(crate) fn gives(&self, name: &str) -> bool {
         let Purpose::Read(layers, _) = self.purpose else { return false };
         layers.value(&self.path(name)).is_some_and(|value| !value.is_empty())
@@ -199,7 +198,7 @@ impl<'a> Walk<'a> {
         let name = format!("{}{name}", self.prefix);
         let mut value = value.write();
         if value.is_null() && key.kind == Kind::Text && !key.marks.hidden {
-            // This key is always written: without a value, as an empty text.
+            // String keys that are not hidden are always written, so write an unset one as `""`.
             value = "".into();
         }
         let secret = name.strip_suffix("_file");
@@ -209,7 +208,7 @@ impl<'a> Walk<'a> {
             None => variable(section.path, &name),
         };
         if let Some(secret) = secret.filter(|_| !value.is_empty()) {
-            // The secret is in its own file, so it is not written here again.
+            // The secret comes from a `_file` key, so do not also write it into the configuration file.
             secret.value = KeyValue::default();
         }
         let about = about.lines().map(str::trim_start).collect::<Vec<_>>().join("\n");

@@ -1,4 +1,4 @@
-//! Makes the parts of a peer and connects them with each other. Only this file knows all parts.
+//! Creates the components of a peer and wires them together. This is the only module that knows about all of them.
 
 use super::{
     DaemonError,
@@ -26,8 +26,8 @@ use prometheus::process_collector::ProcessCollector;
 use std::sync::Arc;
 use tokio::sync::{Notify, mpsc};
 
-/// How many Go peers that have just connected may wait for anti-entropy, which sends them the pins that they missed. It
-/// ignores further ones.
+/// Capacity of the queue of newly connected Go peers waiting to be sent the pins they missed (anti-entropy). Peers that
+/// connect while the queue is full are skipped.
 const FOREIGN_PEERS: usize = 64;
 
 /// The parts of a peer, connected with each other.
@@ -39,7 +39,7 @@ pub(super) struct Assembly {
     pub(super) in_flight: InFlight,
     pub(super) board: MetricsBoard,
     pub(super) informers: Informers,
-    /// Notified when this peer has joined others.
+    /// Notified when this peer has joined a cluster through `--bootstrap`.
     pub(super) joined: Arc<Notify>,
     pub(super) drops: Drops,
     pub(super) trust: Arc<TrustSet>,
@@ -58,11 +58,11 @@ pub(super) struct Servers {
     pub(super) proxy: Option<ProxyServer>,
 }
 
-/// What the workers are started with.
+/// The handles and channels needed to start the peer's workers.
 pub(super) struct WorkerParts {
     pub(super) writer: WorkerThread,
     pub(super) tracker_feed: Feed<Vec<TrackerSignal>>,
-    /// Peers of other implementations that have just connected.
+    /// Receives the ID of each newly connected peer that runs another implementation, such as Go IPFS Cluster.
     pub(super) arrivals: mpsc::Receiver<PeerId>,
 }
 
@@ -185,7 +185,7 @@ impl Assembly {
             let server = ProxyServer::bind(settings, Arc::new(self.peer.clone())).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }
-        // The REST API comes last: scripts wait until it can be reached, and then use the others too.
+        // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
             let server = RestServer::bind(settings, Arc::new(self.peer.clone())).await?;

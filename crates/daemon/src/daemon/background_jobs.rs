@@ -1,5 +1,4 @@
-//! Everything that a peer does by itself, beside answering calls: the one list of its background jobs
-//! (reference/observability.md#background-jobs).
+//! Starts all of a peer's background jobs (reference/observability.md#background-jobs).
 
 use super::{
     DaemonError,
@@ -18,11 +17,11 @@ use cluster_runtime::{OnEnd, Rounds, Tasks, WorkerThread};
 use sd_notify::NotifyState;
 use std::{sync::Arc, time::Duration};
 
-/// How often the store may remove the remains of deleted rows, which slow reads down.
+/// How often the store is given a chance to compact away tombstones, which slow down reads.
 const TIDY_EVERY: Duration = Duration::from_secs(30);
 
 impl Assembly {
-    /// Starts the threads that work on what the pinset's writer has committed.
+    /// Starts the workers that react to committed pinset changes.
     pub(super) fn start_workers(
         &mut self,
         prepared: &Prepared,
@@ -63,7 +62,7 @@ impl Assembly {
         Ok(started.collect())
     }
 
-    /// Starts the jobs of every peer, and then those that a follower does not need.
+    /// Starts the background jobs. A follower runs only some of them.
     pub(super) fn start_jobs(&self, prepared: &Prepared, jobs: &Tasks) {
         let (config, at_once) = (&prepared.config, Duration::ZERO);
         jobs.spawn("swarm", OnEnd::Stop, self.swarm.ended(jobs.stopping()));
@@ -115,7 +114,7 @@ impl Assembly {
         jobs.run_until_stop("forgetting", OnEnd::Nothing, self.peer.clone().reallocate_from_forgotten());
     }
 
-    /// Begins or resumes the membership in a Raft cluster, and watches it.
+    /// Creates a Raft cluster or resumes this peer's membership in one, then monitors the membership.
     pub(super) async fn start_raft(
         &self,
         prepared: &Prepared,
@@ -156,7 +155,7 @@ impl Assembly {
         InformersWorker::new(settings::informers(&prepared.config), parts, self.informers.clone())
     }
 
-    /// Returns what to do when the IPFS daemon answers for the first time.
+    /// Returns the callback to run when the IPFS daemon first responds.
     fn on_ipfs(&self) -> impl FnOnce(&IpfsId) + Send + 'static {
         let (swarm, informers) = (self.swarm.clone(), self.informers.clone());
         move |id| {
@@ -168,7 +167,7 @@ impl Assembly {
     }
 }
 
-/// Lets the store remove the remains of deleted rows while nobody writes.
+/// The job that lets the store compact away tombstones while there are no writes.
 struct Tidying(Arc<dyn Datastore>);
 
 impl Rounds for Tidying {

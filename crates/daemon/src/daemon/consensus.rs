@@ -1,4 +1,4 @@
-//! Starts the configured consensus, Merkle-CRDT or Raft, and offers either to the other parts through the same traits.
+//! Starts the configured consensus, Merkle-CRDT or Raft, and exposes it through traits common to both.
 
 use super::{DaemonError, effects::CommitEffects, settings};
 use crate::{config::ConsensusConfig, prepared::Prepared, state::writer};
@@ -33,7 +33,7 @@ enum Opened {
     Raft { pinset: Pinset<RaftInput>, settings: Box<RaftConfig> },
 }
 
-/// What the worker of the Merkle-CRDT is started with.
+/// The parts needed to start the Merkle-CRDT worker.
 struct CrdtWork {
     engine: CrdtEngine,
     feed: Feed<Vec<CrdtOutput>>,
@@ -50,7 +50,7 @@ pub(super) struct RunningConsensus {
     pub(super) members: Option<Arc<dyn Members>>,
     /// Whether the pinset of this peer can be read yet.
     pub(super) ready: watch::Receiver<bool>,
-    /// This peer as a member, if the consensus is Raft.
+    /// This peer's Raft node; `None` with the Merkle-CRDT.
     pub(super) raft: Option<Arc<RaftNode>>,
     work: Option<(Pinset<CrdtInput>, Box<CrdtWork>)>,
 }
@@ -88,7 +88,7 @@ impl OpenedConsensus {
         }
     }
 
-    /// Returns the inbox for heads, if the consensus is a Merkle-CRDT.
+    /// Returns the inbox for Merkle-CRDT heads announced by other peers; `None` with Raft.
     pub(super) fn inbox(&self) -> Option<CrdtInbox> {
         match &self.kind {
             Opened::Crdt { inbox, .. } => Some(inbox.clone()),
@@ -165,7 +165,7 @@ impl RunningConsensus {
     }
 }
 
-/// The exchange of heads for Raft, which has no heads.
+/// A no-op stand-in for exchanging Merkle-CRDT heads, used when the consensus is Raft.
 struct NoHeads;
 
 impl HeadsExchange for NoHeads {

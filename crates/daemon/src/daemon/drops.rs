@@ -1,5 +1,5 @@
-//! Logs how many messages and requests of other peers were dropped. Each kind has a limit, and an operator must see
-//! when one is reached.
+//! Logs how many messages and requests from other peers were dropped, so that operators can see when a limit is being
+//! hit.
 
 use cluster_consensus::CrdtInbox;
 use cluster_peer::MetricsBoard;
@@ -7,10 +7,10 @@ use cluster_runtime::Rounds;
 use cluster_swarm::Swarm;
 use std::time::Duration;
 
-/// Time between two rounds.
+/// How often the drop counters are checked.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(60);
 
-/// The parts that count what they drop.
+/// The components that keep counters of dropped messages and requests.
 #[derive(Clone)]
 pub(super) struct Drops {
     pub(super) swarm: Swarm,
@@ -38,12 +38,12 @@ impl Rounds for Watch {
 type Counts = Vec<(&'static str, u64)>;
 
 impl Drops {
-    /// Returns the job that logs what was dropped between two rounds, if anything was.
+    /// Returns a periodic job that logs any drops since its previous run.
     pub(super) fn rounds(self) -> impl Rounds {
         Watch { before: self.counts(), drops: self }
     }
 
-    /// Logs what was dropped since the start, if anything was.
+    /// Logs the total drops since startup, if there were any.
     pub(super) fn log_all(&self) {
         if let Some(what) = describe(&self.counts(), &[]) {
             tracing::info!(target: "cluster", "dropped messages from other peers since the start: {what}");
@@ -56,7 +56,7 @@ impl Drops {
     }
 }
 
-/// Lists the counts that have grown. `before` has the same order, or is empty.
+/// Describes the counters that have increased since `before`, which must be empty or in the same order as `counts`.
 fn describe(counts: &[(&'static str, u64)], before: &[(&'static str, u64)]) -> Option<String> {
     let before = before.iter().map(|(_, count)| *count).chain(std::iter::repeat(0));
     let grown = counts.iter().zip(before).filter_map(|((name, count), before)| {

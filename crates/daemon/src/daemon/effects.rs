@@ -3,7 +3,7 @@
 use cluster_core::pinset::TrackerSignal;
 use cluster_runtime::{Effects, FeedSender};
 
-/// Passes on the work that follows from a commit.
+/// Notifies the tracker and the consensus worker of each committed pinset change.
 #[derive(Debug)]
 pub(super) struct CommitEffects<O> {
     pub(super) tracker: FeedSender<Vec<TrackerSignal>>,

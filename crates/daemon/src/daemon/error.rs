@@ -11,7 +11,7 @@ use std::{path::PathBuf, time::Duration};
 /// Failure of a peer.
 #[derive(Debug, thiserror::Error)]
 pub enum DaemonError {
-    /// The system refuses threads or signal handlers.
+    /// Spawning a thread or installing a signal handler failed.
     #[error("cannot start threads or install signal handlers: {0}")]
     Runtime(std::io::Error),
     /// The stored state cannot be used.
@@ -29,7 +29,7 @@ pub enum DaemonError {
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),
-    /// The list of forgotten peers cannot be read.
+    /// The list of peers banned with `peers rm --forget` cannot be read.
     #[error("reading {}: {cause}", path.display())]
     Forgotten {
         /// Path of the list.
@@ -37,19 +37,19 @@ pub enum DaemonError {
         /// Why the list cannot be read.
         cause: std::io::Error,
     },
-    /// A port of the REST API cannot be taken.
+    /// The REST API cannot bind its port.
     #[error("starting the REST API: {0}")]
     Bind(#[from] BindError),
-    /// A port of the Pinning Service API cannot be taken.
+    /// The Pinning Service API cannot bind its port.
     #[error("starting the Pinning Service API: {0}")]
     BindPinning(BindError),
     /// The IPFS proxy cannot be served.
     #[error("starting the IPFS proxy: {0}")]
     BindProxy(#[from] StartProxyError),
-    /// Two numbers for Prometheus have the same name: a bug.
+    /// Two Prometheus metrics were registered under the same name, which is a bug.
     #[error("preparing metrics: {0}")]
     Numbers(#[from] prometheus::Error),
-    /// Something ended that has to run as long as the peer.
+    /// A background task that must run for the peer's whole lifetime exited.
     #[error("a background task that the peer needs has ended; the log says which")]
     PartEnded,
     /// A task or thread failed, or did not end in time.

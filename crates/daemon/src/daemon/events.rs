@@ -1,4 +1,4 @@
-//! Passes the swarm's events on to the parts that they concern.
+//! Dispatches swarm events to the components that handle them.
 
 use cluster_consensus::CrdtInbox;
 use cluster_core::{
@@ -25,22 +25,23 @@ pub(super) struct SwarmEvents {
     pub(super) trust: Arc<TrustSet>,
     /// Connected peers of other implementations, such as Go IPFS Cluster.
     pub(super) foreign: ForeignPeers,
-    /// Gets each peer of another implementation that connects, unless too many wait.
+    /// Queue of newly connected peers of other implementations. If it is full, the peer is not queued.
     pub(super) foreign_arrivals: mpsc::Sender<PeerId>,
     /// Untrusted peers that announce heads.
     pub(super) untrusted: UntrustedPeers,
 }
 
-/// Logs untrusted peers that announce heads. Followers do that, and so do peers that an operator forgot to trust.
+/// Logs untrusted peers that announce Merkle-CRDT heads. Such a peer is usually a follower, or was left out of
+/// `trusted_peers` by mistake.
 #[derive(Debug, Default)]
 pub(super) struct UntrustedPeers(Mutex<BTreeSet<PeerId>>);
 
 impl UntrustedPeers {
-    /// Limit on the peers that are logged. Without it, one peer could fill the log: it could announce heads under ever
-    /// new made-up peer IDs.
+    /// Maximum number of peers to log, so that an attacker cannot flood the log by announcing heads under fresh peer
+    /// IDs.
     const MOST: usize = 100;
 
-    /// Logs a peer the first time, and returns whether it did.
+    /// Logs `peer` unless it was already logged or the limit is reached. Returns whether a line was logged.
     fn note(&self, peer: PeerId) -> bool {
         let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let is_new = logged.len() < Self::MOST && logged.insert(peer);
@@ -55,8 +56,8 @@ impl UntrustedPeers {
     }
 }
 
-/// The connected peers of other implementations, such as Go IPFS Cluster. They can take only a few deltas a second, so
-/// the consensus must know whether there are any.
+/// The connected peers that run another implementation, such as Go IPFS Cluster. The consensus needs to know whether
+/// there are any, because they can process only a few CRDT deltas per second.
 #[derive(Debug, Default)]
 pub(super) struct ForeignPeers(Mutex<BTreeSet<PeerId>>);
 
@@ -131,7 +132,7 @@ mod tests {
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: one, runs_this_suite: false }), Some(true));
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, runs_this_suite: false }), None);
         assert_eq!(foreign.on_peer(PeerEvent::Disconnected(one)), None);
-        // Replaced by a peer of ipfs-cluster-rs with the same identity.
+        // The last Go peer now runs ipfs-cluster-rs under the same peer ID, so no foreign peer is left.
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, runs_this_suite: true }), Some(false));
     }
 }

@@ -1,5 +1,5 @@
-//! The file with the list of forgotten peers, one peer ID a line. These peers were removed for good: they are not
-//! trusted and cannot connect.
+//! The file that lists the peers banned with `peers rm --forget`, one peer ID per line. These peers are not trusted and
+//! cannot connect.
 
 use cluster_core::{PeerId, text, trust::ForgottenPeers};
 use cluster_runtime::{PRIVATE, replace_file};
@@ -12,11 +12,11 @@ use std::{
 /// Name of the file in the base folder.
 const FILE: &str = "forgotten_peers";
 
-/// Reads and writes the file at this path.
+/// A handle to the `forgotten_peers` file.
 pub(super) struct ForgottenFile(PathBuf);
 
 impl ForgottenFile {
-    /// Reads the list of a base folder; an absent file is an empty list.
+    /// Reads the forgotten peers from the file in `base`. A missing file is treated as empty.
     ///
     /// # Errors
     /// The file cannot be read, or a line is not a peer ID.
@@ -38,7 +38,7 @@ impl ForgottenFile {
         Ok((Self(path), peers))
     }
 
-    /// Returns where the list of a base folder is.
+    /// Returns the path of the `forgotten_peers` file in `base`.
     pub(super) fn path(base: &Path) -> PathBuf {
         base.join(FILE)
     }

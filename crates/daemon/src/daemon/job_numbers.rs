@@ -1,4 +1,4 @@
-//! Numbers of the background jobs for Prometheus, read anew for each request.
+//! Prometheus metrics for the background jobs, computed on each scrape.
 
 use cluster_runtime::{JobFigures, Tasks};
 use prometheus::{
@@ -9,17 +9,17 @@ use prometheus::{
 
 type Read = fn(&JobFigures) -> f64;
 
-/// Reads the figures of some groups of jobs.
+/// A Prometheus collector for the statistics of the jobs in `groups`.
 pub(super) struct JobNumbers {
     groups: Vec<Tasks>,
     gauges: Vec<(GaugeVec, Read)>,
 }
 
 impl JobNumbers {
-    /// Makes the numbers and registers them.
+    /// Creates the collector and adds it to `registry`.
     ///
     /// # Errors
-    /// The registry already has numbers with these names.
+    /// Metrics with the same names are already registered.
     pub(super) fn register(registry: &Registry, groups: Vec<Tasks>) -> prometheus::Result<()> {
         let gauges: [(&str, &str, Read); 3] = [
             ("running", "Tasks of this background job that run", |job| job.running as f64),

@@ -14,10 +14,10 @@ use tokio::sync::Notify;
 /// Time before a join that failed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
-/// Whom to join.
+/// Options for joining a cluster at startup.
 #[derive(Debug, Clone, Default)]
 pub struct Bootstrap {
-    /// Addresses of peers, each ending in `/p2p/<id>`, or domains that name some, as `/dnsaddr/<domain>`.
+    /// The peers to join: addresses that end in `/p2p/<id>`, or `/dnsaddr/<domain>` addresses that resolve to them.
     pub addresses: Vec<Multiaddr>,
     /// Whether these peers are trusted from now on.
     pub trusted: bool,
@@ -26,8 +26,8 @@ pub struct Bootstrap {
 }
 
 impl Bootstrap {
-    /// Returns the peers to trust. Peers behind a domain are not among them: whoever controls a domain must not decide
-    /// who may change the pinset.
+    /// Returns the bootstrap peers to trust. Excludes peers found through `/dnsaddr`, so that control of a domain does
+    /// not grant the right to change the pinset.
     pub(super) fn trusted_peers(&self) -> Vec<PeerId> {
         let peer = |address: &Multiaddr| match Named::by(address) {
             Some(Named::Peer(peer)) => Some(peer),
@@ -36,7 +36,7 @@ impl Bootstrap {
         self.addresses.iter().filter(|_| self.trusted).filter_map(peer).collect()
     }
 
-    /// Warns that the peers behind a joined domain are not trusted, unless everyone is.
+    /// Warns that bootstrap peers found through `/dnsaddr` will not be trusted. Does nothing if all peers are trusted.
     pub(super) fn warn_of_untrusted(&self, trust: &Trust) {
         let domains = self.addresses.iter().filter(|address| Named::by(address) == Some(Named::Domain));
         if self.trusted && matches!(trust, Trust::Only(_)) {
@@ -51,8 +51,8 @@ impl Bootstrap {
     }
 }
 
-/// Joins the cluster through a peer, or through one of those that a domain names, and tries until that works. Then
-/// notifies `joined`, broadcasts this peer's metrics at once, and retries failed pins.
+/// Joins the cluster through `address` (a peer or a `/dnsaddr` domain), retrying until it succeeds. Then notifies
+/// `joined`, broadcasts this peer's metrics immediately, and retries failed pins.
 pub(super) async fn join(peer: Peer, address: Multiaddr, informers: Informers, joined: Arc<Notify>) {
     let mut is_logged = false;
     loop {
@@ -61,7 +61,7 @@ pub(super) async fn join(peer: Peer, address: Multiaddr, informers: Informers, j
                 tracing::info!(target: "cluster", peer = %through, "joined the cluster");
                 break;
             }
-            // No reason to stop: the other peer may start later.
+            // Keep retrying: the bootstrap peer may not have started yet.
             Err(error) if !is_logged => {
                 tracing::error!(target: "cluster", %address, %error, "cannot join the cluster yet; trying again until it works");
                 is_logged = true;

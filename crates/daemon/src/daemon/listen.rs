@@ -18,9 +18,8 @@ use tokio_util::compat::FuturesAsyncReadCompatExt;
 /// How many libp2p streams may wait for the server; further ones are dropped.
 const WAITING_STREAMS: usize = 64;
 
-/// Also serves the API over libp2p, through an extra libp2p host, if one is configured
-/// (reference/rest-api.md#over-libp2p). `tasks` must stop after the server, since this host sends the server's last
-/// responses.
+/// If configured, starts a separate libp2p host that also serves the API (reference/rest-api.md#over-libp2p). The host
+/// runs in `tasks`, which must be stopped after the server so that the final responses are still delivered.
 pub(super) async fn with_libp2p<A>(
     server: HttpServer<A>,
     api: &HttpApiConfig,
@@ -66,7 +65,8 @@ pub(super) fn server_config(api: &HttpApiConfig, base: &Path) -> (ServerConfig, 
 /// Makes the settings and limits of the IPFS proxy.
 pub(super) fn proxy_config(proxy: &ProxyConfig, prepared: &Prepared) -> (ProxySettings, ConnectionLimits) {
     let ipfs = &prepared.config.ipfshttp;
-    // The API secret is that of the connector's daemon. If the proxy has another daemon, that one must not see it.
+    // `api_secret` belongs to the IPFS daemon configured in `ipfshttp`. Do not leak it if the proxy forwards to a
+    // different daemon.
     let secret = ipfs.api_secret.as_ref().filter(|_| ipfs.node_multiaddress == proxy.node_multiaddress);
     let settings = ProxySettings {
         server: ServerConfig {

@@ -1,4 +1,4 @@
-//! Serves the numbers of this peer to Prometheus.
+//! The Prometheus metrics endpoint.
 
 use super::job_numbers::JobNumbers;
 use crate::config::MetricsConfig;
@@ -6,8 +6,8 @@ use cluster_api::MetricsServer;
 use cluster_runtime::{OnEnd, Tasks};
 use prometheus::Registry;
 
-/// Serves this peer's numbers, including those of its background jobs, if the configuration says so. If the port cannot
-/// be taken, the peer logs a warning and runs without this endpoint.
+/// Serves this peer's Prometheus metrics, including the job metrics, if `enable_stats` is set. If the port cannot be
+/// bound, logs a warning and continues without the endpoint.
 pub(super) async fn serve(numbers: Registry, config: &MetricsConfig, serving: &Tasks, jobs: &Tasks) {
     if !config.enable_stats {
         return;

@@ -1,4 +1,4 @@
-//! Numbers of the pinset for Prometheus, read anew for each request. All other numbers are counted where they arise
+//! Prometheus metrics for the pinset, computed on each scrape. Event counters are updated by the components themselves
 //! (reference/observability.md#metrics).
 
 use cluster_core::{
@@ -14,7 +14,7 @@ use prometheus::{
 };
 use std::sync::Arc;
 
-/// Reads the totals of the pinset and of the tracker, and the metric of the disk.
+/// A Prometheus collector for the pin counts and the disk informer's value.
 pub(super) struct PinsetNumbers {
     store: Arc<dyn Datastore>,
     in_flight: InFlight,
@@ -23,7 +23,7 @@ pub(super) struct PinsetNumbers {
     gauges: Vec<(IntGauge, Source)>,
 }
 
-/// Where a number comes from.
+/// The source of a gauge's value.
 #[derive(Debug, Clone, Copy)]
 enum Source {
     Pins,
@@ -31,14 +31,15 @@ enum Source {
     Disk,
 }
 
-/// The metrics that describe the disk. A peer broadcasts only one of them (reference/behaviour.md#metrics-of-peers).
+/// Names of the disk informer's metrics. A peer broadcasts only one of the two
+/// (reference/behaviour.md#metrics-of-peers).
 const OF_DISK: [&str; 2] = ["freespace", "reposize"];
 
 impl PinsetNumbers {
-    /// Makes the numbers and registers them.
+    /// Creates the collector and adds it to `registry`.
     ///
     /// # Errors
-    /// The registry already has numbers with these names.
+    /// Metrics with the same names are already registered.
     pub(super) fn register(
         registry: &Registry,
         store: Arc<dyn Datastore>,
@@ -81,7 +82,7 @@ impl Collector for PinsetNumbers {
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
-        // If the store fails, its numbers are left out and the others are still served.
+        // If the store cannot be read, omit the pin counts but still serve the other metrics.
         let totals = count(&*self.store, &self.in_flight).ok();
         let families = self.gauges.iter().filter_map(|(gauge, source)| {
             gauge.set(match source {

@@ -1,4 +1,4 @@
-//! The life of a Raft member: it founds a cluster or resumes, reports problems, and leaves
+//! The lifecycle of a Raft member: creating or resuming a cluster, logging problems, and leaving
 //! (reference/behaviour.md#joining-and-removing-peers, reference/behaviour.md#raft).
 
 use super::{DaemonError, joining::Bootstrap};
@@ -13,19 +13,18 @@ use std::{sync::Arc, time::Duration};
 /// How much longer than `wait_for_leader_timeout` a peer waits before it logs that it is not ready.
 const EXTRA_WAIT: Duration = Duration::from_secs(5);
 
-/// How long a peer that has no Raft state, but knows other peers, waits before it founds a cluster. If one of the others
-/// leads a cluster that already has this peer as a member, it can reach this peer in that time.
+/// How long a peer that has no Raft state but knows other peers waits before creating a new cluster. It may already be
+/// a member of an existing cluster, and the delay gives that cluster's leader time to contact it.
 const MEET_LIMIT: Duration = Duration::from_secs(3);
 
-/// Limit for leaving the cluster when the peer stops.
+/// Timeout for leaving the cluster at shutdown.
 const LEAVE_LIMIT: Duration = Duration::from_secs(8);
 
-/// Limit for handing the leadership over when the peer stops. Without the handover, the others would miss a leader for
-/// as long as after a crash.
+/// Timeout for transferring leadership at shutdown. Without a transfer, the cluster would be leaderless until the
+/// election timeout, as after a crash.
 const STEP_ASIDE_LIMIT: Duration = Duration::from_secs(2);
 
-/// Lets a peer that already has a Raft state resume with that state. Any other peer founds a cluster, unless it is to
-/// join one.
+/// Creates a new Raft cluster, unless this peer already has Raft state or was started with `--bootstrap`.
 pub(super) async fn begin(
     raft: &RaftNode,
     prepared: &Prepared,
@@ -47,7 +46,8 @@ pub(super) async fn begin(
     Ok(raft.initialize(&members).await?)
 }
 
-/// Logs when the pinset can be read, or that it cannot be read in time. Ends when this peer is no longer a member.
+/// Logs when the pinset becomes readable, or that waiting for it timed out. Returns once this peer is removed from the
+/// cluster or Raft stops.
 pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
     let (mut ready, mut state) = (raft.ready(), raft.state());
     let limit = leader_wait + EXTRA_WAIT;
@@ -67,7 +67,7 @@ pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
             limit.as_secs()
         ),
     }
-    // This fails once Raft has stopped on this peer. Then there is nothing to report.
+    // `wait_for` fails if Raft has already shut down, in which case there is no removal to report.
     if let Ok(gone) = state.wait_for(|state| matches!(state, RaftState::Removed | RaftState::Stopped)).await
         && matches!(*gone, RaftState::Removed)
     {
@@ -78,7 +78,7 @@ pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
     }
 }
 
-/// Logs each peer whose identity two processes use, with the addresses where they may be.
+/// Logs an error whenever two processes are found to share a peer ID, listing the known addresses for that ID.
 pub(super) async fn log_twins(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
     let mut twins = raft.twins();
     while twins.changed().await.is_ok() {
@@ -101,7 +101,8 @@ pub enum Membership {
     Lost,
 }
 
-/// Leaves the cluster before the peer stops, if `wanted`. Otherwise a leader hands its leadership over first.
+/// Called at shutdown. Leaves the cluster if `wanted` is set; otherwise transfers leadership if this peer is the
+/// leader.
 pub(super) async fn leave(raft: &RaftNode, wanted: bool) -> Membership {
     let state = *raft.state().borrow();
     match state {

@@ -1,4 +1,4 @@
-//! Numbers of Raft for Prometheus, read anew for each request.
+//! Prometheus metrics for Raft, computed on each scrape.
 
 use cluster_core::ports::{
     Consensus,
@@ -13,17 +13,17 @@ use std::sync::Arc;
 
 type Read = fn(&RaftHealth) -> u64;
 
-/// Reads the state of Raft.
+/// A Prometheus collector for the state of the Raft node.
 pub(super) struct RaftNumbers {
     consensus: Arc<dyn Consensus>,
     gauges: Vec<(IntGauge, Read)>,
 }
 
 impl RaftNumbers {
-    /// Makes the numbers and registers them.
+    /// Creates the collector and adds it to `registry`.
     ///
     /// # Errors
-    /// The registry already has numbers with these names.
+    /// Metrics with the same names are already registered.
     pub(super) fn register(registry: &Registry, consensus: Arc<dyn Consensus>) -> prometheus::Result<()> {
         let gauges: [(&str, &str, Read); 8] = [
             ("term", "Term of the leader that this peer knows", |raft| raft.term),

@@ -16,13 +16,13 @@ use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use std::{sync::Arc, time::Duration};
 
-/// How long each part of an orderly stop may take.
+/// Timeout for each stage of a graceful shutdown.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
 
 /// A running peer.
 pub struct RunningPeer {
     assembly: Assembly,
-    /// All tasks except those in `serving`, which serve the APIs and stop first.
+    /// The background tasks. API tasks are kept separately in `serving`, so that they can be stopped first.
     tasks: Tasks,
     serving: Tasks,
     threads: Vec<WorkerThread>,
@@ -36,14 +36,14 @@ impl std::fmt::Debug for RunningPeer {
 }
 
 impl RunningPeer {
-    /// Opens the state, takes the ports and starts to work. Needs a multi-threaded tokio runtime.
+    /// Opens the store, binds the ports and starts the peer. Requires a multi-threaded tokio runtime.
     ///
     /// # Errors
-    /// The peer could not start; then nothing of it runs.
+    /// The peer could not start. No tasks are left running.
     pub async fn start(prepared: &Prepared, bootstrap: &Bootstrap) -> Result<Self, DaemonError> {
         let (mut assembly, worker_parts) = Box::pin(Assembly::make(prepared, bootstrap)).await?;
-        // Take the ports before any part of the peer starts to work. A peer that cannot start, because another one has
-        // its ports, must not have changed anything on the IPFS daemon.
+        // Bind the ports before starting any worker, so that a peer whose ports are in use fails without having changed
+        // anything on the IPFS daemon.
         let (serving, tasks) = (Tasks::new(), Tasks::new());
         let servers = match assembly.bind(prepared, &tasks).await {
             Ok(servers) => servers,
@@ -78,12 +78,12 @@ impl RunningPeer {
         Ok(Self { assembly, tasks, serving, threads, traces })
     }
 
-    /// Returns the calls that the peer answers.
+    /// Returns a handle for calling the peer's API in-process.
     pub fn api(&self) -> Arc<dyn ClusterApi> {
         Arc::new(self.assembly.peer.clone())
     }
 
-    /// Returns the connections to other peers.
+    /// Returns a handle to the peer's libp2p network.
     pub fn network(&self) -> Arc<dyn Network> {
         self.assembly.swarm.network()
     }
@@ -103,7 +103,7 @@ impl RunningPeer {
         self.serving.run_until_stop(name, OnEnd::Nothing, work);
     }
 
-    /// Waits until a task that the peer needs has ended.
+    /// Waits until one of the peer's essential tasks exits.
     pub async fn failed(&self) {
         tokio::select! {
             () = self.tasks.failed() => {}
@@ -111,8 +111,8 @@ impl RunningPeer {
         }
     }
 
-    /// Stops in the reverse order of the start. When it returns, all accepted changes are on disk. Says whether the
-    /// peer is still a member of its cluster.
+    /// Stops the components in reverse startup order, leaving all accepted changes on disk. Returns whether the peer is
+    /// still a member of its cluster.
     ///
     /// # Errors
     /// The store fails, or a part did not stop in time.
@@ -148,7 +148,8 @@ impl RunningPeer {
     }
 }
 
-/// Serves an API, if it is configured, in a task of its own. `log` gets `HTTP` or `HTTPS`, and each address.
+/// Spawns a task that serves an API, if it is configured. Calls `log` with the scheme (`HTTP` or `HTTPS`) for each
+/// listen address.
 fn serve<A: HttpApi>(
     name: &'static str,
     server: Option<HttpServer<A>>,

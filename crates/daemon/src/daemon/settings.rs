@@ -14,8 +14,8 @@ use std::time::Duration;
 /// How many requests to the IPFS daemon may run at once, unless `concurrent_pins` needs more.
 const IPFS_CONNECTIONS: usize = 64;
 
-/// Heartbeats that a leader sends within `heartbeat_timeout`. There are only a few, so that even a member on another
-/// continent can answer before the next heartbeat.
+/// Number of heartbeats that a Raft leader sends per `heartbeat_timeout`. Kept low, so that even a member on another
+/// continent can reply before the next heartbeat.
 const HEARTBEATS: u32 = 3;
 
 /// Pause before the first retry of a failed pin. Further pauses are longer.
@@ -31,7 +31,7 @@ pub(crate) fn kubo(config: &Config) -> KuboConfig {
         unpin_timeout: ipfs.unpin_timeout,
         repogc_timeout: ipfs.repogc_timeout,
         unpin_disable: ipfs.unpin_disable,
-        // Half of the connections are for pins, so there must be at least twice as many as concurrent pins.
+        // Pin requests may use only half of the connections, so allow at least twice `concurrent_pins`.
         max_connections: IPFS_CONNECTIONS.max(config.tracker.concurrent_pins.saturating_mul(2)),
         concurrent_pins: config.tracker.concurrent_pins,
     }
@@ -51,9 +51,9 @@ pub(super) fn raft(prepared: &Prepared, raft: &RaftConfig) -> cluster_consensus:
         local: prepared.identity.id(),
         replication: prepared.config.cluster.replication,
         heartbeat: raft.heartbeat_timeout / HEARTBEATS,
-        // A peer that hears no leader first waits for `election_max` (the leader's lease), then for a random time
-        // between `election` and `election_max`. Both are halved because these two waits add up: together, they take at
-        // most `heartbeat_timeout` plus `election_timeout`.
+        // Before starting an election, a peer waits for the leader's lease to expire (`election_max`), and then for a
+        // random time between `election` and `election_max`. Halve both values, so that the total is at most
+        // `heartbeat_timeout + election_timeout`.
         election: raft.heartbeat_timeout / 2,
         election_max: (raft.heartbeat_timeout + raft.election_timeout) / 2,
         max_append_entries: raft.max_append_entries,
@@ -68,16 +68,16 @@ pub(super) fn raft(prepared: &Prepared, raft: &RaftConfig) -> cluster_consensus:
 pub(super) fn tracker(config: &Config) -> TrackerConfig {
     let max = config.cluster.pin_recover_interval;
     TrackerConfig {
-        // Twice the configured number, since this also counts requests that only ask the daemon whether it has the pin
-        // already.
+        // Double the configured value, because the tracker's limit also covers requests that only check whether the
+        // IPFS daemon already has a pin.
         concurrent_pins: config.tracker.concurrent_pins.saturating_mul(2),
         backoff: Backoff { first: FIRST_RETRY.min(max), max },
         ..TrackerConfig::default()
     }
 }
 
-/// Returns whom to trust: the configured peers, and those that this peer joins (`joined`, which is empty with
-/// `--no-trust`). With Raft, everyone who has the secret.
+/// Returns the peers to trust: `trusted_peers` plus the bootstrap peers in `joined` (empty with `--no-trust`). With
+/// Raft, every peer that has the cluster secret is trusted.
 pub(super) fn trust(consensus: &ConsensusConfig, joined: &[PeerId]) -> Trust {
     match consensus.crdt().map(|crdt| &crdt.trusted_peers) {
         None | Some(TrustedPeers::Everyone) => Trust::Everyone,
@@ -163,8 +163,8 @@ pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
         peerstore_file: Some(prepared.base.join(&cluster.peerstore_file)),
         cluster_name: match &prepared.config.consensus {
             ConsensusConfig::Crdt(crdt) => crdt.cluster_name.clone(),
-            // Peers warn about each other if their cluster names differ. Raft clusters have no names, so this one makes
-            // peers with Raft and peers with the Merkle-CRDT warn about each other.
+            // Raft clusters have no name. Use a placeholder, so that a Raft peer that meets a Merkle-CRDT peer triggers
+            // the warning about mismatched cluster names.
             ConsensusConfig::Raft(_) => "(raft)".to_owned(),
         },
         agent_version: concat!("cluster-service/", env!("CARGO_PKG_VERSION")).to_owned(),
@@ -198,7 +198,7 @@ mod tests {
         repair_interval = "11s"
     "#;
 
-    /// Prepares a peer with a configuration. Its folder goes away when the second value is dropped.
+    /// Builds a `Prepared` from the configuration `text`. Dropping the returned `TempDir` deletes its base folder.
     fn prepared(text: &str) -> (Prepared, tempfile::TempDir) {
         let folder = tempfile::tempdir().unwrap();
         let file = Path::new("/nowhere/service.toml");

@@ -20,13 +20,13 @@ use std::{
 /// Default port of collectors for OTLP over HTTP.
 const OTLP_PORT: u16 = 4318;
 
-/// Limit for sending one batch to the collector.
+/// Timeout for sending one batch of spans to the collector.
 const EXPORT_LIMIT: Duration = Duration::from_secs(10);
 
-/// Limit for sending the last traces when the peer stops.
+/// Timeout for flushing the remaining spans at shutdown.
 const FLUSH_LIMIT: Duration = Duration::from_secs(5);
 
-/// The traces of this process. Dropping it sends what is left.
+/// A guard for the trace exporter. Dropping it flushes the remaining spans.
 #[derive(Debug)]
 pub(super) struct Traces {
     provider: SdkTracerProvider,
@@ -79,7 +79,7 @@ impl Drop for Traces {
     }
 }
 
-/// Sends traces. Logs once when that begins to fail, and once when it works again.
+/// Wraps a span exporter to log once when exports start failing, and once when they recover.
 #[derive(Debug)]
 struct LoggedExporter {
     inner: SpanExporter,
@@ -123,13 +123,13 @@ enum ExporterError {
     Exporter(#[from] ExporterBuildError),
     #[error("cannot create an HTTP client: {0}")]
     Client(#[from] reqwest::Error),
-    /// The system refuses a thread, or the thread ended early.
+    /// The thread that builds the HTTP client could not be spawned, or panicked.
     #[error("cannot start a thread for the HTTP client")]
     Thread,
 }
 
-/// Makes the exporter. If `directly` is set, its HTTP client ignores the proxies that the environment names. The
-/// library's own client would use them even for a collector on this machine.
+/// Creates the OTLP exporter. If `directly` is set, proxy environment variables are ignored; the exporter's default
+/// HTTP client would apply them even to a local collector.
 fn exporter(url: &str, directly: bool) -> Result<SpanExporter, ExporterError> {
     cluster_runtime::choose_tls_cryptography();
     let make = move || {
@@ -137,14 +137,14 @@ fn exporter(url: &str, directly: bool) -> Result<SpanExporter, ExporterError> {
         let client = reqwest::blocking::Client::builder().timeout(EXPORT_LIMIT).tls_certs_only([]);
         if directly { client.no_proxy() } else { client }.build()
     };
-    // A blocking client has its own runtime, which cannot be made inside another one: use a thread.
+    // Build the client on a separate thread: it creates its own tokio runtime, and runtimes cannot be nested.
     let thread = std::thread::Builder::new().name("traces".to_owned()).spawn(make);
     let client = thread.map_err(|_| ExporterError::Thread)?.join().map_err(|_| ExporterError::Thread)??;
     Ok(SpanExporter::builder().with_http().with_http_client(client).with_endpoint(url).build()?)
 }
 
-/// Returns the host and port of the collector. If `endpoint` has a UDP port, it was meant for a Jaeger agent, a program
-/// that no longer exists. Then the default port of a collector on the same host is used.
+/// Returns the host and port of the collector. A UDP `endpoint` refers to the discontinued Jaeger agent, so its port is
+/// replaced with the default OTLP port.
 fn collector(endpoint: &Multiaddr) -> (String, u16) {
     let (mut host, mut port) = (Ipv4Addr::LOCALHOST.to_string(), OTLP_PORT);
     for part in endpoint {

@@ -1,4 +1,4 @@
-//! Errors of commands about a follower.
+//! Errors of the `cluster-follow` commands.
 
 use crate::{
     config::{ConfigError, SourceUrlError},
@@ -11,7 +11,7 @@ use crate::{
 use cluster_ipfs::KuboConfigError;
 use std::{io, path::PathBuf, time::Duration};
 
-/// Why a command about a follower failed.
+/// Why a `cluster-follow` command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     /// The name of the cluster is empty, begins with a dot, or contains `/` or a zero byte.
@@ -45,7 +45,7 @@ pub enum FollowError {
     /// The configuration's URL or the gateway is not a valid URL.
     #[error("{what} is not valid: {reason}; expected for example {expected}")]
     Url {
-        /// Which of the two URLs.
+        /// Which URL is invalid: the configuration's or the gateway's.
         what: &'static str,
         /// What is wrong with the URL.
         reason: SourceUrlError,
@@ -60,7 +60,7 @@ pub enum FollowError {
         /// The system's error.
         source: io::Error,
     },
-    /// The path of the socket cannot be written as an address.
+    /// The API socket's path is not valid UTF-8, so it cannot be used in a multiaddress.
     #[error("{} is not valid UTF-8, so no socket can be made there: use another --config folder", path.display())]
     PathText {
         /// Path of the socket.
@@ -127,7 +127,7 @@ pub enum FollowError {
         /// Name of the signal.
         signal: &'static str,
     },
-    /// The system refuses threads or signal handlers.
+    /// A thread or signal handler failed.
     #[error("a thread or signal handler of this process failed: {0}")]
     Runtime(#[source] io::Error),
     /// The peer did not start, or did not stop in an orderly way.

@@ -7,7 +7,7 @@ use std::fmt;
 /// How far a follower has synced: the blocks of the cluster's history (a DAG) that it has, and the states of its pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SyncFigures {
-    /// Blocks merged.
+    /// Number of history blocks already applied to the pinset.
     pub merged: u64,
     /// Known blocks that this peer still lacks. They may link to further blocks that are not known yet.
     pub missing: u64,
@@ -15,14 +15,14 @@ pub struct SyncFigures {
     pub pins: u64,
     /// Pins that the IPFS daemon holds.
     pub pinned: u64,
-    /// Pins that the IPFS daemon works on, or that wait for it.
+    /// Pins that are queued or being pinned.
     pub pinning: u64,
     /// Pins and unpins that failed and will be retried.
     pub errors: u64,
 }
 
 impl SyncFigures {
-    /// Adds the numbers of pins in each status on this peer.
+    /// Adds this peer's per-status pin counts to the figures.
     pub fn with_statuses(self, statuses: impl IntoIterator<Item = (TrackerStatus, u64)>) -> Self {
         statuses.into_iter().fold(self, |mut figures, (status, total)| {
             match status {
@@ -44,12 +44,12 @@ impl SyncFigures {
         })
     }
 
-    /// Says whether anything is known about the cluster's history, from this run or an earlier one.
+    /// Returns whether anything is known about the cluster's history, from this run or an earlier one.
     pub(super) fn is_anything_known(&self) -> bool {
         self.merged + self.missing > 0
     }
 
-    /// Says whether nothing is left to do: every known block is here, and every pin was tried.
+    /// Returns whether the sync is complete: every known block is merged, and every pin has succeeded or failed.
     pub(super) fn is_settled(&self) -> bool {
         self.merged > 0 && self.missing == 0 && self.pinning == 0
     }

@@ -15,12 +15,12 @@ const SHOW_EVERY: Duration = Duration::from_secs(1);
 /// How often progress is logged if there is no terminal.
 const LOG_EVERY: Duration = Duration::from_secs(30);
 
-/// The first sync of a follower, or its continuation after a restart. It ends when no known block is missing and every
-/// pin was tried.
+/// Reports the progress of a follower's initial sync, which may span restarts. The sync is complete when no known block
+/// is missing and every pin has been attempted.
 pub(super) struct FirstSync {
     counts: Counts,
     start: Instant,
-    /// The line on the terminal; without one, progress is logged.
+    /// The terminal's status line. If `None`, progress is logged instead.
     line: Option<StatusLine>,
 }
 
@@ -43,8 +43,8 @@ impl FirstSync {
             let now = looks.tick().await;
             let Some(read) = self.counts.read().await else { continue };
             let seen = SyncFigures::from(&read);
-            // The sync has ended only if two readings in a row say so. While a new head is being merged, nothing seems
-            // to be missing until the blocks that the head links to are known.
+            // Require two consecutive settled readings. A single one can be misleading: while a new head is being
+            // merged, the blocks it links to are not yet counted as missing.
             if seen.is_settled() && was_settled {
                 return self.report_end(&seen);
             }

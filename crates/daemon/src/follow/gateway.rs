@@ -11,7 +11,7 @@ pub const DEFAULT_GATEWAY: &str = "http://127.0.0.1:8080";
 #[derive(Debug, PartialEq)]
 pub(super) struct Place {
     pub(super) url: SourceUrl,
-    /// Whether the user gave a name or path in IPFS. The URL then leads to a gateway, which resolves it.
+    /// Whether the user gave an IPNS name or IPFS path, in which case the URL points to a gateway.
     pub(super) by_gateway: bool,
 }
 
@@ -37,7 +37,7 @@ pub(super) fn resolve(text: &str, gateway: &str) -> Result<Place, FollowError> {
     let gateway = match gateway.trim() {
         "" => DEFAULT_GATEWAY.to_owned(),
         gateway if gateway.contains("://") => gateway.to_owned(),
-        // Go's default gateway has no `http://`, and users may have set `IPFS_GATEWAY` in the same way.
+        // Accept a gateway without a scheme: Go's default has none, so existing `IPFS_GATEWAY` values may lack one too.
         gateway => format!("http://{gateway}"),
     };
     let url = SourceUrl::parse(&format!("{}{path}", gateway.trim_end_matches('/')));

@@ -1,4 +1,4 @@
-//! `<name> info`: what is known about a follower without asking it (reference/cluster-follow.md#info).
+//! `<name> info`: gathers the details that do not require contacting the follower (reference/cluster-follow.md#info).
 
 use super::{FollowError, Follower};
 use crate::{
@@ -13,7 +13,7 @@ use std::{path::PathBuf, time::Duration};
 /// How long the IPFS daemon may take to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
-/// What is known about a follower.
+/// The state of a follower's configuration source and IPFS daemon.
 #[derive(Debug)]
 pub struct Info {
     /// Where its configuration comes from, and whether it can be fetched.

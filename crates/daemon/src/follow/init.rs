@@ -24,8 +24,8 @@ pub struct InitFollower {
     pub format: ConfigFormat,
 }
 
-/// Makes the folder of a follower, completely or not at all, and reports on standard output. The configuration is not
-/// fetched from the URL yet.
+/// Atomically creates a follower's folder, and prints the result to standard output. Does not fetch the configuration
+/// yet.
 ///
 /// # Errors
 /// The folder exists, the URL is not valid, or the folder cannot be written.

@@ -1,4 +1,4 @@
-//! `<name> list` of a follower that does not run (reference/cluster-follow.md#list).
+//! `<name> list` for a stopped follower (reference/cluster-follow.md#list).
 
 use super::{FollowError, Follower};
 use crate::{
@@ -13,7 +13,7 @@ use cluster_core::{
 };
 use std::io::Write;
 
-/// Status that is shown for the pins of a peer that does not run.
+/// The status shown for every pin while the follower is stopped.
 const OFFLINE: &str = "offline";
 
 /// Rows read at a time.
@@ -40,7 +40,7 @@ pub fn list_stored(
     if !base.join(&config.datastore.folder).exists() {
         return Ok(());
     }
-    // Take the lock as late as possible: a peer that starts meanwhile waits only a moment for it, and then fails.
+    // Take the lock as late as possible: a concurrent `run` waits only briefly for the lock before it fails.
     let lock = follower.lock()?;
     let identity = Identity::load(&base, environment)?;
     let prepared = Prepared { base, config, identity, lock };

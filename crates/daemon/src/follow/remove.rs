@@ -4,7 +4,7 @@ use super::{FollowError, Follower};
 use crate::init::confirm_on_terminal;
 use std::fs;
 
-/// What became of the folder.
+/// The outcome of `remove`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RemoveAnswer {
     /// The folder was removed.
@@ -16,7 +16,7 @@ pub enum RemoveAnswer {
 /// Removes the folder with identity, configuration and pinset. The IPFS daemon keeps its pins.
 ///
 /// # Errors
-/// The follower is not initialised or runs, nobody answers the question, or a file cannot be removed.
+/// The follower is not initialised or is running, the confirmation prompt gets no answer, or a file cannot be removed.
 pub fn remove(follower: &Follower, force: bool) -> Result<RemoveAnswer, FollowError> {
     follower.check_initialized()?;
     let base = follower.base();

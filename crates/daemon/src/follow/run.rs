@@ -24,7 +24,7 @@ const QUERY_EVERY: Duration = Duration::from_secs(1);
 /// How long the daemon may take to answer one query.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
-/// After every so many failed queries, the follower prints that it is still waiting.
+/// Number of failed queries between messages that the follower is still waiting for the IPFS daemon.
 const REPORT_EVERY: u32 = 10;
 
 /// How long to wait for the lock of the folder.
@@ -36,8 +36,8 @@ const LOCK_EVERY: Duration = Duration::from_millis(20);
 /// Runs a follower until a signal stops it. A terminal shows the progress of the first sync.
 ///
 /// # Errors
-/// Another process runs in the folder, there is no IPFS daemon or no configuration, or the peer does not start or stop
-/// in an orderly way.
+/// The folder is locked, the IPFS daemon or the configuration is unavailable, or the peer fails to start or to shut
+/// down cleanly.
 pub fn run(follower: &Follower, environment: &Environment) -> Result<(), FollowError> {
     follower.check_initialized()?;
     let lock = wait_for_lock(follower)?;
@@ -47,7 +47,7 @@ pub fn run(follower: &Follower, environment: &Environment) -> Result<(), FollowE
     result
 }
 
-/// Takes the lock. It waits a little, since `list` holds the lock for a moment.
+/// Takes the folder's lock, retrying briefly in case a `list` command is holding it.
 fn wait_for_lock(follower: &Follower) -> Result<ExecutionLock, FollowError> {
     let deadline = Instant::now() + LOCK_LIMIT;
     loop {
@@ -78,7 +78,7 @@ async fn follow(
     let base = follower.base().to_owned();
     let identity = Identity::load(&base, environment)?;
     let prepared = Prepared { base, config, identity, lock };
-    // A follower's pinset comes from others, so the state of a Go follower in the same folder can be ignored.
+    // Starting with an empty store next to a Go follower's state is fine: a follower syncs its pinset from other peers.
     let bootstrap = Bootstrap { beside_go: BesideGo::Accept, ..Bootstrap::default() };
     let peer = Box::pin(RunningPeer::start(&prepared, &bootstrap)).await?;
     let first_sync = FirstSync::new(peer.counts(), StatusLine::on_terminal(environment));

@@ -5,13 +5,13 @@ use crate::ExecutionLock;
 use rustix::process::{Signal, kill_process};
 use std::time::{Duration, Instant};
 
-/// How long the peer may take to stop. This is more than the sum of the times that the peer gives its parts to stop.
+/// How long to wait for the peer to exit. Longer than all of the peer's own shutdown timeouts combined.
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// Pause between two checks whether the peer has ended.
 const POLL: Duration = Duration::from_millis(20);
 
-/// What `stop` found.
+/// The outcome of `stop`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopAnswer {
     /// The peer has ended.
@@ -20,8 +20,8 @@ pub enum StopAnswer {
     NotRunning,
 }
 
-/// Stops the peer and waits for its end. The system tells which process has the lock of the folder, so a lock file that
-/// a crash left behind does not matter.
+/// Stops the peer and waits for it to exit. Finds the process by asking the OS who holds the folder's lock, so a stale
+/// lock file is harmless.
 ///
 /// # Errors
 /// The follower is not initialised, the user may not stop the process, or it does not end in time.

@@ -1,22 +1,22 @@
-//! Estimates how long a sync still takes.
+//! Estimates the time remaining in a follower's sync.
 
 use super::SyncFigures;
 use cluster_core::go_duration;
 use std::{collections::VecDeque, fmt, time::Duration};
 use tokio::time::Instant;
 
-/// The pace is measured over this time. Older figures do not count, because the pace changes with the connected peers
-/// and with the size of the pinned content.
+/// The sliding window over which the sync rate is measured. Older samples are dropped, because the rate varies with the
+/// connected peers and the size of the content.
 const WINDOW: Duration = Duration::from_secs(60);
 
-/// The shortest time in which a pace can be measured.
+/// The minimum time that the samples must span before a rate is estimated.
 const SHORTEST: Duration = Duration::from_secs(3);
 
-/// The recent figures of a sync, from which its pace follows.
+/// Recent progress samples, used to compute the sync rate.
 #[derive(Debug, Default)]
 pub(super) struct Pace(VecDeque<(Instant, SyncFigures)>);
 
-/// An estimate of how long a sync still takes.
+/// An estimate of the time remaining in a sync.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TimeLeft {
     left: Duration,
@@ -25,8 +25,8 @@ pub(super) struct TimeLeft {
 }
 
 impl Pace {
-    /// Adds the current figures and returns how long the rest takes at the recent pace. `height` is the height of the
-    /// DAG, which has at least that many blocks. `None` if the pace is not known yet, or nothing moves.
+    /// Records a sample and estimates the remaining time at the recent rate. `height`, the DAG's height, is a lower
+    /// bound on the total number of blocks. Returns `None` if it is too early to tell, or if the sync is stalled.
     pub(super) fn note(&mut self, now: Instant, seen: SyncFigures, height: u64) -> Option<TimeLeft> {
         while self.0.front().is_some_and(|(then, _)| now.duration_since(*then) > WINDOW) {
             self.0.pop_front();
@@ -48,7 +48,7 @@ impl Pace {
                 seen.settled_pins().saturating_sub(before.settled_pins()),
             ),
         ];
-        // Merging and pinning run at the same time, so the longer one counts.
+        // Merging and pinning run concurrently, so use the longer of the two estimates.
         let mut longest = Duration::ZERO;
         for (rest, done) in left.into_iter().filter(|(rest, _)| *rest > 0) {
             longest = longest.max(at_pace(rest, done, elapsed)?);
@@ -63,8 +63,8 @@ fn scaled(count: u64, by: u64, per: u64) -> u64 {
     if per == 0 { count } else { u64::try_from(scaled).unwrap_or(u64::MAX) }
 }
 
-/// Returns how long the rest takes if `done` took `elapsed`. `None` if nothing was done, or the result is too long to
-/// express.
+/// Extrapolates the time for `rest` items, given that `done` items took `elapsed`. Returns `None` if `done` is 0 or the
+/// result overflows.
 fn at_pace(rest: u64, done: u64, elapsed: Duration) -> Option<Duration> {
     if done == 0 {
         return None;
@@ -75,7 +75,7 @@ fn at_pace(rest: u64, done: u64, elapsed: Duration) -> Option<Duration> {
 impl fmt::Display for TimeLeft {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bound = if self.at_least { "at least" } else { "about" };
-        // Never shows 0s: the end is reported separately.
+        // Show at least 1s: completion has its own message.
         let seconds = (self.left.as_secs_f64().ceil() as u64).max(1);
         write!(f, "{bound} {} left", go_duration::print(Duration::from_secs(seconds)))
     }
@@ -104,7 +104,7 @@ mod tests {
             ..SyncFigures::default()
         };
         assert_eq!(text(pace.note(start, seen(0), 5)), "");
-        // Too early to say.
+        // Two seconds of samples are not enough for an estimate.
         assert_eq!(text(pace.note(after(2, start), seen(20), 5)), "");
         assert_eq!(text(pace.note(after(10, start), seen(100), 5)), "about 1m30s left");
         assert_eq!(text(pace.note(after(50, start), seen(999), 5)), "about 1s left");
@@ -124,9 +124,9 @@ mod tests {
         pace.note(start, seen(0, 0), 100);
         // 80 of 100 blocks are left at 2 a second, and 950 of 1000 pins at 5 a second.
         assert_eq!(text(pace.note(after(10, start), seen(20, 50), 100)), "at least 3m10s left");
-        // 40 of 100 blocks at 2 a second, and 430 of 1000 pins at 19 a second.
+        // 40 of 100 blocks are left at 2 a second, and 430 of 1000 pins at 19 a second.
         assert_eq!(text(pace.note(after(30, start), seen(60, 570), 100)), "at least 23s left");
-        // Higher than anything seen before: the height is a bound, not the number.
+        // The DAG's height (7) is only a lower bound on its size, and more blocks than that (100) are already merged.
         assert_eq!(text(pace.note(after(50, start), seen(100, 1000), 7)), "at least 1s left");
     }
 

@@ -43,7 +43,7 @@ pub enum IdentityError {
     Text {
         /// The file.
         path: PathBuf,
-        /// Which encoding the file has, and what to do.
+        /// The detected encoding, with advice on how to fix the file.
         why: NotText,
     },
     /// The file is not JSON with the expected keys.
@@ -62,12 +62,12 @@ pub enum IdentityError {
         /// Name of the variable.
         name: &'static str,
     },
-    /// One of the errors above, with the file or variable that it is about.
+    /// Wraps another error with the file or environment variable that caused it.
     #[error("{place}: {source}")]
     In {
         /// The file or variable.
         place: String,
-        /// What is wrong with it.
+        /// The underlying error.
         source: Box<IdentityError>,
     },
 }

@@ -29,9 +29,9 @@ impl Identity {
         base.join("identity.json")
     }
 
-    /// Loads the identity of a base folder, or that of an old configuration in it. `CLUSTER_PRIVATEKEY` replaces the
-    /// key and with it the ID, so that no file is needed. `CLUSTER_ID` replaces only the ID, which must still match the
-    /// key.
+    /// Loads the identity from `identity.json`, falling back to one embedded in a legacy `service.json`.
+    /// `CLUSTER_PRIVATEKEY` overrides both key and ID, so no file is needed. `CLUSTER_ID` overrides only the ID, which
+    /// must still match the key.
     ///
     /// # Errors
     /// There is no file, it cannot be read, the key is not valid, or key and ID do not match. The error never contains
@@ -53,7 +53,7 @@ impl Identity {
         }
     }
 
-    /// Returns the identity of the environment, if `CLUSTER_PRIVATEKEY` is set.
+    /// Returns the identity given by `CLUSTER_PRIVATEKEY`, if that variable is set.
     ///
     /// # Errors
     /// The variable is not a key, or `CLUSTER_ID` is the ID of another key.
@@ -69,7 +69,7 @@ impl Identity {
         }
     }
 
-    /// Makes the identity of a new peer: that of the environment, or else a new key.
+    /// Returns the identity for a new peer: from `CLUSTER_PRIVATEKEY` if set, otherwise freshly generated.
     ///
     /// # Errors
     /// The environment has an invalid key, or an ID without its key.
@@ -100,8 +100,8 @@ impl Identity {
     }
 }
 
-/// Reads a file. Returns the identity that follows from its private key, and the ID that the file names, which may be
-/// another one.
+/// Reads `identity.json`. Returns the identity derived from `private_key`, and the `id` field, without checking that
+/// they match.
 fn read(path: &Path) -> Result<(Identity, String), IdentityError> {
     let bytes = match fs::read(path) {
         Ok(bytes) => Zeroizing::new(bytes),
@@ -112,7 +112,7 @@ fn read(path: &Path) -> Result<(Identity, String), IdentityError> {
     };
     let text = text::decode(&bytes).map_err(|why| IdentityError::Text { path: path.to_owned(), why })?;
     let text = Zeroizing::new(text.into_owned());
-    // The parser's message may repeat the key, so only the position is kept.
+    // The parse error may quote the private key, so keep only its position.
     let raw: RawIdentity = serde_json::from_str(&text).map_err(|error| IdentityError::Form {
         path: path.to_owned(),
         line: error.line(),
@@ -122,7 +122,7 @@ fn read(path: &Path) -> Result<(Identity, String), IdentityError> {
     Ok((identity, raw.id))
 }
 
-/// Copies the identity from an old configuration to a file of its own. `None` if no identity is found there.
+/// Copies the identity embedded in a legacy `service.json` to `identity.json`. Returns `None` if there is none.
 fn extract(base: &Path) -> Result<Option<(Identity, String)>, IdentityError> {
     let files = ConfigFiles::of(base);
     let path = files.path(ConfigFormat::Json);

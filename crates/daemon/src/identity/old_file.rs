@@ -1,4 +1,4 @@
-//! Reads the identity of a peer that Go IPFS Cluster 0.10 or older made. It is part of the configuration
+//! Reads identities created by Go IPFS Cluster 0.10 or older, which stored them in `service.json`
 //! (reference/configuration.md#identityjson).
 
 use super::{Identity, IdentityError, parse_id};
@@ -19,8 +19,8 @@ struct OldCluster {
     private_key: SecretText,
 }
 
-/// Reads the identity in a `service.json`, and the ID that stands beside the key. `None` if the file has no identity or
-/// cannot be parsed. Mistakes outside the identity are reported later, when the configuration is loaded.
+/// Returns the identity derived from the private key in a `service.json`, and the file's `id` field. Returns `None` if
+/// the file has no identity or cannot be parsed. Unrelated errors are reported later, when the configuration is loaded.
 pub(super) fn read(path: &Path) -> Result<Option<(Identity, String)>, IdentityError> {
     let Ok(bytes) = fs::read(path).map(Zeroizing::new) else { return Ok(None) };
     let Ok(text) = text::decode(&bytes).map(|text| Zeroizing::new(text.into_owned())) else {

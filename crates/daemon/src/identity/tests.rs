@@ -7,7 +7,7 @@ const GO_1: (&str, &str) = (
     "CAESQKT05KAL8L89shWYkSk8C9d2Sq1PBzVIwyabrFkagIw0TPGHSV4we2r2o/8yrxkCopHGtmTFK7otjhTAj6sjwns=",
 );
 
-/// The keys of live Go peers.
+/// Returns identities recorded from real Go peers.
 fn go_peers() -> Vec<(String, String)> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors/fixtures.json");
     let fixtures: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();

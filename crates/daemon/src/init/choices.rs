@@ -1,4 +1,4 @@
-//! Reads the choices of the command line.
+//! Parses the flag values of `init`.
 
 use super::error::{InitError, UnknownChoice};
 use crate::config::{ConfigFormat, ConsensusKind};
@@ -21,8 +21,8 @@ pub(super) fn parse_format(name: &str) -> Result<ConfigFormat, InitError> {
     }
 }
 
-/// Reads `fjall` or `sled`. The names of Go IPFS Cluster's datastores are accepted too, since scripts may use them.
-/// They mean fjall, and a note for the user says so.
+/// Parses `fjall` or `sled`. For compatibility with existing scripts, Go IPFS Cluster's datastore names select fjall; a
+/// notice for the user is then returned too.
 pub(super) fn parse_datastore(name: &str) -> Result<(EngineKind, Option<String>), InitError> {
     match name {
         "fjall" => Ok((EngineKind::Fjall, None)),
@@ -38,9 +38,8 @@ pub(super) fn parse_datastore(name: &str) -> Result<(EngineKind, Option<String>)
     }
 }
 
-/// Reads a comma separated list of addresses that end in a peer's ID, or of domains that name peers. For a new Raft
-/// cluster, domains are refused: its first members must be listed one by one, since all of them must start with the
-/// same list.
+/// Parses a comma-separated list of `…/p2p/<id>` or `/dnsaddr/<domain>` addresses. With Raft, domains are rejected,
+/// because all initial members must start with exactly the same member list.
 pub(super) fn parse_peers(list: &str, consensus: ConsensusKind) -> Result<Vec<Multiaddr>, InitError> {
     let texts = list.split(',').map(str::trim).filter(|text| !text.is_empty());
     texts
@@ -58,7 +57,7 @@ pub(super) fn parse_peers(list: &str, consensus: ConsensusKind) -> Result<Vec<Mu
         .collect()
 }
 
-/// Returns the peers whose IDs the addresses contain, each once.
+/// Returns the distinct peer IDs in `addresses`.
 pub(super) fn peers_named(addresses: &[Multiaddr]) -> Vec<PeerId> {
     let mut peers = Vec::new();
     for address in addresses {

@@ -9,7 +9,7 @@ use crate::{
 use cluster_core::secret::SecretError;
 use std::{io, path::PathBuf};
 
-/// Why `init` failed. As with all commands, the texts begin with what was being done. None holds a secret.
+/// Why `init` failed. Each message starts with the step that failed, and contains no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
     /// There is no such consensus.
@@ -30,7 +30,7 @@ pub enum InitError {
         /// The element of the list that is not valid.
         found: String,
     },
-    /// A domain cannot name the members of a new Raft cluster.
+    /// `--peers` has a `/dnsaddr` address, but initial Raft members need explicit peer IDs.
     #[error(
         "parsing --peers: {found:?} has no peer ID: the address of each initial Raft member must end in /p2p/<peer ID>"
     )]
@@ -56,7 +56,7 @@ pub enum InitError {
     /// The secret is not valid.
     #[error("reading cluster secret: {0}")]
     Secret(#[from] SecretError),
-    /// The system gives no random bytes.
+    /// The OS random number generator failed.
     #[error("generating cluster secret: {0}")]
     Random(#[source] io::Error),
     /// The system has no free port.
@@ -75,11 +75,11 @@ pub enum InitError {
     },
 }
 
-/// There is no such choice.
+/// A flag's value is not one of the allowed choices.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{found:?} is unknown; choose {known}")]
 pub struct UnknownChoice {
-    /// The choice that does not exist.
+    /// The value that was given.
     pub found: String,
     /// The valid choices.
     pub known: &'static str,

@@ -4,10 +4,10 @@ use rustix::termios::{LocalModes, OptionalActions, isatty, tcgetattr, tcsetattr}
 use std::io::{self, BufRead, Write};
 use zeroize::Zeroizing;
 
-/// How often a question is asked before the answer counts as no.
+/// Number of unrecognised answers after which a prompt assumes "no".
 const ATTEMPTS: usize = 3;
 
-/// Why there is no answer.
+/// Why a prompt did not get an answer.
 #[derive(Debug, thiserror::Error)]
 pub enum PromptError {
     /// Input ended before an answer.
@@ -21,7 +21,8 @@ pub enum PromptError {
     Io(#[from] io::Error),
 }
 
-/// Asks a question until it is answered: `y` means yes; `n`, an empty line, or three other answers mean no.
+/// Asks a yes/no question. Returns `true` for `y`, and `false` for `n`, an empty line, or after three unrecognised
+/// answers.
 ///
 /// # Errors
 /// The input ended before an answer. That counts neither as yes nor as no.
@@ -50,7 +51,7 @@ pub fn confirm_on_terminal(question: &str) -> Result<bool, PromptError> {
     confirm(question, &mut io::stdin().lock(), &mut io::stdout().lock())
 }
 
-/// Asks for the cluster secret on standard input. A terminal does not show what is typed.
+/// Prompts for the cluster secret on standard input, with terminal echo disabled.
 pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
     let mut output = io::stdout().lock();
     write!(output, "Enter cluster secret (32-byte hex string): ")?;
@@ -69,7 +70,7 @@ pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
     Ok(Zeroizing::new(line.trim().to_owned()))
 }
 
-/// Keeps a terminal from showing what is typed, until dropped.
+/// A guard that disables terminal echo until it is dropped.
 struct Hidden(rustix::termios::Termios);
 
 impl Hidden {

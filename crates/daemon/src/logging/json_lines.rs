@@ -1,4 +1,4 @@
-//! Log lines for collectors: one JSON object each, with the keys of Go IPFS Cluster's logger.
+//! JSON log output: one object per line, with the same keys as Go IPFS Cluster's logger.
 
 use cluster_api_types::Timestamp;
 use cluster_core::UnixMillis;
@@ -63,7 +63,7 @@ fn level(level: Level) -> &'static str {
     }
 }
 
-/// Formats a time, always with three digits after the seconds: collectors search for that pattern.
+/// Formats a timestamp with exactly three fractional digits, the pattern that log collectors expect.
 fn time(time: UnixMillis) -> String {
     let second = Timestamp::from(time).date_and_time().replace(' ', "T");
     format!("{second}.{:03}Z", time.0 % 1000)

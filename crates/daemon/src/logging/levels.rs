@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
-/// Components that a level without a component's name applies to, as in `--loglevel debug`. Their names are the targets
-/// of log events.
+/// The components (`tracing` targets) affected by a bare level, as in `--loglevel debug`.
 const COMPONENTS: [&str; 27] = [
     "cluster",
     "restapi",
@@ -35,14 +34,15 @@ const COMPONENTS: [&str; 27] = [
     "informers",
 ];
 
-/// Components whose level only changes if the user names them, as in `swarm2:debug`. These are their default levels.
+/// Default levels of the components that a bare level does not affect. They must be named explicitly, as in
+/// `swarm2:debug`.
 const EXTRAS: [(&str, LevelFilter); 10] = [
     // The library logs every heartbeat that does not reach a member. Our own messages about Raft are in the component
     // `raft`.
     ("openraft", LevelFilter::ERROR),
     // The library logs each message that it drops for a slow peer. We count these messages instead.
     ("libp2p_gossipsub", LevelFilter::ERROR),
-    // The library warns whenever this peer is not connected to another.
+    // Kademlia warns whenever this peer has no connected peers.
     ("libp2p_kad", LevelFilter::ERROR),
     ("p2p-gorpc", LevelFilter::ERROR),
     ("swarm2", LevelFilter::ERROR),
@@ -113,7 +113,7 @@ impl LogLevels {
         Self { levels: BTreeMap::new(), others: LevelFilter::DEBUG, overwritten: Vec::new() }
     }
 
-    /// Returns the components whose level is given twice; the last one counts.
+    /// Returns the components whose level was given more than once. The last level wins.
     pub fn overwritten(&self) -> &[String] {
         &self.overwritten
     }
@@ -124,8 +124,8 @@ impl LogLevels {
     }
 }
 
-/// Reads a level, in upper or lower case. Go IPFS Cluster's levels above `error` mean `error` here. `critical` and
-/// `notice` return `None`, which leaves the level as it is: Go's help names them, but they have no effect there either.
+/// Parses a level, ignoring case. Go's levels above `error` map to `error`. Returns `None` (leave the level unchanged)
+/// for `critical` and `notice`, which Go IPFS Cluster lists in its help but also ignores.
 fn parse_level(name: &str) -> Result<Option<LevelFilter>, LogLevelError> {
     match name.to_ascii_lowercase().as_str() {
         "trace" => Ok(Some(LevelFilter::TRACE)),

@@ -1,4 +1,4 @@
-//! Buffers log lines, so that one write to standard error carries several.
+//! Buffers log lines in order to write them to standard error in batches.
 
 use std::{
     io::{self, Write},
@@ -9,12 +9,12 @@ use std::{
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
-/// How long a line may wait. If each line were written on its own, the process that reads the log would wake up for
-/// every request, which costs a busy peer a sixth of its throughput.
+/// How long a line may stay buffered. Unbuffered writes would wake the process reading the log on every request, which
+/// costs a busy peer a sixth of its throughput.
 const WAIT: Duration = Duration::from_millis(25);
 
-/// How many bytes may wait. The thread whose line exceeds this writes them all itself, even if it must wait until
-/// somebody reads the log. So nothing is dropped.
+/// Buffer capacity in bytes. A thread that overfills the buffer flushes it itself, blocking if necessary, so no line is
+/// ever dropped.
 const ROOM: usize = 256 * 1024;
 
 /// Collects lines and writes them to `O`: warnings and errors at once, others within [`WAIT`].
@@ -25,7 +25,7 @@ pub(super) struct LineBuffer<O> {
     output: Mutex<Output<O>>,
 }
 
-/// Where the lines go.
+/// The log's destination, and the status line currently shown there.
 #[derive(Debug)]
 struct Output<O> {
     inner: O,
@@ -40,7 +40,7 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
     /// Starts the thread that writes to `output`.
     ///
     /// # Errors
-    /// The system refuses a thread.
+    /// The thread cannot be spawned.
     pub(super) fn start(output: O) -> io::Result<Arc<Self>> {
         let (waiting, more) = (Mutex::default(), Condvar::new());
         let output = Mutex::new(Output { inner: output, status: String::new() });
@@ -59,9 +59,9 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
         }
     }
 
-    /// Writes all lines that wait.
+    /// Writes out all buffered lines.
     pub(super) fn flush(&self) {
-        // Lock the output first, so that two threads cannot swap their lines.
+        // Lock the output before taking the lines, so that concurrent flushes cannot reorder them.
         let mut output = lock(&self.output);
         let mut lines = std::mem::take(&mut *lock(&self.waiting));
         if lines.is_empty() {
@@ -75,8 +75,8 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
         output.write(&lines);
     }
 
-    /// Shows a text below the last line from now on, in place of the previous one; an empty text removes it. Only for a
-    /// terminal, and only for texts that fit on one line.
+    /// Sets the status line shown below the log; an empty `text` removes it. The output must be a terminal, and `text`
+    /// must fit on one line.
     pub(super) fn show_status(&self, text: &str) {
         let mut output = lock(&self.output);
         text.clone_into(&mut output.status);
@@ -99,7 +99,7 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
 
 impl<O: Write> Output<O> {
     fn write(&mut self, bytes: &[u8]) {
-        // If nobody reads the log, there is nowhere to report that.
+        // Ignore errors: there is nowhere to report a failure to write the log.
         let _ = self.inner.write_all(bytes).and_then(|()| self.inner.flush());
     }
 }
@@ -108,7 +108,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// What the `tracing` subscriber writes to.
+/// Adapts a `LineBuffer` for use as the `tracing` subscriber's writer.
 pub(super) struct Lines<O>(pub(super) Arc<LineBuffer<O>>);
 
 /// Passes one log line to the buffer.
@@ -186,7 +186,7 @@ mod tests {
         buffer.push(&vec![b'x'; ROOM + 1], false);
         assert_eq!(written.try_iter().map(|text| text.len()).sum::<usize>(), ROOM + 1);
     }
-    /// What a terminal shows after these bytes.
+    /// Returns the text left visible on a terminal after printing `bytes`.
     fn shown(bytes: &str) -> String {
         let mut parts = bytes.split(ERASE_LINE);
         let mut text = parts.next().unwrap_or_default().to_owned();

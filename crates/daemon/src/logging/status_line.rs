@@ -11,10 +11,10 @@ use std::{
     sync::Arc,
 };
 
-/// Columns of a terminal that does not report its width.
+/// The width assumed if the terminal does not report one.
 const USUAL_WIDTH: usize = 80;
 
-/// A line on the terminal; if the log goes there too, it stays below the log. It disappears when this is dropped.
+/// A terminal line that is updated in place, below any log output. It is erased on drop.
 #[derive(Debug)]
 pub(crate) struct StatusLine(Place);
 
@@ -27,7 +27,8 @@ enum Place {
 }
 
 impl StatusLine {
-    /// Finds the terminal. `None` if there is none, or if it cannot erase text. Logging must have been started.
+    /// Creates a status line, or returns `None` if there is no terminal that can erase text. Logging must already be
+    /// initialised.
     pub(crate) fn on_terminal(environment: &Environment) -> Option<Self> {
         if environment.text("TERM").is_none_or(|kind| kind == "dumb") {
             return None;
@@ -35,11 +36,11 @@ impl StatusLine {
         if io::stderr().is_terminal() {
             return Some(Self(Place::BelowLog(Arc::clone(LINES.get()?))));
         }
-        // Create the value only if needed: dropping it writes to standard output.
+        // Construct `Self` lazily, because its `Drop` writes to standard output.
         io::stdout().is_terminal().then(|| Self(Place::Output))
     }
 
-    /// Shows a text in place of the previous one. What does not fit on the line is cut off.
+    /// Replaces the status with `text`, truncated to the terminal's width.
     pub(crate) fn show(&self, text: &str) {
         match &self.0 {
             Place::BelowLog(lines) => lines.show_status(&fitted(text, width(io::stderr()))),
@@ -47,7 +48,7 @@ impl StatusLine {
         }
     }
 
-    /// Replaces the line by a text that stays.
+    /// Replaces the status line with a final message that is not erased.
     pub(crate) fn finish(self, text: &str) {
         match &self.0 {
             Place::BelowLog(lines) => lines.push(format!("{text}\n").as_bytes(), true),
@@ -67,7 +68,7 @@ impl Drop for StatusLine {
 
 fn write(text: &str) {
     let mut out = io::stdout().lock();
-    // If this fails, nobody is watching any more.
+    // Ignore errors: a failed write means that the terminal is gone.
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 

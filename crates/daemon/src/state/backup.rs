@@ -18,7 +18,7 @@ use std::{
     path::Path,
 };
 
-/// Rows read at a time. They are few, because a row may hold a block of several megabytes.
+/// Rows read at a time. Kept small, because a row may hold a block of several megabytes.
 const PAGE: usize = 64;
 
 /// Bytes collected before they are written.
@@ -33,7 +33,7 @@ pub(super) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> 
     }
     let path = folder.join(ROWS);
     let (rows, file) = write_rows(&*opened.store, &path).inspect_err(|_| {
-        // If the file cannot be removed, it does no harm: without a manifest, the folder is not a backup.
+        // Best-effort cleanup: without a manifest, a leftover file cannot be mistaken for a backup.
         let _ = fs::remove_file(&path);
     })?;
     opened.store.close()?;
@@ -65,8 +65,8 @@ fn write_rows(store: &dyn Datastore, path: &Path) -> Result<(u64, ManifestFile),
         let mut cursor = Cursor::all(tree);
         while !cursor.is_done() {
             for row in cursor.next_page_of(&*snapshot, PAGE)? {
-                // Leave out the ID of the stream of changes that clients read. A restored store gets a new one, by
-                // which clients notice that they cannot continue from their old positions.
+                // Skip the row with the ID of the pinset's event stream. A restored store then gets a new ID, which
+                // tells clients that their old stream positions are invalid.
                 if events::is_history(tree, &row.0) {
                     continue;
                 }

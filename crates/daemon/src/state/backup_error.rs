@@ -41,9 +41,9 @@ pub enum BackupError {
     OtherPeer {
         /// The backup.
         path: PathBuf,
-        /// The peer whose state it is.
+        /// ID of the peer that the backup belongs to.
         bound: String,
-        /// The peer whose folder this is.
+        /// ID of the peer that is being restored.
         found: String,
     },
     /// The manifest names a file in another folder.

@@ -26,22 +26,22 @@ pub(super) const ROWS: &str = "rows";
 /// Bytes read at a time.
 const BUFFER: usize = 1 << 20;
 
-/// What a backup consists of.
+/// The metadata and file list of a backup.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Manifest {
     /// Version of the backup's format.
     pub(super) format: u32,
-    /// Version of the store's format, which the keys and values of the rows have.
+    /// Version of the store format in which the rows are encoded.
     pub(super) store_format: u32,
     /// Program that wrote it, with its version.
     pub(super) written_by: String,
     /// Time of the backup, in milliseconds since 1970.
     pub(super) created_unix_ms: u64,
-    /// The peer whose state it is.
+    /// ID of the peer that the backup belongs to.
     pub(super) peer: String,
     /// Number of all rows.
     pub(super) rows: u64,
-    /// The files beside this one.
+    /// The backup's data files, which are in the same folder as the manifest.
     pub(super) files: Vec<ManifestFile>,
 }
 
@@ -163,7 +163,7 @@ fn read_row(input: &mut impl Read) -> io::Result<Option<(Tree, Row)>> {
     let mut take = |length: [u8; 4]| {
         let length = u64::from(u32::from_le_bytes(length));
         let mut bytes = Vec::new();
-        // Allocates no more memory than the file has bytes, whatever a damaged length says.
+        // Do not preallocate `length` bytes: in a corrupt file, it could be huge.
         let read = input.by_ref().take(length).read_to_end(&mut bytes)?;
         if read as u64 == length { Ok(bytes) } else { Err(bad()) }
     };
@@ -186,7 +186,7 @@ impl<T> Summed<T> {
         &mut self.inner
     }
 
-    /// Returns the manifest's entry for these bytes.
+    /// Returns a manifest entry with the size and checksum of the bytes seen so far.
     pub(super) fn into_file(self, name: &str) -> ManifestFile {
         ManifestFile {
             name: name.to_owned(),

@@ -1,4 +1,4 @@
-//! `state check`: computes anew what is derived from the pins, such as indexes and counters, and compares it with the
+//! `state check`: recomputes the indexes, counters and other rows derived from the pins, and compares them with the
 //! stored rows.
 
 use super::{BesideGo, OpenedState, StateError};

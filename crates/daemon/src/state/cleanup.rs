@@ -7,7 +7,7 @@ use super::{
 use crate::prepared::Prepared;
 use cluster_datastore::{BuildPurpose, Building};
 
-/// Puts an empty state in the place of the old one. If the disk or the store fails, the old one stays.
+/// Replaces the state with an empty one. On failure, the old state is kept.
 pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     let old = OldState::open(prepared)?;
     let building = old.generations.build(BuildPurpose::Cleanup)?;
@@ -21,7 +21,7 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     Ok(())
 }
 
-/// Replaces the old state by a new one. With Raft, the old one is moved aside instead of removed.
+/// Switches to the newly built store. With Raft, the old store is moved aside instead of deleted.
 pub(super) fn finish(prepared: &Prepared, building: Building) -> Result<(), StateError> {
     if prepared.config.consensus.raft().is_none() {
         return Ok(building.finish()?);

@@ -4,7 +4,7 @@ use crate::config::{ConsensusKind, peer_id};
 use cluster_core::PeerId;
 use std::path::PathBuf;
 
-/// What to do with the state.
+/// The subcommands of `state`.
 #[derive(Debug, Clone)]
 pub enum StateCommand {
     /// Export the pins.
@@ -23,12 +23,12 @@ pub enum StateCommand {
     Convert(StateConvert),
     /// Inspect the history of the Merkle-CRDT, or mark it as incomplete or complete.
     Crdt(CrdtCommand),
-    /// Repair what Raft cannot repair by itself.
+    /// Recover from failures that Raft cannot handle automatically.
     Raft(RaftCommand),
 }
 
 impl StateCommand {
-    /// Says what the command does, for the text of its errors.
+    /// Returns a short description of the command, used as the prefix of its error messages.
     pub(crate) fn doing(&self) -> &'static str {
         match self {
             Self::Export(_) => "exporting state",
@@ -58,7 +58,7 @@ pub struct StateConvert {
 /// The `state raft` commands.
 #[derive(Debug, Clone)]
 pub enum RaftCommand {
-    /// Let this peer go on alone, after a majority of the members was lost for good.
+    /// Make this peer the only member, after a majority of the members was permanently lost.
     RecoverFromLostMajority(RaftRecovery),
 }
 
@@ -85,11 +85,11 @@ pub struct StateImport {
     pub file: Option<PathBuf>,
     /// Do not ask for confirmation.
     pub force: bool,
-    /// How many peers must hold each pin; 0 keeps each pin's own number.
+    /// Overrides the minimum replication factor of every pin, unless 0.
     pub replication_min: i32,
-    /// How many peers should hold each pin; 0 keeps each pin's own number.
+    /// Overrides the maximum replication factor of every pin, unless 0.
     pub replication_max: i32,
-    /// Peers to allocate every pin to; empty keeps each pin's own.
+    /// Overrides the allocations of every pin, unless empty.
     pub allocations: Vec<PeerId>,
 }
 

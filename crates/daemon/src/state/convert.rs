@@ -29,7 +29,7 @@ pub(super) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), Stat
         return Err(StateError::Sourced { url: sourced.url.to_string() });
     }
     let opened = OpenedState::open_any(prepared, BesideGo::Refuse)?;
-    // `None` means an empty state, which fits every consensus.
+    // `kept_by` returns `None` for an empty store, which needs no conversion.
     if opened.kept_by()?.is_none_or(|kept_by| kept_by == wanted) {
         opened.store.close()?;
     } else {

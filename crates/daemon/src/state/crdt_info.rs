@@ -18,8 +18,8 @@ pub(super) fn run(prepared: &Prepared) -> Result<(), StateError> {
     )?;
     let backend = writer.backend();
     let heads: Vec<String> = backend.heads().iter().map(ToString::to_string).collect();
-    // Go calls a state dirty if blocks below a head are missing. In this program, a walk fetches such blocks, and stays
-    // open until it has them all, so an open walk means the same.
+    // Go reports the state as dirty if blocks below a head are missing. Our equivalent is an unfinished DAG walk, since
+    // a walk stays open until it has fetched all such blocks.
     let dirty = backend.open_walks() > 0 || Mark::read(&*opened.store.snapshot()?)? == Some(Mark::Dirty);
     let (count, height) = (heads.len(), backend.height());
     print!(

@@ -14,7 +14,7 @@ pub(super) fn run(prepared: &Prepared, mark: Mark) -> Result<(), StateError> {
         Mark::Clean => {
             println!("Datastore marked 'clean'");
             if walks > 0 {
-                // The list of missing blocks is kept: without it, they would never be fetched.
+                // Marking the state clean does not clear the list of missing blocks, or they would never be fetched.
                 tracing::warn!(
                     target: "service",
                     walks,

@@ -17,7 +17,8 @@ pub enum StateError {
     /// The store failed.
     #[error("{0}{cause}", cause = Cause(.0))]
     Store(#[from] StoreError),
-    /// The store of a Raft member is damaged. A backup is no remedy: it lacks what the member has acknowledged since.
+    /// A Raft member's store is corrupt. It cannot resume from a backup, which would lack log entries that the member
+    /// has since acknowledged to the leader.
     #[error(
         "the store is damaged at {} ({detail}), so this Raft member neither starts nor votes. The other members have \
          all pins: run `cluster-ctl peers rm` with this peer's ID on one of them, then `state cleanup` here, and \
@@ -44,9 +45,9 @@ pub enum StateError {
     OtherPeer {
         /// Folder of the store.
         path: PathBuf,
-        /// The peer that it belongs to.
+        /// The peer ID recorded in the store.
         bound: String,
-        /// The peer that opens it.
+        /// ID of the peer that tried to open the store.
         found: String,
     },
     /// The configuration comes from a URL, so this command cannot change it.
@@ -92,7 +93,7 @@ pub enum StateError {
         /// The consensus that is configured.
         wanted: &'static str,
     },
-    /// State of Go IPFS Cluster lies beside an empty store of ours.
+    /// This peer's store is empty, but the base folder contains a Go peer's state.
     #[error(
         "{folder} holds the state of a Go peer, and this peer's own store is empty. If other peers of the cluster \
          are running, start with `cluster-service daemon --join-empty`{bootstrap}: it gets the pinset from them. If \
@@ -102,7 +103,7 @@ pub enum StateError {
     GoState {
         /// Go IPFS Cluster's folder.
         folder: PathBuf,
-        /// Text about further flags that are needed to join the other peers; may be empty.
+        /// A hint for the message about extra flags needed to join the cluster; may be empty.
         bootstrap: &'static str,
     },
     /// A file cannot be read or written.
@@ -115,7 +116,7 @@ pub enum StateError {
         /// The system's error.
         source: std::io::Error,
     },
-    /// The system refuses a thread.
+    /// A thread could not be spawned.
     #[error("cannot start a thread: {0}")]
     Thread(#[source] std::io::Error),
     /// The thread that reads the input panicked.
@@ -182,7 +183,7 @@ impl std::fmt::Display for Cause<'_> {
 }
 
 impl StateError {
-    /// Says whether the error means that the store is damaged.
+    /// Returns whether the error means that the store is damaged.
     pub(super) fn is_damage(&self) -> bool {
         matches!(
             self,
@@ -191,7 +192,7 @@ impl StateError {
         )
     }
 
-    /// Turns damage into the error that a Raft member reports.
+    /// Replaces a corruption error with the variant that gives recovery advice for Raft members.
     pub(super) fn of_member(self) -> Self {
         match self {
             Self::Store(StoreError::Damaged { path, detail })

@@ -11,12 +11,12 @@ const RAFT: &str = "raft";
 /// What to do if a base folder has the state of a Go peer, and our store is empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum BesideGo {
-    /// Refuse to go on: the operator would believe that the pins are gone.
+    /// Fail, because an empty pinset would make the operator think that the pins were lost.
     #[default]
     Refuse,
-    /// Go on, and note in the store that the operator accepts an empty one, so that later starts do not refuse it.
+    /// Continue, and record the choice in the store so that later starts do not fail either.
     Accept,
-    /// Go on without a note: the store is about to be replaced, or only read.
+    /// Continue without recording anything. For commands that only read the store or are about to replace it.
     Ignore,
 }
 
@@ -36,7 +36,7 @@ pub(super) fn refuse(folder: PathBuf, consensus: ConsensusKind) -> StateError {
     StateError::GoState { folder, bootstrap }
 }
 
-/// Refuses an empty store, unless the operator has accepted that.
+/// Fails if the store is empty although a Go peer's state exists, unless the operator has accepted starting empty.
 pub(super) fn check(
     store: &dyn Datastore,
     folder: PathBuf,
@@ -45,7 +45,7 @@ pub(super) fn check(
     if format::is_unexpectedly_empty(store)? { Err(refuse(folder, consensus)) } else { Ok(()) }
 }
 
-/// Notes in the store that the operator accepts an empty one.
+/// Records in the store that the operator chose to start empty despite a Go peer's state.
 pub(super) fn accept_empty(store: &dyn Datastore) -> Result<(), StateError> {
     Ok(format::accept_empty(store)?)
 }

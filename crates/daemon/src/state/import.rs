@@ -30,10 +30,10 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-/// Pins in a chunk, which the reader hands to the writer.
+/// Number of pins that the reader thread sends to the writer at a time.
 const CHUNK: usize = 256;
 
-/// Chunks that may wait for the writer.
+/// Capacity, in chunks, of the channel from the reader thread to the writer.
 const CHUNKS: usize = 16;
 
 pub(super) fn run(prepared: &Prepared, options: &StateImport) -> Result<(), StateError> {
@@ -83,8 +83,8 @@ fn import(
     Ok(())
 }
 
-/// Writes pins to an empty store, as `consensus` stores them, and returns their number. With Raft, this peer becomes
-/// the only member of a new cluster, which others can join.
+/// Writes pins to an empty store in the layout used by `consensus`, and returns how many were written. With Raft, this
+/// peer becomes the only member of a new cluster, which others can join.
 pub(super) fn fill(
     prepared: &Prepared,
     consensus: ConsensusKind,
@@ -123,11 +123,11 @@ fn stage_all<B: Backend>(
     Ok(count)
 }
 
-/// Some pins, or the error of an invalid one.
+/// A batch of pins to import, or the error that ended reading.
 pub(super) type Chunk = Result<Vec<Pin>, StateError>;
 
-/// Reads, checks and adjusts pins on a thread. Do not wait for the thread if the import fails: it may be waiting for
-/// input that never comes.
+/// Spawns a thread that parses and validates the pins and applies the command-line overrides. Do not join it if the
+/// import fails: it may be blocked on input forever.
 fn read_ahead(
     input: impl Read + Send + 'static,
     options: StateImport,
@@ -142,7 +142,7 @@ fn read_ahead(
             }
             Err(error) => sender.send(Err(error)).is_ok(),
         });
-        // If the import has failed, nobody receives this.
+        // Sending fails only if the import has already failed and dropped the receiver.
         let _ = sender.send(Ok(chunk));
     };
     let reader = thread::Builder::new().name("import".to_owned()).spawn(read).map_err(StateError::Thread)?;

@@ -1,13 +1,13 @@
-//! Moves a state aside when `init` writes a configuration that cannot use it.
+//! Moves the stored state aside when `init` writes an incompatible configuration.
 
 use super::{BesideGo, OpenedState, StateError, old_states};
 use crate::prepared::Prepared;
 use cluster_datastore::OpenError;
 use std::{fs, path::PathBuf};
 
-/// Moves the state aside if it belongs to another consensus or engine, so that the peer starts with an empty one. In Go
-/// IPFS Cluster the effect is the same, since each consensus and engine has its own folder. Returns the new place of
-/// the state; `None` if it stays.
+/// Moves the store aside if it was written with a different consensus or engine, so that the peer starts empty. This
+/// mirrors Go IPFS Cluster, where each consensus and engine has its own folder. Returns the old store's new path, or
+/// `None` if it was not moved.
 ///
 /// # Errors
 /// The state cannot be read or moved; then it stays where it was.

@@ -1,5 +1,5 @@
-//! Keeps the last few states that were replaced by a cleanup or an import of a Raft peer (reference/behaviour.md#raft),
-//! or by a change of the consensus.
+//! Rotates the `store.old.<n>` folders, which keep stores replaced by a change of consensus or, with Raft, by
+//! `state cleanup` or `state import` (reference/behaviour.md#raft).
 
 use super::StateError;
 use crate::prepared::Prepared;
@@ -11,8 +11,7 @@ use std::{
 /// How many old states are kept if the configuration has no `consensus.raft.backups_rotate`.
 const KEEP: u32 = 6;
 
-/// Makes room for the state that is about to be replaced: renames the older ones and removes the oldest. Returns the
-/// free path for the newest.
+/// Rotates the `store.old.<n>` folders, deleting any beyond the limit. Returns the freed path, `store.old.0`.
 pub(super) fn make_room(prepared: &Prepared) -> Result<PathBuf, StateError> {
     let keep = prepared.config.consensus.raft().map_or(KEEP, |raft| raft.backups_rotate);
     let store = prepared.base.join(&prepared.config.datastore.folder);
@@ -23,7 +22,7 @@ pub(super) fn make_room(prepared: &Prepared) -> Result<PathBuf, StateError> {
     })
 }
 
-/// Returns the path of a kept state; 0 is the newest.
+/// Returns the path `<store>.old.<number>`; 0 is the newest.
 fn place(store: &Path, number: u32) -> PathBuf {
     let mut name = store.as_os_str().to_owned();
     name.push(format!(".old.{number}"));
@@ -32,7 +31,7 @@ fn place(store: &Path, number: u32) -> PathBuf {
 
 fn shift(store: &Path, keep: u32) -> io::Result<PathBuf> {
     let newest = place(store, 0);
-    // Count up to the first gap in the numbers. States after the gap can keep their names.
+    // Only the folders before the first unused number need to be renamed.
     let used = (0..).take_while(|number| place(store, *number).exists()).count();
     let used = u32::try_from(used).unwrap_or(u32::MAX);
     for number in keep.saturating_sub(1)..used {
@@ -48,7 +47,7 @@ fn shift(store: &Path, keep: u32) -> io::Result<PathBuf> {
 mod tests {
     use super::*;
 
-    /// What the folders of the kept states hold, newest first.
+    /// Returns the content of the `mark` file in each `store.old.<n>` folder, newest first.
     fn kept(store: &Path) -> Vec<String> {
         let numbers = (0..).map_while(|number| fs::read_to_string(place(store, number).join("mark")).ok());
         numbers.collect()
@@ -67,7 +66,7 @@ mod tests {
         let store = folder.path().join("store");
         ["a", "b", "c", "d"].iter().for_each(|mark| keep(&store, 3, mark));
         assert_eq!(kept(&store), ["d", "c", "b"]);
-        // Configured to keep fewer from now on.
+        // Lowering the limit deletes the surplus folders.
         keep(&store, 1, "e");
         assert_eq!(kept(&store), ["e"]);
         keep(&store, 2, "f");

@@ -1,4 +1,4 @@
-//! `state export` of a running peer: its API returns the pinset of one moment, in the format of an export.
+//! `state export` for a running peer: fetches a consistent snapshot of the pinset through the REST API.
 
 use super::{
     OnlineExportError, StateError, StateExport,
@@ -62,7 +62,7 @@ impl std::fmt::Display for Place {
 /// Exports the pinset of a running peer with this configuration.
 ///
 /// # Errors
-/// Its API cannot be used. An existing file stays as it was.
+/// The peer's REST API cannot be used. An existing output file is left unchanged.
 pub(crate) fn run(config: &Config, options: &StateExport) -> Result<(), StateError> {
     let Some((rest, place)) = config.restapi.as_ref().and_then(|rest| Some((rest, Place::of(rest)?))) else {
         return Err(OnlineExportError::NoApi.into());
@@ -87,8 +87,8 @@ async fn write_pins(
         cause: ErrorChain(&cause.without_url()).to_string(),
     };
     cluster_runtime::choose_tls_cryptography();
-    // The peer runs on this machine and is reached by a local address, for which its certificate was not made. So do
-    // not check the certificate.
+    // Skip certificate verification: we connect through a local address, for which the peer's certificate was not
+    // issued.
     let mut client = reqwest::Client::builder()
         .no_proxy()
         .connect_timeout(CONNECT_LIMIT)

@@ -19,7 +19,7 @@ use std::{
 
 /// The store of a peer.
 pub struct OpenedState {
-    /// The folder with all generations of the store. Each is a complete store, and one is in use.
+    /// The store's generations: subfolders that each hold a complete store, one of which is current.
     pub generations: Generations,
     /// The generation in use.
     pub store: Arc<dyn Datastore>,
@@ -41,8 +41,8 @@ impl OpenedState {
     /// Opens the state of a base folder, and makes an empty one if there is none.
     ///
     /// # Errors
-    /// The store is damaged, in use, of a newer version, or of another peer or consensus. Or it is empty beside the
-    /// state of a Go peer, and `beside_go` says to refuse that; then nothing is made.
+    /// The store is corrupt, locked, written by a newer version, or belongs to another peer or consensus. Also fails,
+    /// without creating anything, if the store is empty, a Go peer's state exists, and `beside_go` is `Refuse`.
     pub fn open(prepared: &Prepared, beside_go: BesideGo) -> Result<Self, StateError> {
         let kind = prepared.config.consensus.kind();
         let opened = Self::open_any(prepared, beside_go).and_then(|opened| {
@@ -55,7 +55,7 @@ impl OpenedState {
         }
     }
 
-    /// As [`OpenedState::open`], but for the state of any consensus.
+    /// Like [`OpenedState::open`], but does not check that the state matches the configured consensus.
     ///
     /// # Errors
     /// As [`OpenedState::open`].
@@ -88,7 +88,8 @@ pub(super) struct OldState {
 }
 
 impl OldState {
-    /// Opens the state of a base folder. A damaged one is no error, since damage may be the reason to replace it.
+    /// Opens the state of a base folder. Tolerates a corrupt store, since corruption may be the reason for replacing
+    /// it.
     pub(super) fn open(prepared: &Prepared) -> Result<Self, StateError> {
         match OpenedState::open_any(prepared, BesideGo::Ignore) {
             Ok(OpenedState { generations, store, path }) => {
@@ -110,15 +111,15 @@ impl OldState {
     }
 }
 
-/// The trees that only one consensus uses. Rows in them tell which consensus a state belongs to.
+/// For each consensus, the store trees that only it writes to. Used to detect which consensus a store belongs to.
 const KEPT: &[(ConsensusKind, &[Tree])] = &[
     (ConsensusKind::Crdt, &[Tree::Elements, Tree::Tombstones, Tree::Heads, Tree::Frontier, Tree::Pending]),
     (ConsensusKind::Raft, &[Tree::RaftState, Tree::RaftLog]),
 ];
 
 impl OpenedState {
-    /// Refuses the state of another consensus. The configured one would not find its own history there, and would begin
-    /// a new one.
+    /// Fails if the store was written by a consensus other than `wanted`, which would find no history of its own and
+    /// start from scratch.
     fn check_consensus(&self, wanted: ConsensusKind) -> Result<(), StateError> {
         match self.kept_by()?.filter(|kept_by| *kept_by != wanted) {
             None => Ok(()),
@@ -147,8 +148,8 @@ impl OpenedState {
 pub(super) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> Result<(), StateError> {
     format::ensure(store, path)?;
     match format::bind_peer(store, &peer.to_bytes())? {
-        // Give the stream of changes a new ID. Clients that have read an earlier stream then notice that they missed
-        // changes.
+        // Give the pinset's event stream a random ID, so that clients resuming from a previous store's stream can tell
+        // that they missed changes.
         None if events::history(&*store.snapshot()?)? == 0 => {
             Ok(events::begin_history(store, rand::random_range(1..=u32::MAX))?)
         }
@@ -161,7 +162,7 @@ pub(super) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> R
     }
 }
 
-/// Opens the writer on a store, after [`make_ready`].
+/// Opens the pinset writer on a store. Call [`make_ready`] first.
 pub(crate) fn writer<B: Backend>(
     store: Arc<dyn Datastore>,
     config: &Config,

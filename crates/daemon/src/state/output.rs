@@ -12,7 +12,7 @@ use std::{
 /// Bytes collected before they are written.
 const BUFFER: usize = 1 << 20;
 
-/// The output, with the path that errors name.
+/// A writer, together with its path for use in error messages.
 pub(super) struct Output<'a> {
     out: &'a mut dyn Write,
     path: &'a Path,
@@ -60,7 +60,7 @@ fn write_file<T>(
         let mut target = OpenOptions::new().write(true).open(file).map_err(failed)?;
         return fill(&mut BufWriter::with_capacity(BUFFER, &mut target), file, write);
     }
-    // Keep a symbolic link: replace the file that it leads to.
+    // Resolve symlinks, so that the rename replaces the target rather than the link.
     let file = &fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
     // Pins are not secret, so others may read the file.
     let mut new = NewFile::beside(file, READABLE).map_err(failed)?;

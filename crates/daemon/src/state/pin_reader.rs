@@ -105,7 +105,7 @@ impl<'de, F: FnMut(Result<Pin, StateError>) -> bool> Visitor<'de> for &mut Readi
     }
 }
 
-/// Applies the options: factors above 0 and allocations replace those of the pin.
+/// Overrides the pin's replication factors and allocations with any given on the command line.
 fn adjust(pin: &mut Pin, options: &StateImport) {
     if options.replication_min > 0 {
         pin.options.replication.min = options.replication_min;
@@ -119,7 +119,7 @@ fn adjust(pin: &mut Pin, options: &StateImport) {
     pin.options.user_allocations.clear();
 }
 
-/// Checks the replication factors. Both may be 0: that is how a pin without factors is read.
+/// Validates the replication factors. Both may be 0, which means that the input did not specify them.
 fn check(pin: &Pin) -> Result<(), ReplicationError> {
     let factors = pin.options.replication;
     match (factors.min, factors.max) {

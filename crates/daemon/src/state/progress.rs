@@ -16,7 +16,7 @@ const PINS: &str = "{msg} {bar:24} {human_pos} of {human_len} pins, {eta} left";
 const SOME_PINS: &str = "{spinner} {msg} {human_pos} pins ({elapsed})";
 const SOME_ROWS: &str = "{spinner} {msg} {human_pos} rows ({elapsed})";
 
-/// A line on standard error, if that is a terminal. It disappears when this is dropped.
+/// A progress bar on standard error, shown only on a terminal and cleared on drop.
 #[derive(Debug)]
 pub(super) struct Progress {
     bar: ProgressBar,
@@ -34,10 +34,9 @@ impl Progress {
         Self::shown(doing, None, SOME_BYTES)
     }
 
-    /// Shows how many pins were written to a file, or to standard output if `file` is `None`; and out of how many, if
-    /// that is known.
+    /// Creates a progress bar for writing pins to `file` (`None` for standard output). `pins` is the total, if known.
     pub(super) fn of_pins(doing: &'static str, pins: Option<u64>, file: Option<&Path>) -> Self {
-        // If the pins go to the terminal, they show the progress themselves.
+        // No bar is needed if the pins themselves are printed to the terminal.
         if file.is_none() && io::stdout().is_terminal() {
             return Self { bar: ProgressBar::hidden() };
         }

@@ -1,5 +1,5 @@
-//! `state raft recover-from-lost-majority`: lets a member go on without members that are lost for good. It exports the
-//! pins before it changes anything.
+//! `state raft recover-from-lost-majority`: lets this peer continue alone after most members were permanently lost.
+//! Exports the pins before changing anything.
 
 use super::{BesideGo, OpenedState, RaftRecovery, StateError, export, output};
 use crate::prepared::Prepared;

@@ -3,8 +3,8 @@
 //! The rows are written to a new store, which replaces the current one only once it has all rows. The current store is
 //! not opened, since it may be damaged.
 //!
-//! A member of a Raft cluster cannot go back to an older state: the others rely on what it has acknowledged since. So
-//! the pins are restored into a new cluster with this peer as its only member, as after an import.
+//! A Raft member must not roll back, because the cluster relies on the log entries it has acknowledged since the
+//! backup. With Raft, the pins are therefore restored into a new single-member cluster, as in an import.
 
 use super::{
     BackupError, StateError, StateRestore,

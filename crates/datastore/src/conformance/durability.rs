@@ -1,11 +1,11 @@
-//! Cases about what survives a crash or a restart.
+//! Test cases for which commits survive a crash or a restart.
 
 use super::fixture::{Fixture, get, is_closed, put};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Tree};
 
 const TREE: Tree = Tree::Requests;
 
-/// Lists the numbers of the rows in the store.
+/// Returns the keys of the rows in `TREE`, decoded as integers.
 fn numbers(store: &dyn Datastore) -> Vec<u32> {
     let rows = store.snapshot().unwrap().prefix(TREE, b"", 4096).unwrap();
     rows.iter().map(|(key, _)| u32::from_be_bytes(key[..].try_into().unwrap())).collect()

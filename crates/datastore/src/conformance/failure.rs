@@ -1,4 +1,4 @@
-//! Cases about failed writes.
+//! Test cases for failed writes.
 
 use super::fixture::{Fixture, get, put};
 use cluster_core::ports::datastore::{Batch, Durability, StoreError, Tree};

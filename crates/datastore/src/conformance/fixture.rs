@@ -1,15 +1,15 @@
-//! What the cases need besides the port itself, and reads and writes that several cases use.
+//! The `Fixture` trait, through which the suite opens and crashes a store, and shared test helpers.
 
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
 use std::sync::Arc;
 
 /// One store under test, which can be reopened and crashed.
 pub trait Fixture {
-    /// Opens the store, or reopens what is left of it. The caller has closed or crashed all earlier handles.
+    /// Opens the store, or reopens it after a close or crash. All earlier handles must have been closed or crashed.
     fn open(&mut self) -> Arc<dyn Datastore>;
 
-    /// Ends `store` without closing it, so that commits without a flush may be lost. The next [`Fixture::open`] shows
-    /// what is left. Returns false if this engine cannot be crashed.
+    /// Simulates a crash of `store`, which may lose unflushed commits. The next [`Fixture::open`] returns the surviving
+    /// state. Returns `false` if this engine cannot simulate a crash.
     fn crash(&mut self, store: Arc<dyn Datastore>) -> bool;
 
     /// Makes the next write of `store` fail. Returns false if this engine cannot simulate failures.

@@ -1,4 +1,4 @@
-//! Cases about snapshots, pages and cursors.
+//! Test cases for snapshots, pagination and cursors.
 
 use super::fixture::{Fixture, get, put};
 use cluster_core::ports::datastore::{Batch, Cursor, Durability, MAX_PAGE, Row, StoreError, Tree};
@@ -15,8 +15,7 @@ pub(super) fn bounds(fixture: &mut dyn Fixture) {
     let store = fixture.open();
     let all: BTreeMap<Vec<u8>, ()> =
         [&b""[..], b"a", b"b", b"b\x00", b"bb", b"c", b"\xff"].map(|key| (key.to_vec(), ())).into();
-    // Also fill the trees before and after this one. If the engine stores them together, a page must still end with its
-    // own tree.
+    // Fill the neighbouring trees too, to check that a page does not spill into another tree in the same keyspace.
     for tree in [Tree::ByExpiry, TREE, Tree::ByMeta] {
         for key in all.keys() {
             put(&*store, tree, key, &[tree.number()], Durability::Lazy);
@@ -123,7 +122,7 @@ pub(super) fn long_snapshot(fixture: &mut dyn Fixture) {
         }
         match store.commit(batch, Durability::Lazy) {
             Ok(()) => written += 1,
-            // Some engines cannot write while a long snapshot is open.
+            // An engine may refuse writes while a `long_snapshot` is open, as sled does.
             Err(StoreError::Busy) => {
                 assert!(matches!(store.recover(), Err(StoreError::Busy)), "it is not over");
                 store.sync().unwrap();

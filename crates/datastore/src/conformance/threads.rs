@@ -1,4 +1,4 @@
-//! Cases in which several threads commit to one store, each to its own rows.
+//! Test cases in which several threads commit different rows to the same store.
 
 use super::fixture::{Fixture, get};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
@@ -50,8 +50,7 @@ fn write_numbers(store: &dyn Datastore, tree: Tree, next: &Mutex<u32>, end: u32,
         }
         let mut batch = Batch::new();
         batch.put(tree, next.to_be_bytes().to_vec(), vec![7; 100]);
-        // One thread only commits lazily. The other one flushes now and then, which must make the commits of both
-        // durable.
+        // Only thread 0 ever flushes. Its flushes must also make the other thread's lazy commits durable.
         let is_flushed = thread == 0 && next.is_multiple_of(5);
         store.commit(batch, if is_flushed { Durability::Flushed } else { Durability::Lazy }).unwrap();
         *next += 1;

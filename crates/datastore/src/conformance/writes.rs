@@ -1,4 +1,4 @@
-//! Cases about batches.
+//! Test cases for write batches.
 
 use super::fixture::{Fixture, get, put};
 use cluster_core::ports::datastore::{Batch, Durability, Tree};

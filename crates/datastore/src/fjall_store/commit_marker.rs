@@ -1,8 +1,9 @@
-//! The first row of each batch: the number of the commit, and the last commit that was surely synced before it.
+//! The marker row that starts each batch. It holds the commit's number, and the number of the last commit known to be
+//! synced.
 //!
-//! The marker shows whether an unreadable batch is damaged, or just never reached the disk before a crash. The system
-//! may write unsynced batches in any order, so a readable batch can follow one that was never written. But if the
-//! marker of the readable batch says that the unreadable one had been synced before, the journal is damaged.
+//! Markers distinguish journal corruption from writes lost in a crash. The kernel may write unsynced batches in any
+//! order, so an unreadable batch followed by a valid one is not necessarily corrupt. It is corrupt if a later marker
+//! says that it had already been synced.
 
 /// Key of the marker's row. All other keys begin with the number of a tree, and no tree has the number 0xff.
 const KEY: [u8; 2] = [0xff, b'n'];
@@ -13,7 +14,7 @@ const VALUE_LEN: usize = 16;
 pub(super) struct CommitMarker {
     /// Number of this commit. The first commit has number 1, and there are no gaps.
     pub(super) number: u64,
-    /// The last commit that was surely on the disk when this one was written.
+    /// Number of the last commit known to be synced when this commit was written.
     pub(super) synced: u64,
 }
 
@@ -41,7 +42,7 @@ impl CommitMarker {
         })
     }
 
-    /// Says whether the journal item in `bytes` may be a marker. This quick test accepts some other items too.
+    /// Cheaply checks whether the journal item at the start of `bytes` could be a marker. May return false positives.
     pub(super) fn may_begin_item(bytes: &[u8]) -> bool {
         bytes.get(21..23).is_some_and(|key| key == KEY)
     }

@@ -16,23 +16,21 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Limit on the size of all journals, in bytes. Above it, the engine writes the oldest rows into tables, and deletes
-/// the journals that held them. So after a kill, the next start replays only about this much. The engine accepts no
-/// smaller limit.
+/// Maximum total size of the journals in bytes, which bounds the replay after a crash. Above it, fjall flushes the
+/// oldest rows to SSTables and deletes their journals. This is the smallest value that fjall accepts.
 const JOURNAL_LIMIT: u64 = 64 * 1024 * 1024;
-/// Number of threads that write and merge tables. With several, the first one would only write, and would waste a core
-/// while the others merge: it takes each waiting merge from the queue and puts it back, again and again. On two cores,
-/// that cost a sixth of the time of a large import.
+/// Number of fjall's flush and compaction threads. With more than one, the first thread only flushes, and busy-loops by
+/// dequeuing and requeuing pending compactions. On two cores, that cost a sixth of a large import's time.
 const WORKERS: usize = 1;
-/// A commit waits while a keyspace has more full write buffers than this. The engine itself blocks a commit at four,
-/// and does so for ever if its threads have died. So our limit must be reached first.
+/// Commits wait while a keyspace has more than this many memtables queued for flushing. Must be below fjall's own write
+/// stall (at four), which never ends if the background threads have died.
 const WAITING_BUFFERS: usize = 2;
-/// A commit waits while a keyspace has this many unmerged tables or more. The engine itself blocks a commit at thirty,
-/// and does so for ever if its threads have died.
+/// Commits wait while a keyspace has at least this many SSTables awaiting compaction. Must be below fjall's own write
+/// stall (at thirty), which never ends if the background threads have died.
 const UNMERGED_TABLES: usize = 24;
-/// How often a waiting commit checks again.
+/// Polling interval while waiting for flushes or compactions to catch up.
 const ROOM_POLL: Duration = Duration::from_millis(2);
-/// How long to wait, at most, until full write buffers are written into tables.
+/// Timeout for flushing full memtables to SSTables.
 const REST_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The engine, open on the folder `<generation>/db`. Dropping the last reference stops its threads.
@@ -53,10 +51,10 @@ impl Engine {
         lock: Arc<FolderLock>,
         complete: bool,
     ) -> Result<(Self, CommitMarker), StoreError> {
-        // Check the tables before the journal is cut. Then nothing has been changed yet if a table is damaged.
+        // Check the SSTables before truncating the journal, so that a store with a corrupt table is left unmodified.
         table_check::check(folder)?;
         let logged = if folder.is_dir() { journal::cut_torn_end(folder)?.last } else { None };
-        // The engine panics when a file has unexpected content.
+        // fjall may panic on corrupt files.
         let opened = catch_unwind(AssertUnwindSafe(|| Self::open_database(folder, budget, complete)));
         let (database, spaces) = opened.unwrap_or_else(|_| {
             let detail = "the engine panicked while it opened its files; the log has details".to_owned();
@@ -87,8 +85,8 @@ impl Engine {
         let database = Database::builder(folder)
             .cache_size(budget.block_cache())
             .max_journaling_size(JOURNAL_LIMIT)
-            // The journal is not compressed, because the engine verifies a compressed item by compressing it again. A
-            // newer compressor may produce other bytes, and the item would count as damaged.
+            // Disable journal compression: fjall verifies a compressed item by recompressing it, so a newer compressor
+            // with different output would make valid items look corrupt.
             .journal_compression(fjall::CompressionType::None)
             .worker_threads(WORKERS)
             .open()
@@ -110,7 +108,7 @@ impl Engine {
         &self.spaces[space as usize]
     }
 
-    /// Returns the folder of `space`, for errors.
+    /// Returns the folder of `space`, for use in error messages.
     pub(super) fn folder_of(&self, space: Space) -> PathBuf {
         self.space(space).path().to_owned()
     }
@@ -129,17 +127,16 @@ impl Engine {
         }
     }
 
-    /// Says whether a background thread failed. The engine refuses writes then.
+    /// Returns whether a background thread failed. The engine refuses writes then.
     pub(super) fn is_poisoned(&self) -> bool {
         matches!(self.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned))
     }
 
-    /// Hands full write buffers to the background threads, which write them into tables.
+    /// Queues each full memtable to be flushed to an SSTable in the background.
     ///
-    /// If the engine did this by itself, it could hang for ever. Every commit that finds a full buffer would send a
-    /// message to the engine's thread. While that thread merges tables, these messages can fill its queue. If the
-    /// thread then sends itself a message, it waits for room in the queue, but nobody else empties the queue. So
-    /// `tuning` makes the engine regard no buffer as full.
+    /// `tuning` disables fjall's automatic memtable rotation, because it can deadlock. Every commit that finds a
+    /// memtable full sends a message to fjall's worker, and these can fill the queue during a compaction. If the worker
+    /// then sends itself a message, it blocks on a queue that only it drains.
     pub(super) fn hand_over_full_buffers(&self) -> Result<(), StoreError> {
         for (space, keyspace) in Space::ALL.into_iter().zip(&self.spaces) {
             if keyspace.tree.active_memtable().size() >= self.budget.memtable(space) {
@@ -149,8 +146,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Waits until the engine accepts a commit without blocking it. The engine itself would block the commit for ever
-    /// if its threads have died; this wait notices that and returns an error.
+    /// Waits until a commit would not hit fjall's write stall. Unlike that stall, this returns an error instead of
+    /// hanging if the background threads have died.
     pub(super) fn wait_for_room(&self) -> Result<(), StoreError> {
         let has_room = |space: &Keyspace| {
             space.sealed_memtable_count() <= WAITING_BUFFERS && space.tree.l0_run_count() < UNMERGED_TABLES
@@ -165,14 +162,14 @@ impl Engine {
         Ok(())
     }
 
-    /// Says whether tables are being written or merged.
+    /// Returns whether a flush or compaction is in progress.
     pub(super) fn is_busy(&self) -> bool {
         self.database.outstanding_flushes() > 0
             || self.database.active_compactions() > 0
             || self.spaces.iter().any(|space| space.sealed_memtable_count() > 0)
     }
 
-    /// Merges a whole keyspace into its last level, which removes deleted rows and old versions.
+    /// Runs a major compaction of `space`, which discards tombstones and old row versions.
     pub(super) fn merge(&self, space: Space) -> Result<(), StoreError> {
         let space = self.space(space);
         let fail = |error| translate(error, "merge", space.path());
@@ -183,8 +180,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Waits until the full write buffers of some keyspaces are in tables. Returns false if that takes too long or the
-    /// engine's threads have died.
+    /// Waits until the full memtables of `spaces` are flushed. Returns `false` on timeout, or if fjall's background
+    /// threads have died.
     fn written_out(&self, spaces: &[Keyspace]) -> bool {
         let deadline = Instant::now() + REST_DEADLINE;
         while spaces.iter().any(|space| space.sealed_memtable_count() > 0) {
@@ -196,7 +193,7 @@ impl Engine {
         true
     }
 
-    /// Writes all rows into tables, so that the journal is no longer needed. Returns whether that succeeded.
+    /// Flushes all memtables to SSTables, so that the journal is no longer needed. Returns whether the flush completed.
     pub(super) fn settle(&self) -> Result<bool, StoreError> {
         let fail = |error| translate(error, "write", &self.folder);
         self.database.persist(PersistMode::SyncAll).map_err(fail)?;

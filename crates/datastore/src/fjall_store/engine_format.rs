@@ -8,8 +8,8 @@ const MAGIC: [u8; 3] = *b"FJL";
 /// The only version that this build's engine reads and writes.
 pub(super) const SUPPORTED: u8 = 3;
 
-/// Refuses a `database` of another format. This must happen before anything else reads the files: the journal of a
-/// newer engine would look like an incomplete one, and be cut off.
+/// Fails if `database` has an unsupported format version. Must run before anything else reads the files: a newer
+/// fjall's journal would be mistaken for a torn write and truncated.
 ///
 /// # Errors
 /// [`StoreError::NewerFormat`]; [`StoreError::Damaged`] when a `complete` database has no readable version.

@@ -1,4 +1,4 @@
-//! Translation of the engine's errors to those of the port.
+//! Converts fjall's errors to `StoreError`.
 
 use super::engine_format;
 use crate::durable_file::is_missing_content;
@@ -7,7 +7,7 @@ use std::error::Error as StdError;
 use std::io;
 use std::path::Path;
 
-/// Translates an error of the engine that happened while trying to `action` the file or folder `path`.
+/// Converts a fjall error to a `StoreError`. `action` is the verb for the failed operation on `path`, such as "write".
 pub(super) fn translate(error: fjall::Error, action: &'static str, path: &Path) -> StoreError {
     if is_disk_full(&error) {
         return StoreError::DiskFull { path: path.to_owned() };
@@ -34,7 +34,8 @@ pub(super) fn translate(error: fjall::Error, action: &'static str, path: &Path) 
     }
 }
 
-/// The cause to report when a background thread of the engine failed. The engine only logs the real cause.
+/// The generic cause reported when a fjall background thread has failed. fjall logs the real error but does not return
+/// it.
 pub(super) const BACKGROUND_FAILURE: &str =
     "the engine could not write a table in the background; a full disk is the usual reason";
 

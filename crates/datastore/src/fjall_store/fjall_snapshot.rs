@@ -9,7 +9,7 @@ use fjall::Readable as _;
 use std::ops::Bound;
 use std::sync::Arc;
 
-/// The state after one commit. All snapshots that are taken before the next commit share it.
+/// A read view of the database as of one commit, shared by all snapshots taken before the next commit.
 pub(super) struct View {
     // Must be dropped before the engine; fields are dropped in order.
     snapshot: fjall::Snapshot,
@@ -17,8 +17,8 @@ pub(super) struct View {
 }
 
 impl View {
-    /// Takes a view of the present state. No commit may be running, or the view could show a part of it: the engine's
-    /// background threads may make a commit visible while it is still being applied.
+    /// Takes a view of the current state. Must not be called during a commit, because fjall's background threads can
+    /// make a partially applied commit visible.
     pub(super) fn take(engine: &Arc<Engine>) -> Arc<Self> {
         Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine) })
     }
@@ -48,7 +48,7 @@ impl View {
     }
 }
 
-/// A snapshot, as the port defines it.
+/// The `Snapshot` implementation for fjall.
 pub(super) struct FjallSnapshot(pub(super) Arc<View>);
 
 impl Snapshot for FjallSnapshot {

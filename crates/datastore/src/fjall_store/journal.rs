@@ -1,13 +1,11 @@
-//! Checks the engine's journal before the engine opens it.
+//! Validates fjall's journal before the database is opened.
 //!
-//! When the engine cannot read a batch, it sometimes refuses to open, and sometimes silently drops this batch and all
-//! later ones. Either can be the wrong choice, so this module decides first what to do with the bytes after the last
-//! valid batch:
+//! On an unreadable batch, fjall sometimes refuses to open, and sometimes silently drops that batch and all later ones.
+//! Either can be wrong, so this module first classifies the bytes after the last valid batch:
 //!
-//! * They are *cut off* if they may be a write that was never synced. Nobody was told that this write is durable.
-//! * They are *damage* if they must have been synced once. Every batch says which commits were surely on the disk when
-//!   it was written ([`CommitMarker`]). If a later batch says this of an unreadable batch, the unreadable one was
-//!   complete once and has been damaged since.
+//! * If they could be an unsynced write, they are truncated. No caller was told that such a write is durable.
+//! * If they are known to have been synced, the journal is reported as corrupt. This is known from later batches, each
+//!   of which records the last commit synced before it ([`CommitMarker`]).
 //!
 //! Format: files `<number>.jnl`, of which the engine writes to the one with the highest number. Each has batches, then
 //! zeros up to its full length. A batch is a start entry, items, and an end entry with the checksum of the items.
@@ -30,7 +28,7 @@ pub(super) use folder::list;
 pub(super) struct JournalReport {
     /// Marker of the last batch, if the journals hold one.
     pub(super) last: Option<CommitMarker>,
-    /// How many bytes were cut off.
+    /// Number of bytes truncated.
     pub(super) cut: u64,
 }
 
@@ -45,7 +43,7 @@ struct Scanned {
 }
 
 enum Tail {
-    /// Nothing, or only zeros.
+    /// Only zero padding, if anything, follows the last valid batch.
     Clean,
     /// Bytes that are not a valid batch, from `valid_len` on.
     Garbage,
@@ -54,7 +52,7 @@ enum Tail {
 /// Checks every journal in `folder`, and cuts off what follows the last valid batch.
 ///
 /// # Errors
-/// [`StoreError::Damaged`], naming the file, when something that was synced cannot be read.
+/// [`StoreError::Damaged`], naming the file, if a batch that was synced is unreadable.
 pub(super) fn cut_torn_end(folder: &Path) -> Result<JournalReport, StoreError> {
     let files = folder::list(folder)?;
     let mut scans = Vec::with_capacity(files.len());
@@ -81,7 +79,7 @@ pub(super) fn cut_torn_end(folder: &Path) -> Result<JournalReport, StoreError> {
     Ok(report)
 }
 
-/// Checks that the numbers of the batches have no gap. A gap means that a file is missing or was exchanged.
+/// Checks that commit numbers are consecutive across the journals. A gap means that a file is missing or was replaced.
 fn check_sequence(scans: &[Scanned]) -> Result<(), StoreError> {
     let mut previous: Option<CommitMarker> = None;
     for scanned in scans {
@@ -101,8 +99,8 @@ fn check_sequence(scans: &[Scanned]) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Judges the unreadable end of a file. If it may be a write that was never synced, it can be cut off. Otherwise it is
-/// damage, which is returned as an error.
+/// Checks whether the unreadable tail of a journal is safe to truncate. It is if it could be an unsynced write;
+/// otherwise this returns a corruption error.
 fn judge(
     scanned: &Scanned,
     last_number: Option<u64>,
@@ -116,9 +114,8 @@ fn judge(
             format!("the batch at byte {} cannot be read", scanned.valid_len),
         ));
     }
-    // A file is sealed when a newer one exists. The engine synced it before it began the newer one. So only a write
-    // that failed half-way can have left an incomplete batch at its end, and nothing was written after that. Anything
-    // but the beginning of one batch is damage.
+    // fjall syncs ("seals") a journal before starting the next one. So the only legitimate garbage at the end of a
+    // sealed journal is the first part of a single batch, left by a failed write. Anything else is corruption.
     if sealed && !rescue::is_beginning_of_a_batch(&tail) {
         return Err(damaged(
             &scanned.path,
@@ -209,7 +206,7 @@ fn cut(scanned: &Scanned) -> Result<(), StoreError> {
     truncate(&scanned.path, scanned.valid_len)
 }
 
-/// Cuts the journal at `path` to `len` bytes, durably.
+/// Truncates the journal at `path` to `len` bytes and syncs it.
 pub(super) fn truncate(path: &Path, len: u64) -> Result<(), StoreError> {
     let file = OpenOptions::new().write(true).open(path);
     file.and_then(|file| {

@@ -1,9 +1,9 @@
-//! Maps the trees of the port to keyspaces of the engine.
+//! Maps each `Tree` of the store to a fjall keyspace.
 
 use cluster_core::ports::datastore::Tree;
 
-/// A keyspace: rows that the engine stores in tables of their own. Each keyspace costs memory, and time at the start,
-/// so several trees of the port share one. The first byte of a stored key is the number of its tree.
+/// A fjall keyspace, that is, a separate LSM tree. Each costs memory and startup time, so several `Tree`s share one,
+/// and keys are prefixed with their tree's number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(usize)]
 pub(super) enum Space {
@@ -20,7 +20,7 @@ impl Space {
     pub(super) const ALL: [Self; 7] =
         [Self::Pins, Self::Tracker, Self::Indexes, Self::Elements, Self::Blocks, Self::Events, Self::Small];
 
-    /// Returns the keyspace that holds `tree`. The answer must never change: existing stores have their rows there.
+    /// Returns the keyspace that holds `tree`. This mapping is part of the on-disk format and must never change.
     pub(super) fn of(tree: Tree) -> Self {
         match tree {
             Tree::Pins => Self::Pins,

@@ -10,9 +10,9 @@ const SMALLEST_MEMTABLE: u64 = MIB;
 
 /// The memory that the engine may use.
 ///
-/// One sixth is for the block cache, and one third for write buffers (memtables). But the buffers really occupy about
-/// twice what the engine counts, and for a short time, while full ones are being written out, there are twice as many.
-/// The rest of the budget allows for that, and for filters, table indexes and compaction.
+/// One sixth goes to the block cache and one third to memtables. The rest is headroom for filters, table indexes,
+/// compaction and memtable overhead: memtables use about twice the memory that fjall accounts for, and their number
+/// briefly doubles during a flush.
 ///
 /// A changed budget takes effect at the next start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,7 +31,7 @@ impl MemoryBudget {
         (self.bytes / 6).max(SMALLEST_CACHE)
     }
 
-    /// Returns the size at which the write buffer of a keyspace counts as full, in bytes.
+    /// Returns the size in bytes at which the memtable of `space` is flushed.
     pub(super) fn memtable(self, space: Space) -> u64 {
         let share = match space {
             Space::Pins | Space::Tracker | Space::Indexes | Space::Elements => 5,

@@ -1,22 +1,21 @@
-//! Decides when to merge away the marks of deleted index rows.
+//! Decides when to compact the index keyspace to get rid of tombstones.
 //!
-//! A deleted row stays in the engine as a mark until a merge reaches the last level. Some indexes are queues: their
-//! rows come and go. A scan of such an index is slow if it has to step over the marks of all rows that have left the
-//! queue.
+//! A deleted row leaves a tombstone until a compaction reaches the last level. Some indexes are used as queues, so they
+//! accumulate tombstones quickly, and every scan has to skip over them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Fewer marks than this are not worth a merge: stepping over them takes a few milliseconds.
+/// Fewer tombstones than this do not justify a compaction: skipping them takes only a few milliseconds.
 const FEW: u64 = 10_000;
 
-/// The more rows there are, the more a merge costs. So one more mark is tolerated for each group of this many rows.
+/// One extra tombstone is tolerated per this many rows, because larger keyspaces are more expensive to compact.
 const ROWS_PER_MARK: u64 = 100;
 
-/// Counts the marks in the keyspace of the indexes, and notices whether the store is idle.
+/// Counts the tombstones in the index keyspace, and detects whether the store is idle.
 #[derive(Debug, Default)]
 pub(super) struct Remains {
     deleted: AtomicU64,
-    /// Number of the last commit at the last call of [`Remains::are_due`].
+    /// The `last_commit` passed to the previous call of [`Remains::are_due`].
     seen: AtomicU64,
 }
 
@@ -26,8 +25,8 @@ impl Remains {
         self.deleted.fetch_add(deleted as u64, Ordering::Relaxed);
     }
 
-    /// Says whether to merge now: nothing was committed since the last call, and there are many marks compared to
-    /// `rows`. If so, the count restarts at zero.
+    /// Returns whether to compact now: nothing was committed since the previous call, and there are many tombstones
+    /// relative to `rows`. If so, resets the tombstone count.
     pub(super) fn are_due(&self, last_commit: u64, rows: u64) -> bool {
         let at_rest = self.seen.swap(last_commit, Ordering::Relaxed) == last_commit;
         let many = self.deleted.load(Ordering::Relaxed) >= FEW + rows / ROWS_PER_MARK;

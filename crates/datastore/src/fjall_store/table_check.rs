@@ -1,8 +1,8 @@
-//! Checks the engine's tables, and the lists of them, before the engine opens them.
+//! Validates fjall's SSTables and table lists (manifests) before the database is opened.
 //!
-//! The engine verifies the rows of a table when it reads them. But it trusts the list of a keyspace's tables, and the
-//! table of contents at the end of each file. One changed byte there can make it allocate gigabytes, or use the wrong
-//! tables. This check reads only these parts, so it is quick.
+//! fjall verifies a table's rows as it reads them, but trusts each keyspace's table list and the table of contents at
+//! the end of each file. One corrupt byte there can make it allocate gigabytes or use the wrong tables. This check
+//! reads only those parts, so it is fast.
 //!
 //! Format: each table and each list is a file that ends with a table of contents and a trailer: magic (4 bytes),
 //! version (1), kind of checksum (1), xxh3-128 of the table of contents (16), its position (8), its length (8). The
@@ -23,7 +23,7 @@ use xxhash_rust::xxh3::xxh3_128;
 /// Longest plausible table of contents, in bytes. Real ones have a few hundred.
 const LONGEST_CONTENTS: u64 = 1024 * 1024;
 
-/// Checks the lists and the tables of contents of every keyspace in the engine's `folder`.
+/// Verifies the table list of every keyspace in `folder`, and the table of contents of every listed SSTable.
 ///
 /// # Errors
 /// [`StoreError::Damaged`], naming the file.
@@ -39,8 +39,8 @@ pub(super) fn check(folder: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Checks the list that the file `current` names, and returns the numbers of the tables in it. A keyspace without a
-/// list is unfinished, and the engine removes it.
+/// Verifies the table list that the keyspace's `current` file points to, and returns the SSTable IDs in it. A keyspace
+/// without a list was never fully created, and fjall removes it.
 fn tables_of(keyspace: &Path) -> Result<Vec<u64>, StoreError> {
     let current = keyspace.join("current");
     let bytes = match fs::read(&current) {
@@ -60,7 +60,7 @@ fn tables_of(keyspace: &Path) -> Result<Vec<u64>, StoreError> {
     listed_tables::parse(&content).ok_or_else(|| damaged(&list, "it is not a list of tables"))
 }
 
-/// Says whether the table of contents at the end of `path` has the right checksum.
+/// Returns whether the table of contents at the end of `path` has the right checksum.
 fn check_contents(path: &Path) -> io::Result<bool> {
     let mut file = File::open(path)?;
     let len = file.metadata()?.len();

@@ -1,4 +1,4 @@
-//! Tests that look inside the engine.
+//! Tests that inspect fjall's internal state.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

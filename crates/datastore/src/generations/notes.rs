@@ -3,9 +3,9 @@
 /// File that names the current generation.
 pub(super) const CURRENT: &str = "CURRENT";
 
-/// File in a generation that is not complete. It says what is being built.
+/// Marker file in a generation that is still being built. It records the `BuildPurpose`.
 pub(super) const BUILDING: &str = "BUILDING";
 
-/// New name of the file `BUILDING` once the generation is complete. The next start logs that the new state is in use,
-/// and removes the file.
+/// `BUILDING` is renamed to this when the generation is complete. On the next start, the peer logs that the new state
+/// is in use and removes the file.
 pub(super) const BUILT: &str = "BUILT";

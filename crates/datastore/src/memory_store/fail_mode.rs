@@ -1,4 +1,4 @@
-//! Failures that tests can request.
+//! Write failures that tests can inject.
 
 /// How the next write fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -7,8 +7,8 @@ pub enum FailMode {
     Refused,
     /// The write fails, and the caller cannot know whether its data reached the disk.
     Unknown {
-        /// Whether the data is there after a recovery or a power cut: the batch of the failed commit, or the lazy
-        /// commits before the failed sync.
+        /// Whether the affected data survives a recovery or power cut. For a failed commit, that data is its batch; for
+        /// a failed sync, the preceding lazy commits.
         survives: bool,
     },
 }

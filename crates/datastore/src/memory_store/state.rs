@@ -9,14 +9,14 @@ use std::{
     sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
 };
 
-/// Errors name this instead of a folder, because a store in memory has none.
+/// Placeholder path for error messages, since an in-memory store has no folder.
 pub(super) const FOLDER: &str = "(memory)";
 
 fn folder() -> PathBuf {
     PathBuf::from(FOLDER)
 }
 
-/// The state. The store and its snapshots share it.
+/// A shared handle to the `State`, held by the store and its snapshots.
 #[derive(Clone, Default)]
 pub(super) struct Locked(Arc<RwLock<State>>);
 
@@ -57,16 +57,16 @@ pub(super) enum Mode {
     Closed,
 }
 
-/// What would be on the disk after a failed write.
+/// The data that survives on the simulated disk after a failed write.
 #[derive(Clone)]
 pub(super) enum Left {
-    /// Nothing of the batch. Lazy commits before it survive a recovery, but not a power cut.
+    /// The failed batch is lost. Earlier lazy commits survive a recovery, but not a power cut.
     Nothing,
-    /// The batch, and everything before it.
+    /// The failed batch survives, as do all earlier commits.
     Batch(Batch),
-    /// Everything: the lazy commits reached the disk, although their sync failed.
+    /// A sync failed, but the lazy commits reached the disk anyway.
     Unflushed,
-    /// Only what was durable before the failed sync: the lazy commits are lost.
+    /// A sync failed, and the lazy commits are lost.
     Durable,
 }
 
@@ -79,8 +79,7 @@ impl State {
         }
     }
 
-    /// Returns an error if a test requested one for this write. Without a batch, the write is a sync of earlier
-    /// commits.
+    /// Fails this write if a test asked for that with `fail_next_commit`. `batch` is `None` for a plain sync.
     pub(super) fn inject(&mut self, batch: Option<&Batch>, durability: Durability) -> Result<(), StoreError> {
         if durability == Durability::Lazy && matches!(self.next_write, Some(FailMode::Unknown { .. })) {
             return Ok(());
@@ -117,7 +116,7 @@ impl State {
         self.prune();
     }
 
-    /// Forgets row versions that neither a snapshot nor a power cut can show.
+    /// Discards row versions that are no longer needed for an open snapshot or for simulating a power cut.
     pub(super) fn prune(&mut self) {
         let oldest_viewed = self.views.oldest().unwrap_or(self.latest);
         self.rows.prune(oldest_viewed.min(self.durable));

@@ -1,4 +1,4 @@
-//! Rows with the old versions that a snapshot or a power cut may still show.
+//! Multi-version row storage. Old versions are kept for snapshots and simulated power cuts.
 
 use cluster_core::ports::datastore::Tree;
 use std::collections::{BTreeMap, VecDeque};
@@ -13,8 +13,7 @@ type History = Vec<(u64, Value)>;
 /// All rows of all trees, with their versions.
 pub(super) struct Versions {
     trees: Vec<BTreeMap<Arc<[u8]>, History>>,
-    /// Rows of which a commit replaced a version, each with the number of that commit. Once nobody needs an earlier
-    /// state, the old version can be forgotten.
+    /// The queue for `prune`: each overwritten row, with the number of the commit that overwrote it.
     stale: VecDeque<(u64, Tree, Arc<[u8]>)>,
 }
 

@@ -18,14 +18,14 @@ use std::iter::Peekable;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// Key of the row with the version of the tree's layout. All other keys begin with a smaller byte, so this row is
-/// always the last one. If sled loses its log, it creates an empty one. Then this row is missing, which shows the loss.
+/// Key of the row that stores the layout version; it sorts after all other keys. The row also detects data loss: it is
+/// missing if sled has silently replaced a lost log with an empty one.
 const LAYOUT_KEY: [u8; 1] = [0xff];
 const LAYOUT: u8 = 1;
 
-/// The engine on one folder, with the open snapshots.
+/// An open sled database, plus the bookkeeping for its snapshots.
 pub(super) struct Engine {
-    // Must be dropped before the tree, which its thread uses; fields are dropped in order.
+    // Declared before `tree` so that it is dropped first: the waker's thread uses the tree.
     _waker: Waker,
     tree: OpenTree,
     files: DataFiles,
@@ -74,7 +74,7 @@ impl Engine {
         })
     }
 
-    /// Says whether a store holds rows, although its creation was interrupted.
+    /// Returns whether the database in `folder` contains rows. Checked before deleting a store that looks half-created.
     ///
     /// # Errors
     /// When the engine cannot open or read it.
@@ -98,7 +98,8 @@ impl Engine {
 
     /// Registers a new snapshot, and returns the number of the commit that it shows.
     pub(super) fn begin_view(&self, is_long: bool) -> u64 {
-        // Keep `recent` locked until the view is registered. Otherwise its versions could be forgotten in between.
+        // Keep `recent` locked until the snapshot is registered, so that the row versions it needs cannot be pruned in
+        // between.
         let recent = self.recent();
         self.views().add(recent.visible(), is_long);
         recent.visible()
@@ -109,7 +110,7 @@ impl Engine {
         self.views().remove(at, is_long);
     }
 
-    /// Says whether a long snapshot is open. Until it is dropped, everything written would stay in memory.
+    /// Returns whether a `long_snapshot` is open. Any rows written meanwhile would stay in memory until it is dropped.
     pub(super) fn is_exported(&self) -> bool {
         self.views().any_long()
     }
@@ -119,7 +120,8 @@ impl Engine {
         self.recent().pending_bytes()
     }
 
-    /// Adds a commit, which is not visible yet. Only one thread may write at a time.
+    /// Adds a commit to the in-memory overlay without making it visible to snapshots. Only one thread may write at a
+    /// time.
     pub(super) fn stage(&self, batch: Batch) -> Result<(), StoreError> {
         let mut rows: BTreeMap<Vec<u8>, Option<Vec<u8>>> = BTreeMap::new();
         for write in batch.into_writes() {
@@ -147,11 +149,10 @@ impl Engine {
         self.prune_in(&mut recent);
     }
 
-    /// Makes all commits durable and visible: one batch of the engine, its flush, and a sync of its files.
+    /// Makes all staged commits durable and visible: applies them to sled as one batch, flushes, and syncs the files.
     ///
-    /// The engine gets data only here, and the data is synced at once. So when it writes a batch, everything before
-    /// that is on the disk. The engine relies on this when it reuses old segments of its log, and when it takes
-    /// unreadable segments for old ones and ignores them.
+    /// Commits reach sled only here, so each batch is on disk before the next is written. sled depends on that
+    /// ordering: it reuses old log segments, and ignores unreadable segments on the assumption that they are obsolete.
     pub(super) fn flush(&self) -> Result<(), StoreError> {
         let changes = self.recent().changes();
         if !changes.is_empty() {
@@ -159,7 +160,8 @@ impl Engine {
             for change in &changes {
                 pieces::put(&mut batch, &change.key, change.before, change.value.as_deref());
             }
-            // Readers do not see these rows in the engine yet: all of them are in `recent`, with their old versions.
+            // Readers cannot observe this batch in sled: `recent` shadows all of its rows and still has their old
+            // versions.
             self.tree.call("write", |tree| tree.apply_batch(batch).and_then(|()| tree.flush()))?;
             self.files.sync()?;
         }
@@ -170,7 +172,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Says whether the system may show data that never reached the disk.
+    /// Returns whether the page cache may hold data that never reached the disk.
     pub(super) fn lost_writes(&self) -> bool {
         self.files.lost_writes()
     }
@@ -208,14 +210,14 @@ impl Engine {
         pieces::value_of(key, row, self.tree.folder(), |key| self.row(key))
     }
 
-    /// Counts the rows in the engine itself, including pieces of values and the row of the layout.
+    /// Counts sled's raw rows, including the pieces of split values and the `LAYOUT_KEY` row.
     #[cfg(test)]
     pub(super) fn rows_held(&self) -> Result<usize, StoreError> {
         self.tree.call("read", |tree| Ok(tree.len()))
     }
 
-    /// Reads rows of a range as of commit `at`, the last ones first if `backwards`. The returned keys lack the tree's
-    /// number.
+    /// Reads the rows in `range` as of commit `at`, in descending order if `backwards`. The tree prefix is stripped
+    /// from the returned keys.
     pub(super) fn page(
         &self,
         range: &StoredRange,
@@ -223,8 +225,8 @@ impl Engine {
         limit: usize,
         backwards: bool,
     ) -> Result<Vec<Row>, StoreError> {
-        // Keep `recent` locked until the page is complete. The writer needs this lock to remove a row from `recent`
-        // once the engine has it. So no row can be missed between reading `recent` and reading the engine.
+        // Keep `recent` locked for the whole scan. Otherwise the writer could move a row from `recent` to sled between
+        // our reads of the two, and we would miss it.
         let recent = self.recent();
         let [from, to] = [&range.0, &range.1].map(|bound| bound.as_ref().map(Vec::as_slice));
         let over = recent.range(from, to, at);
@@ -233,11 +235,11 @@ impl Engine {
             false => (Box::new(held), Box::new(over)),
             true => (Box::new(held.rev()), Box::new(over.rev())),
         };
-        // The iterator reads pages of the engine, which may panic.
+        // Advancing sled's iterator may panic on a corrupt page.
         guarded(self.tree.folder(), || self.merged(held.peekable(), over.peekable(), limit, backwards))
     }
 
-    /// Merges the rows of the engine with those of the overlay, which hide them.
+    /// Merges sled's rows with the in-memory overlay's. For equal keys, the overlay wins.
     fn merged(
         &self,
         mut held: Peekable<HeldRows<'_>>,

@@ -1,15 +1,15 @@
-//! Translation of the engine's errors and panics to errors of the port.
+//! Converts sled's errors and panics to `StoreError`.
 
 use crate::durable_file::is_missing_content;
 use cluster_core::ports::datastore::StoreError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-/// Part of the engine's message when somebody else has its file open.
+/// A substring of sled's error message when its database is already locked.
 const LOCKED: &str = "could not acquire lock";
 
-/// Calls the engine and catches its panics; `path` is its folder. When a file has unexpected content, the engine often
-/// panics instead of returning an error. That must not end the thread that called the store.
+/// Runs `call`, turning a panic into an error about the database at `path`. sled often panics on corrupt files, which
+/// must not kill the calling thread.
 pub(super) fn guarded<T>(path: &Path, call: impl FnOnce() -> Result<T, StoreError>) -> Result<T, StoreError> {
     catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|_| {
         let detail =
@@ -18,7 +18,7 @@ pub(super) fn guarded<T>(path: &Path, call: impl FnOnce() -> Result<T, StoreErro
     })
 }
 
-/// Translates an error of the engine that happened while trying to `action` the folder `path`.
+/// Converts a sled error to a `StoreError`. `action` is the verb for the failed operation on `path`, such as "write".
 pub(super) fn translate(error: sled::Error, action: &'static str, path: &Path) -> StoreError {
     match error {
         sled::Error::Io(source) if source.to_string().contains(LOCKED) => {
@@ -44,7 +44,7 @@ mod tests {
     #[test]
     fn errors_keep_their_meaning() {
         assert!(matches!(translated(io::Error::from_raw_os_error(28)), StoreError::DiskFull { .. }));
-        // The engine passes errors between its threads as copies.
+        // sled clones errors to pass them between threads, so a cloned `ENOSPC` must be recognised too.
         let copy = sled::Error::Io(io::Error::from_raw_os_error(28)).clone();
         assert!(matches!(translate(copy, "write", Path::new("/store")), StoreError::DiskFull { .. }));
         assert!(matches!(translated(io::Error::from_raw_os_error(5)), StoreError::Io { .. }));

@@ -12,17 +12,17 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How long to wait until an earlier handle of this process has closed the files. Its threads still use them for a
-/// moment after it is dropped.
+/// How long to wait for a dropped sled handle to release its files. sled's background threads keep them open briefly
+/// after the drop.
 const RELEASE_DEADLINE: Duration = Duration::from_secs(5);
 /// Pause between two attempts to open or lock the files.
 const RELEASE_POLL: Duration = Duration::from_millis(2);
 
-/// Waits until no earlier handle of this process has the engine's files in `folder` open. [`OpenTree::open`] waits by
-/// itself; this function is for callers that replace the files before they open the tree.
+/// Waits until previously dropped sled handles have released the files in `folder`. Only needed before replacing the
+/// files, since [`OpenTree::open`] does its own waiting.
 ///
 /// # Errors
-/// [`StoreError::Locked`] when it takes too long.
+/// [`StoreError::Locked`] if the files are still in use after `RELEASE_DEADLINE`.
 pub(super) fn wait_until_released(folder: &Path) -> Result<(), StoreError> {
     let path = folder.join(LOG);
     let log = match File::open(&path) {
@@ -42,7 +42,7 @@ pub(super) fn wait_until_released(folder: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// The engine's one tree. Dropping it closes the files.
+/// The single sled tree that holds all rows. Dropping it closes the files.
 pub(super) struct OpenTree {
     tree: Option<Db>,
     folder: PathBuf,
@@ -55,13 +55,14 @@ impl OpenTree {
             .path(folder)
             .cache_capacity(cache)
             .segment_size(SEGMENT)
-            // Only the store decides when to flush. A flush by the engine itself could write half of a commit.
+            // Disable sled's periodic flush, which could persist half of a commit.
             .flush_every_ms(None);
         let deadline = Instant::now() + RELEASE_DEADLINE;
         loop {
             match guarded(folder, || config.open().map_err(|error| translate(error, "open", folder))) {
                 Ok(tree) => return Ok(Self { tree: Some(tree), folder: folder.to_owned() }),
-                // We hold the lock of the folder, so only an earlier handle of this process can have the file open.
+                // We hold the folder lock, so sled's lock can only belong to one of our own handles that is still
+                // closing. Retry.
                 Err(StoreError::Locked { .. }) if Instant::now() < deadline => thread::sleep(RELEASE_POLL),
                 Err(error) => return Err(error),
             }

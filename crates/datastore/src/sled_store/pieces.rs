@@ -1,25 +1,25 @@
-//! Stores short values whole, and long ones in pieces.
+//! Splits long values across several sled rows ("pieces").
 //!
-//! The engine puts a page that is larger than a quarter of a segment into a file of its own. If a crash loses such a
-//! file, the engine ignores the row and keeps the rest of the batch. With pieces, no page gets that large. So a batch
-//! is completely in the log, and survives as a whole or not at all.
+//! sled stores a page larger than a quarter of a log segment in a separate blob file. If a crash loses that file, sled
+//! drops the row but keeps the rest of its batch. Splitting values keeps pages small enough for the log, so batches
+//! stay atomic.
 
 use cluster_core::ports::datastore::StoreError;
 use sled::{Batch, IVec};
 use std::path::Path;
 
-/// Longest value that is stored whole, and length of a piece, in bytes. A page has about 16 rows, and at most twice as
-/// many, so it stays small enough for the log.
+/// Values longer than this many bytes are split into pieces of this size. A sled page holds about 16 rows (at most 32),
+/// so it stays small enough to be stored in the log rather than in a blob file.
 pub(super) const PIECE: usize = 16 * 1024;
 
 /// Size of a segment of the engine's log, in bytes. A page that is larger than a quarter of it gets its own file.
 pub(super) const SEGMENT: usize = 2 * 1024 * 1024;
 
-/// First byte of a whole value.
+/// Tag byte for a value that is stored unsplit.
 const WHOLE: u8 = 0;
-/// First byte of a row with the length of a value that is stored in pieces.
+/// Tag byte for a split value. The rest of the row is the value's total length.
 const IN_PIECES: u8 = 1;
-/// First byte of the key of a piece; no tree has this number.
+/// Key prefix for pieces, distinct from every `Tree` number.
 const PIECE_KEY: u8 = 0xfe;
 
 /// Adds the write or the removal of a row to `batch`. `before` is the length of the old value, if there is one.

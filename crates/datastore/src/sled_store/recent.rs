@@ -7,19 +7,19 @@ use std::sync::Arc;
 /// A value; `None` when there is no such row.
 pub(super) type Value = Option<Arc<[u8]>>;
 
-/// The versions of a row, oldest first, each with the number of the commit that wrote it. Number 0 marks the version
-/// that the engine had before.
+/// The versions of a row, oldest first, each with the number of the commit that wrote it. Number 0 is the value that
+/// sled held when the row entered the overlay.
 type History = Vec<(u64, Value)>;
 
 /// One row of a commit.
 pub(super) struct StagedRow {
     pub(super) key: Arc<[u8]>,
     pub(super) value: Value,
-    /// The engine's version of the row. Only needed when [`Recent`] does not have the key yet.
+    /// The row's current value in sled. Only needed if [`Recent`] does not have the key yet.
     pub(super) before: Option<Value>,
 }
 
-/// A row that the engine has to write.
+/// A pending write to sled.
 pub(super) struct Change {
     pub(super) key: Arc<[u8]>,
     /// Length of the value that the engine stores for this key now; `None` if it has no such row.
@@ -27,9 +27,8 @@ pub(super) struct Change {
     pub(super) value: Value,
 }
 
-/// An overlay of the engine: rows that are here are not read from the engine. It has three purposes. It hides a batch
-/// while the engine writes it. It provides snapshots, which the engine lacks. And it keeps lazy commits until the next
-/// flush.
+/// An in-memory overlay whose rows shadow sled's. It hides partially applied batches from readers, provides snapshots
+/// (which sled lacks), and buffers lazy commits until the next flush.
 #[derive(Default)]
 pub(super) struct Recent {
     rows: BTreeMap<Arc<[u8]>, History>,
@@ -39,7 +38,7 @@ pub(super) struct Recent {
     latest: u64,
     /// Number of the last commit that new snapshots show.
     visible: u64,
-    /// Number of the last commit that the engine has, durably.
+    /// Number of the last commit durably written to sled.
     written: u64,
     /// Size of the commits after `written`, in bytes.
     pending: usize,
@@ -56,7 +55,7 @@ impl Recent {
         self.pending
     }
 
-    /// Says whether versions of a row are here.
+    /// Returns whether the overlay has any version of `key`.
     pub(super) fn has(&self, key: &[u8]) -> bool {
         self.rows.contains_key(key)
     }
@@ -82,7 +81,7 @@ impl Recent {
         self.visible = self.latest;
     }
 
-    /// Lists what the engine has to write to have all commits.
+    /// Returns the writes needed to bring sled up to date with the overlay.
     pub(super) fn changes(&self) -> Vec<Change> {
         let waiting = self.order.iter().rev().take_while(|(number, _)| *number > self.written);
         let keys: BTreeMap<&Arc<[u8]>, ()> = waiting.map(|(_, key)| (key, ())).collect();
@@ -96,13 +95,14 @@ impl Recent {
         keys.into_keys().filter_map(change).collect()
     }
 
-    /// Records that the engine has all commits.
+    /// Records that all commits have been written to sled.
     pub(super) fn written(&mut self) {
         self.written = self.latest;
         self.pending = 0;
     }
 
-    /// Forgets versions that the engine has and no snapshot needs. `oldest` is the commit of the oldest snapshot.
+    /// Discards row versions that are already written to sled and that no snapshot needs. `oldest` is the commit number
+    /// of the oldest open snapshot.
     pub(super) fn prune(&mut self, oldest: u64) {
         let limit = oldest.min(self.written).min(self.visible);
         while let Some((number, _)) = self.order.front()
@@ -134,7 +134,7 @@ impl Recent {
         rows.filter_map(move |(key, history)| Some((&**key, visible(history, at)?)))
     }
 
-    /// Counts the rows that are here.
+    /// Returns the number of rows in the overlay.
     #[cfg(test)]
     pub(super) fn len(&self) -> usize {
         self.rows.len()

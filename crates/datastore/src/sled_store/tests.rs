@@ -1,4 +1,4 @@
-//! Tests that look inside the engine.
+//! Tests that inspect sled's raw rows.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -10,7 +10,7 @@ fn opened() -> (tempfile::TempDir, SledStore) {
     (folder, store)
 }
 
-/// Counts the rows in the engine, except the one of the layout.
+/// Counts sled's raw rows, excluding the row that stores the layout version.
 fn held(store: &SledStore) -> usize {
     store.gate.readable(|engine| engine.rows_held()).unwrap().unwrap() - 1
 }

@@ -1,4 +1,4 @@
-//! Wakes flushes that would wait for ever after a failed write.
+//! Unblocks sled flushes that would otherwise hang after a failed write.
 
 use super::failure::{guarded, translate};
 use cluster_core::ports::datastore::StoreError;
@@ -11,9 +11,9 @@ use std::time::Duration;
 /// How often the thread checks for a failure.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// A thread that runs while an engine is open. It works around a defect of the engine: when a certain write fails (that
-/// of the buffer in which a batch begins), the engine stores the error, but does not wake the threads that wait in a
-/// flush. A further flush finds the error and wakes them all.
+/// A background thread that works around a sled bug. If writing the log buffer that holds the start of a batch fails,
+/// sled records the error but does not wake the threads blocked in `flush`. This thread then calls `flush` again, which
+/// wakes them.
 pub(super) struct Waker {
     stop: Option<mpsc::Sender<()>>,
     thread: Option<JoinHandle<()>>,
@@ -27,7 +27,7 @@ impl Waker {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if tree.context.global_error().is_err() {
                     let flush = || tree.flush().map_err(|error| translate(error, "flush", &place));
-                    // This wakes the waiting threads. The error that it returns is known already.
+                    // Flush only to wake the blocked threads; the result is the error that we have already seen.
                     drop(guarded(&place, flush));
                 }
             }

@@ -1,4 +1,4 @@
-//! Runs the port's test suite on every engine.
+//! Runs the `Datastore` conformance suite on every engine.
 
 use crate::stores::{copy_folder, open};
 use cluster_core::ports::datastore::Datastore;
@@ -14,7 +14,7 @@ struct Memory {
 
 impl Fixture for Memory {
     fn open(&mut self) -> Arc<dyn Datastore> {
-        // Closing a store makes everything durable, so a power cut loses nothing then.
+        // If the store was closed, use `power_cut` to get a fresh copy. Closing flushed everything, so nothing is lost.
         if self.live.snapshot().is_err() {
             self.left = self.live.power_cut();
         }
@@ -33,8 +33,7 @@ impl Fixture for Memory {
     }
 }
 
-/// A store on disk. A crash is simulated by a copy of its files that is taken while it is open, as `kill -9` leaves
-/// them.
+/// A fixture for on-disk engines. It simulates `kill -9` by copying the files while the store is open.
 struct OnDisk {
     engine: EngineKind,
     folders: Vec<TempDir>,
@@ -54,7 +53,7 @@ impl Fixture for OnDisk {
     }
 
     fn fail_next_write(&mut self, _store: &dyn Datastore) -> bool {
-        // `disk_full.rs` tests failures on a disk that is really full.
+        // Write failures cannot be injected here; `disk_full.rs` tests them with a real full disk.
         false
     }
 }

@@ -31,7 +31,7 @@ fn files_below(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Reads all rows in all ways. May return an error, but panics if a row is wrong.
+/// Scans all rows and looks up a sample by key. Errors are returned, but wrong data causes a panic.
 fn read_all(engine: EngineKind, folder: &Path) -> Result<(), OpenError> {
     let store = open(engine, folder)?;
     let snapshot = store.snapshot()?;
@@ -70,7 +70,7 @@ fn change_bytes(engine: EngineKind) {
     for file in files {
         let name = file.strip_prefix(image.path()).unwrap();
         let bytes = fs::read(&file).unwrap();
-        // Ignore the zeros at the end, which reserve space for later data.
+        // Skip the zero padding at the end of the file.
         let len = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
         for at in [
             0,

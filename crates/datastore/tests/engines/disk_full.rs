@@ -80,12 +80,12 @@ fn fill_and_recover(engine: EngineKind) {
     assert_eq!(numbers(&*open()).len(), 13);
 }
 
-/// The journal still fits on the disk, but the tables do not. So the engine fails in the background. Without our checks
-/// ([`FjallStore`]), later commits would block for ever.
+/// The disk has room for the journal but not for SSTables, so fjall's background flush fails. [`FjallStore`] must
+/// detect this, or later commits would block forever.
 #[test]
 fn a_table_that_finds_the_disk_full_stops_writes_and_loses_nothing() {
     let Some(disk) = SmallDisk::mount(200).unwrap() else { return };
-    // Small write buffers: many tables.
+    // A small memory budget forces frequent memtable flushes.
     let store = FjallStore::open(&store_on(&disk), 4 * 1024 * 1024).unwrap();
     write(&store, 1, Durability::Flushed);
     let mut stored = Vec::new();
@@ -124,7 +124,7 @@ fn check(store: &FjallStore, stored: &[u32]) {
     assert_eq!(numbers(store), [1]);
 }
 
-/// A restart while the disk is full does not stop reads.
+/// The store can be reopened and read while the disk is still full.
 #[test]
 fn a_store_that_met_a_full_disk_opens_while_it_is_full_and_recovers_later() {
     let Some(disk) = SmallDisk::mount(48).unwrap() else { return };

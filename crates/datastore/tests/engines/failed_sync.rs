@@ -1,4 +1,4 @@
-//! After a failed sync, the store does not rely on data that the disk refused, although the system still shows it.
+//! Tests that, after a failed sync, the store does not rely on data that exists only in the page cache.
 
 use crate::stores::{ON_DISK, numbered, numbers, open, write};
 use cluster_core::ports::datastore::{Datastore, Durability, StoreError, Tree};
@@ -18,8 +18,8 @@ fn block(store: &dyn Datastore) -> Option<Vec<u8>> {
     store.snapshot().unwrap().get(Tree::Blocks, BLOCK).unwrap()
 }
 
-/// Writes rows 0 to 9, and lets the disk fail while row 10 is written. Then the disk works again. Row 10 may or may not
-/// be there.
+/// Returns a store in which rows 0 to 9 were committed and the commit of row 10 hit a temporary disk failure. Row 10
+/// may or may not be present.
 fn failed(engine: EngineKind, disk: &FailingDisk) -> Arc<dyn Datastore> {
     let store = open(engine, &store_on(disk)).unwrap();
     for number in 0..10 {
@@ -27,7 +27,7 @@ fn failed(engine: EngineKind, disk: &FailingDisk) -> Arc<dyn Datastore> {
     }
     disk.fail().unwrap();
     let mut refused = numbered(10);
-    // Large enough to be written where the file had no data before.
+    // The value is large enough to extend into a part of the file that was never written before.
     refused.put(Tree::Blocks, BLOCK, vec![0xab; 100_000]);
     let error = store.commit(refused, Durability::Flushed).unwrap_err();
     disk.stop_failing().unwrap();
@@ -36,7 +36,7 @@ fn failed(engine: EngineKind, disk: &FailingDisk) -> Arc<dyn Datastore> {
     store
 }
 
-/// Writes rows 11 to 19, cuts the power, and compares what is left with what was there.
+/// Writes rows 11 to 19, simulates a power cut, and asserts that every row visible before the cut survives.
 fn all_survives(engine: EngineKind, disk: &FailingDisk, store: &dyn Datastore) {
     let mut expected = numbers(store);
     assert!(expected.starts_with(&[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]), "{engine}: {expected:?}");

@@ -71,7 +71,7 @@ fn a_build_that_is_given_up_changes_nothing() {
     }
 }
 
-/// Covers what a crash can leave at each step of a build and of the switch.
+/// Simulates a crash at each step of building a new generation and switching to it.
 #[test]
 fn after_a_crash_the_store_has_the_old_or_the_new_state() {
     for engine in ENGINES {
@@ -86,8 +86,8 @@ fn after_a_crash_the_store_has_the_old_or_the_new_state() {
                 let store = building.store().unwrap();
                 put(&*store, "new");
                 store.close().unwrap();
-                // Dropping an unfinished generation removes its folder, but a crash does not. So hide the folder from
-                // the drop.
+                // Dropping a `Building` removes its folder, which a crash would not. Rename the folder temporarily so
+                // that it survives.
                 fs::rename(root.path().join("2"), root.path().join("left")).unwrap();
             }
             fs::rename(root.path().join("left"), root.path().join("2")).unwrap();
@@ -133,7 +133,7 @@ fn an_interrupted_first_start_is_no_obstacle() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir(root.path().join("1")).unwrap();
         assert_eq!(get(root.path(), engine), None);
-        // Some files of the engine exist, but the marker of a complete creation is missing.
+        // Simulate an interrupted creation: some engine files exist, but the `ENGINE` marker does not.
         fs::remove_file(root.path().join("1/ENGINE")).unwrap();
         let begun = if engine == EngineKind::Fjall { "1/db/version" } else { "1/sled/conf" };
         fs::remove_file(root.path().join(begun)).unwrap();

@@ -35,7 +35,7 @@ fn kill_often(engine: EngineKind) {
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        // Kill it at a different point each time.
+        // Kill the child after a different number of commits in each round.
         let target = acknowledged + 50 + round * 37;
         while acknowledged < target {
             let line = lines.next().expect("the child goes on writing").unwrap();
@@ -45,7 +45,7 @@ fn kill_often(engine: EngineKind) {
         }
         child.kill().unwrap();
         child.wait().unwrap();
-        // Lines that the child printed before its death count as well.
+        // Drain the child's output: commits that it reported just before dying are acknowledged too.
         let rest = lines.map_while(Result::ok);
         for number in rest.filter_map(|line| line.strip_prefix("stored ")?.parse().ok()) {
             acknowledged = acknowledged.max(number);

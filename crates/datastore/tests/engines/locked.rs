@@ -1,4 +1,4 @@
-//! A store has only one owner at a time.
+//! Tests that a store cannot be opened twice at the same time.
 
 use crate::stores::{ON_DISK, open};
 use cluster_core::ports::datastore::StoreError;

@@ -1,5 +1,5 @@
-//! The engines under kills, failing disks and damaged files. All tests are in one program, so that they run in
-//! parallel.
+//! Tests the engines against killed processes, failing disks and corrupt files. The tests share one binary so that they
+//! run in parallel.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod conformance;

@@ -1,4 +1,4 @@
-//! A store that a newer version of its engine wrote is refused, and not changed.
+//! Tests that a store written by a newer engine version is rejected and left unmodified.
 
 use crate::stores::{BUDGET, copy_folder, journals, numbers, write};
 use cluster_core::ports::datastore::{Durability, StoreError};
@@ -50,7 +50,7 @@ fn a_journal_of_a_newer_format_is_left_as_it_is() {
         assert!(files(&folder.path().join("db")) == before, "something was changed");
     }
 
-    // The newer version can still read everything.
+    // Undo the simulated format change, to check that the failed opens destroyed no data.
     fs::write(folder.path().join("ENGINE"), "fjall\n").unwrap();
     fs::write(&version, b"FJL\x03").unwrap();
     fs::write(journal, known).unwrap();

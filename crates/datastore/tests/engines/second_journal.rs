@@ -6,13 +6,13 @@ use cluster_datastore::FjallStore;
 use std::ops::Range;
 use std::path::Path;
 
-/// Rows that stay. They are written before the others.
+/// Keys that are written first and never deleted.
 const STAY: Range<u32> = 0..100;
-/// Rows that are deleted. There are so many that the store merges their marks away.
+/// Keys that the test deletes. There are enough for their tombstones to trigger a compaction.
 const GO: Range<u32> = 100..20_100;
 
-/// Opens the store with a write buffer that is larger than all rows. So they are not in a table yet when the first
-/// journal is full.
+/// Opens the store with a memtable large enough for all test rows, so that they are still unflushed when the first
+/// journal fills up.
 fn open(folder: &Path) -> FjallStore {
     FjallStore::open(folder, 40 * 1024 * 1024).unwrap()
 }
@@ -52,15 +52,15 @@ fn fill_the_journal(folder: &Path, store: &FjallStore) {
 #[test]
 fn deleted_rows_do_not_come_back() {
     let folder = tempfile::tempdir().unwrap();
-    // A new journal has its full length from the start, so the engine would drop it as soon as there is another one.
-    // Closing the store empties the journal and so avoids that.
+    // A new journal is created at its full length, so fjall would discard it as soon as a second one exists. Open and
+    // close the store once to truncate it.
     open(folder.path()).close().unwrap();
     let store = open(folder.path());
     change(&store, STAY, |batch, key| batch.put(Tree::ByStatus, key, vec![]));
     change(&store, GO, |batch, key| batch.put(Tree::ByStatus, key, vec![]));
     fill_the_journal(folder.path(), &store);
     change(&store, GO, |batch, key| batch.delete(Tree::ByStatus, key));
-    // The first call only notices that the store was not idle.
+    // Call `tidy` twice: it compacts only if nothing was committed since the previous call.
     store.tidy().unwrap();
     store.tidy().unwrap();
     let before = rows(&store);

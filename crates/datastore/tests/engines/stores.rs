@@ -27,10 +27,10 @@ pub(crate) fn open_with(
     }
 }
 
-/// Memory budget in bytes. It is small, so that the engine soon writes tables.
+/// Memory budget in bytes. Kept small, so that fjall flushes to SSTables early.
 pub(crate) const BUDGET: u64 = 16 * 1024 * 1024;
 
-/// Copies a folder with all its content. Zeros at the end of a file become a hole.
+/// Copies a folder recursively, storing the trailing zeros of each file as a sparse hole.
 pub(crate) fn copy_folder(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap() {
@@ -73,7 +73,7 @@ pub(crate) fn value_of(number: u32) -> Vec<u8> {
     (0..130).map(|at| (number.wrapping_mul(2_654_435_761).wrapping_add(at) >> 7) as u8).collect()
 }
 
-/// Lists the numbers of all rows, and checks that each is complete in both trees.
+/// Returns the numbers of the rows stored by `write`, asserting that each is intact in both trees.
 pub(crate) fn numbers(store: &dyn Datastore) -> Vec<u32> {
     let mut cursor = Cursor::all(Tree::Pins);
     let snapshot = store.snapshot().unwrap();

@@ -47,7 +47,7 @@ impl Image {
         }
         let store = FjallStore::open(copy.path(), BUDGET)?;
         let found = numbers(&store);
-        // New commits follow the cut, and can be read after another start.
+        // Check that a commit made after the journal was truncated survives another reopen.
         write(&store, 1_000, Durability::Flushed);
         drop(store);
         let again = numbers(&FjallStore::open(copy.path(), BUDGET)?);
@@ -57,7 +57,7 @@ impl Image {
     }
 }
 
-/// Appends zeros, as in a journal with its full length.
+/// Appends zero padding, as found at the end of a real journal.
 fn padded(journal: &[u8]) -> Vec<u8> {
     let mut padded = journal.to_vec();
     padded.resize(journal.len() + 5_000, 0);
@@ -76,10 +76,11 @@ const FLUSHED: [Durability; 4] = [Durability::Flushed; 4];
 #[test]
 fn a_last_batch_cut_at_any_byte_is_dropped_whole() {
     let image = Image::make(&FLUSHED);
-    // The tests of `journal` cover every byte. Here the engine must open what the check has left.
+    // The unit tests in `journal` try every offset. A sample is enough here to check that fjall opens the repaired
+    // journal.
     for cut in (image.ends[2]..image.ends[3]).step_by(23) {
         let journal = &image.journal[..cut];
-        // Test a shorter file and one with zeros at its end in turn.
+        // Alternate between a truncated file and a zero-padded one.
         let rows = if cut % 2 == 0 { image.open_with(journal) } else { image.open_with(&padded(journal)) };
         assert_eq!(rows.unwrap(), [0, 1, 2], "cut at {cut}");
     }
@@ -93,7 +94,7 @@ fn a_last_batch_with_any_byte_changed_is_dropped_whole() {
         let mut journal = image.journal.clone();
         journal[at] ^= if at % 2 == 0 { 0x01 } else { 0xff };
         let rows = image.open_with(&journal).unwrap_or_else(|error| panic!("byte {at}: {error}"));
-        // The checksum does not cover the sequence number in the head, so a change there may go unnoticed.
+        // The checksum does not cover the sequence number in the batch header, so corruption there may go undetected.
         let is_sequence_number = (image.ends[2] + 5..image.ends[2] + 13).contains(&at);
         assert!(rows == [0, 1, 2] || is_sequence_number && rows == [0, 1, 2, 3], "byte {at}: {rows:?}");
     }
@@ -148,7 +149,7 @@ fn unsynced_batches_may_reach_the_disk_in_any_order() {
     let mut journal = image.journal.clone();
     journal[image.ends[0] + 40] ^= 0xff;
     assert_eq!(image.open_with(&journal).unwrap(), [0]);
-    // With one more commit, that flush must have succeeded, so the journal is damaged.
+    // A fifth commit proves that the flush before it completed, so the same gap in the journal is now corruption.
     let image = Image::make(&[Flushed, Lazy, Lazy, Flushed, Lazy]);
     let mut journal = image.journal.clone();
     journal[image.ends[0]..image.ends[2]].fill(0);
@@ -170,7 +171,7 @@ fn anything_wrong_in_a_sealed_journal_is_damage() {
         let mut harmed = padded(sealed);
         harmed[at] ^= 0xff;
         assert!(is_damaged_at(open(&harmed, active), "0.jnl"), "byte {at}");
-        // The same if no batch follows.
+        // Corruption in the sealed journal's last batch must be detected even if the active journal is empty.
         if at >= image.ends[0] && at + 13 < image.ends[1] {
             assert!(is_damaged_at(open(&harmed, &[0; 64]), "0.jnl"), "byte {at} of the last batch");
         }
@@ -190,7 +191,7 @@ fn a_missing_journal_between_two_is_damage() {
     assert!(is_damaged_at(image.open_with_files(&[third, first]), "1.jnl"));
 }
 
-/// A write that fails half-way may leave an incomplete batch at the end of a journal that the engine then seals.
+/// A failed write can leave a partial batch at the end of a journal just before fjall switches to a new one.
 #[test]
 fn a_half_written_batch_may_end_the_last_sealed_journal_if_nothing_follows() {
     let image = Image::make(&FLUSHED);

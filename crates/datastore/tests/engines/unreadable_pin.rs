@@ -1,4 +1,4 @@
-//! The error of the pinset's writer when it cannot read from the store.
+//! Tests the error that the pinset writer returns when it cannot read from the store.
 
 use crate::stores::open;
 use cluster_core::{
@@ -42,7 +42,7 @@ fn the_error_names_the_folder_of_the_store_and_the_damaged_file() {
     drop(pinset);
     store.close().unwrap();
     drop(store);
-    // Damage the tables of the keyspace with the pins.
+    // Corrupt the SSTables of the keyspace that holds the pins.
     for table in fs::read_dir(folder.path().join("db/keyspaces/1/tables")).unwrap() {
         let table = table.unwrap().path();
         let mut content = fs::read(&table).unwrap();

@@ -13,10 +13,10 @@ pub(super) struct Header {
     pub(super) version: u64,
 }
 
-/// The error when there is no memory for the roots.
+/// The error returned if allocation fails while encoding a CAR header.
 pub type CarHeaderError = serde_ipld_dagcbor::EncodeError<std::collections::TryReserveError>;
 
-/// Returns the header of a CAR file of version 1; the blocks follow it. `roots` may be empty.
+/// Encodes a CARv1 header. `roots` may be empty.
 ///
 /// # Errors
 /// If there is not enough memory.

@@ -1,5 +1,4 @@
-//! Reads the blocks of a CAR file while it arrives. A file of version 2 contains an inner file of version 1, which
-//! holds the blocks.
+//! A streaming reader for CARv1 and CARv2 files. A CARv2 file wraps a CARv1 payload, which holds the blocks.
 
 use super::header::Header;
 use crate::{Block, LongCid, cid_format};
@@ -10,18 +9,18 @@ use std::convert::Infallible;
 const MAX_HEADER: u64 = 1 << 20;
 /// The longest allowed CID of a block, in bytes.
 const MAX_CID: u64 = 160;
-/// Length of the second header of version 2, which says where the inner file starts and how long it is.
+/// Length of the CARv2 header, which follows the pragma and gives the offset and size of the CARv1 payload.
 const OUTER_HEADER: usize = 40;
-/// Length of the first header of version 2, which only states the version.
+/// Length of the CARv2 pragma, the fixed prefix that identifies the version.
 const PRAGMA: u64 = 11;
 
 /// Why a CAR file cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum CarError {
-    /// It does not start with a valid header.
+    /// The file does not start with a valid header.
     #[error("invalid CAR header")]
     Header(#[source] serde_ipld_dagcbor::DecodeError<Infallible>),
-    /// The version is neither 1 nor 2, or that of the inner file is not 1.
+    /// The CAR version is neither 1 nor 2, or the payload of a CARv2 file is not CARv1.
     #[error("invalid CAR version: {0}")]
     Version(u64),
     /// A length or position in the file is invalid.
@@ -67,11 +66,11 @@ pub enum CarError {
 #[derive(Debug)]
 pub struct CarReader {
     max_block: u64,
-    /// Bytes that have arrived but are not read yet.
+    /// Input that was pushed but not parsed yet.
     waiting: BytesMut,
     place: Place,
     roots: Option<Vec<LongCid>>,
-    /// In version 2, how many bytes of the inner file are left.
+    /// For CARv2, the number of bytes remaining in the CARv1 payload.
     left: Option<u64>,
     blocks: u64,
 }
@@ -79,16 +78,16 @@ pub struct CarReader {
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Place {
     Start,
-    /// At the second header of version 2, which says where the inner file is.
+    /// At the CARv2 header, which gives the offset of the CARv1 payload.
     OuterHeader,
-    /// Between the second header and the inner file of version 2, with this many bytes still to skip.
+    /// In the padding between the CARv2 header and the payload, with this many bytes left to skip.
     Gap(u64),
     InnerHeader,
     Blocks,
 }
 
 impl CarReader {
-    /// Starts to read a file. Each of its blocks may have up to `max_block` bytes.
+    /// Creates a reader that accepts blocks of up to `max_block` bytes.
     pub fn new(max_block: usize) -> Self {
         let max_block = max_block as u64;
         let (waiting, place) = (BytesMut::new(), Place::Start);
@@ -97,7 +96,7 @@ impl CarReader {
 
     /// Adds the next bytes of the file.
     pub fn push(&mut self, bytes: &[u8]) {
-        // When nothing is left of the inner file, only an index can follow, which is not needed.
+        // Discard input after the end of a CARv2 payload: it can only be the index, which we do not use.
         if self.left != Some(0) {
             self.waiting.extend_from_slice(bytes);
         }
@@ -108,7 +107,7 @@ impl CarReader {
         self.roots.as_deref()
     }
 
-    /// Returns the next complete block. Skips blocks that their CIDs contain, because nobody has to store them.
+    /// Returns the next complete block. Skips blocks with identity CIDs, which do not need to be stored.
     ///
     /// # Errors
     /// If the file is invalid; then nothing more can be read.
@@ -139,7 +138,7 @@ impl CarReader {
         }
     }
 
-    /// Checks that the file is complete. Call this after its last bytes.
+    /// Checks that the file is complete. Call this at the end of the input.
     ///
     /// # Errors
     /// If the file was cut off.
@@ -149,8 +148,7 @@ impl CarReader {
         if is_whole { Ok(()) } else { Err(CarError::CutOff(self.blocks)) }
     }
 
-    /// Takes a step towards the first block: reads a header, or skips bytes before the next one. Returns `false` if
-    /// more bytes are needed.
+    /// Consumes one header, or padding, ahead of the first block. Returns `false` if more input is needed.
     fn read_front(&mut self) -> Result<bool, CarError> {
         self.place = match self.place {
             Place::Start | Place::InnerHeader => {
@@ -189,7 +187,7 @@ impl CarReader {
         Ok(true)
     }
 
-    /// Returns the next header or block once all of it has arrived. In the file, its length precedes it.
+    /// Returns the next length-prefixed section (a header or a block), or `None` if it is not fully buffered yet.
     fn next_part(&mut self, limit: u64) -> Result<Option<Bytes>, CarError> {
         if self.left == Some(0) {
             self.waiting.clear();

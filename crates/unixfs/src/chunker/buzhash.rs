@@ -1,5 +1,5 @@
-//! Buzhash, a rolling hash of the last 32 bytes. Each byte stands for a random word, which is rotated by one bit for
-//! every byte after it. The hash is the XOR of these words.
+//! Buzhash, a rolling hash over a 32-byte window. Each byte is mapped to a random `u32`, rotated by its distance from
+//! the end of the window, and the results are XORed.
 
 use super::scan::{self, Fingerprint};
 
@@ -19,8 +19,8 @@ impl Fingerprint for Buzhash {
 
     #[inline(always)]
     fn roll(self, leaving: u8, entering: u8) -> Self {
-        // When a byte leaves the window, its word of 32 bits was rotated 32 times, so it is the original word again.
-        // XOR with that word removes it.
+        // The leaving byte's `WORDS` entry has been rotated 32 times, a full turn, so XORing the unrotated entry
+        // cancels it.
         Self(self.0.rotate_left(1) ^ WORDS[usize::from(leaving)] ^ WORDS[usize::from(entering)])
     }
 
@@ -30,13 +30,12 @@ impl Fingerprint for Buzhash {
     }
 }
 
-/// Returns the first place in `from..until` where a chunk ends.
+/// Returns the offset of the first chunk boundary in `from..until`.
 pub(super) fn first_end(data: &[u8], from: usize, until: usize) -> Option<usize> {
     scan::first_end::<Buzhash>(data, from, until, MASK)
 }
 
-/// The random word for each value of a byte, as in Kubo. Other words would split files at other places and so change
-/// their CIDs.
+/// Maps each byte value to a random `u32`. Must match Kubo's table, or chunk boundaries and CIDs would differ.
 #[rustfmt::skip]
 static WORDS: [u32; 256] = [
     0x6236_e7d5, 0x1027_9b0b, 0x7281_8182, 0xdc52_6514, 0x2fd4_1e3d, 0x777e_f8c8, 0x83ee_5285, 0x2c8f_3637,

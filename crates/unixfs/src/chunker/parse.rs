@@ -1,9 +1,9 @@
-//! Parses the names of chunkers, with Kubo's limits and error texts.
+//! Parses `--chunker` strings, with the same limits and error messages as Kubo.
 
 use super::{Chunker, Kind, MAX_CHUNK, rabin::WINDOW};
 use std::str::FromStr;
 
-/// Why a chunker is refused; the texts are Kubo's.
+/// An error from parsing a chunker string. The messages match Kubo's.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkerError {
     /// There is no chunker with this name.
@@ -20,13 +20,13 @@ pub enum ChunkerError {
         /// What is wrong with it.
         cause: &'static str,
     },
-    /// Chunks would be empty.
+    /// The chunk size is not positive.
     #[error("chunker size must be greater than 0")]
     Empty,
     /// Chunks would be too long for a block.
     #[error("chunker parameters may not exceed the maximum chunk size of {MAX_CHUNK}")]
     TooLong,
-    /// Chunks could be shorter than the window whose fingerprint decides where they end.
+    /// The minimum chunk size is smaller than the Rabin fingerprint's window.
     #[error("rabin min must be greater than 16")]
     RabinMin,
 }
@@ -49,7 +49,7 @@ impl FromStr for Chunker {
             ("rabin", []) => rabin_around(256 << 10),
             ("rabin", [average]) => {
                 let average = number(average)?;
-                // Use a 32-bit floating-point number, as Kubo does, to refuse the same averages.
+                // Compute the maximum size in `f32`, as Kubo does, so that exactly the same values are rejected.
                 limited((average as f32 * 1.5) as i64)?;
                 rabin_around(usize::try_from(average).map_err(|_| ChunkerError::RabinMin)?)
             }
@@ -62,8 +62,8 @@ impl FromStr for Chunker {
     }
 }
 
-/// Derives the shortest and longest chunk from the average. Refuses an average whose shortest chunk is shorter than the
-/// window. Kubo accepts it, but then makes a single chunk of each file.
+/// Builds a Rabin chunker whose minimum and maximum sizes are derived from `average`. Fails if the minimum is below the
+/// window size; Kubo accepts that, but then never splits a file.
 fn rabin_around(average: usize) -> Result<Chunker, ChunkerError> {
     if average / 3 < WINDOW {
         return Err(ChunkerError::RabinMin);

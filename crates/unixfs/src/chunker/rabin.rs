@@ -9,10 +9,10 @@ pub(super) const WINDOW: usize = 16;
 const POLYNOMIAL: u64 = 17_437_180_132_763_653;
 const DEGREE: u32 = 53;
 
-/// What each byte value contributes to the fingerprint when it leaves the window.
+/// For each byte value, the term to remove from the fingerprint when that byte leaves the window.
 static LEAVING: [u64; 256] = leaving();
-/// Appending a byte makes a fingerprint up to 8 bits too long. XOR with the number that is listed here for these bits
-/// replaces them with their remainder.
+/// Lookup table for reduction modulo the polynomial. It is indexed by the 8 bits that overflow when a byte is appended;
+/// XORing the entry replaces those bits with their remainder.
 static REDUCE: [u64; 256] = reduce();
 
 #[derive(Clone, Copy)]
@@ -44,7 +44,7 @@ impl Rabin {
     }
 }
 
-/// Returns the first place in `from..until` where a chunk ends.
+/// Returns the offset of the first chunk boundary in `from..until`.
 pub(super) fn first_end(data: &[u8], from: usize, until: usize, average: usize) -> Option<usize> {
     let mask = (1 << average.ilog2()) - 1;
     scan::first_end::<Rabin>(data, from, until, mask)

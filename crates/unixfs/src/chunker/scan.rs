@@ -1,18 +1,16 @@
-//! Searches for the first end of a chunk. It divides the data into stretches of 1024 bytes, and searches four of them
-//! at the same time.
+//! Finds the first chunk boundary by scanning four consecutive 1024-byte ranges (lanes) in an interleaved loop.
 //!
-//! Whether a chunk ends at a place depends only on the few bytes before it. Within a stretch, each fingerprint is
-//! calculated from the previous one, so the processor would mostly wait for results. Four independent stretches keep it
-//! busy.
+//! Each rolling hash value depends on the previous one, so a single scan would stall the CPU pipeline. A boundary
+//! depends only on the few bytes before it, so the lanes are independent and the CPU can overlap them.
 
-/// How many stretches are searched at the same time.
+/// Number of byte ranges (lanes) scanned in one interleaved loop.
 const LANES: usize = 4;
-/// Length of a stretch. Longer ones waste more work, because everything after the first end is searched in vain.
+/// Bytes per lane. Longer lanes waste more work scanning past the first boundary.
 const STRETCH: usize = 1024;
 
-/// A rolling fingerprint of the bytes before a place.
+/// A rolling hash over a sliding window of bytes.
 pub(super) trait Fingerprint: Copy {
-    /// How many bytes it depends on.
+    /// The window size in bytes.
     const WINDOW: usize;
 
     /// Calculates the fingerprint of a whole window.
@@ -21,18 +19,18 @@ pub(super) trait Fingerprint: Copy {
     /// Moves the window by one byte.
     fn roll(self, leaving: u8, entering: u8) -> Self;
 
-    /// Says whether a chunk ends here.
+    /// Returns whether this hash value marks a chunk boundary.
     fn is_end(self, mask: u64) -> bool;
 }
 
-/// Returns the first place in `from..until` where a chunk ends. At least one window of bytes must precede `from`.
+/// Returns the offset of the first chunk boundary in `from..until`. `from` must be at least `F::WINDOW`.
 pub(super) fn first_end<F: Fingerprint>(
     data: &[u8],
     mut from: usize,
     until: usize,
     mask: u64,
 ) -> Option<usize> {
-    // If ends are close together, searching ahead would mostly be in vain.
+    // Use several lanes only if the average chunk is large. With small chunks, most of the look-ahead would be wasted.
     let is_far = mask >= 4 * (LANES * STRETCH) as u64;
     while is_far && from + LANES * STRETCH < until {
         if let Some(end) = side_by_side::<F>(&data[from - F::WINDOW..from + LANES * STRETCH], mask) {
@@ -54,7 +52,8 @@ pub(super) fn first_end<F: Fingerprint>(
     print.is_end(mask).then(|| until - 1)
 }
 
-/// Searches the four stretches that follow the first window of `data`.
+/// Finds the first chunk boundary in the `LANES * STRETCH` bytes after the initial window of `data`, scanning all lanes
+/// together.
 fn side_by_side<F: Fingerprint>(data: &[u8], mask: u64) -> Option<usize> {
     let lane = |number: usize| &data[number * STRETCH..][..STRETCH + F::WINDOW];
     let mut prints: [F; LANES] = std::array::from_fn(|number| F::of(&lane(number)[..F::WINDOW]));
@@ -67,7 +66,7 @@ fn side_by_side<F: Fingerprint>(data: &[u8], mask: u64) -> Option<usize> {
             for (first, print) in first.iter_mut().zip(prints) {
                 *first = if print.is_end(mask) { place.min(*first) } else { *first };
             }
-            // An end in the first stretch comes before all ends in the other stretches.
+            // Return early only for lane 0: a boundary there precedes any in the other lanes.
             if first[0] < STRETCH {
                 return Some(first[0]);
             }

@@ -3,7 +3,7 @@
 use super::nodes::{Nodes, OpenNode, Part};
 use crate::{Attributes, ImportError, Link};
 
-/// The open nodes on the path to the last leaf, the lowest first.
+/// The unfinished nodes on the path from the most recent leaf up to the root.
 #[derive(Debug, Default)]
 pub(super) struct Balanced(Vec<OpenNode>);
 
@@ -26,8 +26,8 @@ impl Balanced {
                 open.push(&part);
                 break;
             }
-            // Finish a full node only when another part follows. Until then it may be the root, which needs the file's
-            // attributes.
+            // A full node is encoded only now that another child has arrived. Until then it could have been the root,
+            // which must carry the file's attributes.
             let full = std::mem::take(open);
             open.push(&part);
             part = nodes.finish(full, Attributes::default())?;

@@ -1,4 +1,4 @@
-//! The nodes above the leaves of a file.
+//! The interior nodes of a file's DAG.
 
 use crate::{
     Attributes, Block, ImportError, Link, Options,
@@ -16,7 +16,7 @@ pub(super) struct Part {
     pub(super) file_size: u64,
 }
 
-/// A node that still takes links.
+/// An unfinished node to which children can still be added.
 #[derive(Debug, Default)]
 pub(super) struct OpenNode {
     links: DagWriter,

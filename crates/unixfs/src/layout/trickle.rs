@@ -6,15 +6,15 @@ use crate::{Attributes, ImportError, Link};
 /// How many subtrees of each depth a node has.
 const REPEAT: usize = 4;
 
-/// The open nodes on the path to the last leaf, the root first.
+/// The unfinished nodes on the path from the root down to the most recent leaf.
 #[derive(Debug)]
 pub(super) struct Trickle(Vec<Branch>);
 
-/// A node with leaves first, and then subtrees of increasing depth.
+/// A trickle node, whose children are leaves followed by subtrees of increasing depth.
 #[derive(Debug)]
 struct Branch {
     node: OpenNode,
-    /// Its subtrees must be less deep than this; the root has no limit.
+    /// Exclusive upper bound on the depth of this node's subtrees; `None` for the root.
     limit: Option<usize>,
     /// How many subtrees it has.
     subtrees: usize,
@@ -53,7 +53,7 @@ impl Trickle {
         Ok(())
     }
 
-    /// Finishes the lowest open node and links it from its parent. Not for the root, which has no parent.
+    /// Encodes the deepest unfinished node and links it from its parent. Must not be called when only the root is left.
     fn close_last(&mut self, nodes: &mut Nodes<'_>) -> Result<(), ImportError> {
         if let Some(closed) = self.0.pop() {
             let part = nodes.finish(closed.node, Attributes::default())?;

@@ -1,4 +1,4 @@
-//! The format dag-pb: links, then data.
+//! The dag-pb codec. A node is encoded as its links followed by its data.
 
 use super::fields::{Malformed, Value, bytes_len, next_field, put_bytes, put_header, put_varint, varint_len};
 use crate::LongCid;
@@ -7,7 +7,7 @@ use crate::LongCid;
 #[derive(Debug, Default)]
 pub(crate) struct DagWriter {
     bytes: Vec<u8>,
-    /// Cumulative size of everything that is linked.
+    /// The sum of the cumulative sizes of the links added so far.
     linked: u64,
 }
 
@@ -57,8 +57,7 @@ pub(crate) struct NodeLink<'a> {
 }
 
 impl<'a> DagNode<'a> {
-    /// Reads a node as strictly as Kubo does. Data and links may come in either order; there may be only one data
-    /// field, and it may not stand between the links.
+    /// Decodes a node as strictly as Kubo does: at most one `Data` field, either before or after all the links.
     pub(crate) fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut node = Self::default();
         let (mut has_data, mut links_ended) = (false, false);

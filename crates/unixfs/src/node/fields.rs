@@ -13,7 +13,7 @@ pub(crate) enum Value<'a> {
     Number(u64),
     Bytes(&'a [u8]),
     Fixed32(u32),
-    /// A kind that nodes do not use.
+    /// A wire type that dag-pb and UnixFS do not use.
     Fixed64,
 }
 
@@ -60,7 +60,7 @@ fn take<'a>(input: &mut &'a [u8], count: usize) -> Result<&'a [u8], Malformed> {
     Ok(taken)
 }
 
-/// Appends a number field.
+/// Appends a varint field.
 pub(crate) fn put_varint(out: &mut Vec<u8>, field: u64, number: u64) {
     encode_varint(field << 3, out);
     encode_varint(number, out);
@@ -78,12 +78,12 @@ pub(crate) fn put_bytes(out: &mut Vec<u8>, field: u64, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// Returns the length of a number field.
+/// Returns the encoded size of a varint field, including its tag.
 pub(crate) fn varint_len(number: u64) -> usize {
     1 + encoded_len_varint(number)
 }
 
-/// Returns the length of a bytes field.
+/// Returns the encoded size of a field of `length` bytes, including its tag and length prefix.
 pub(crate) fn bytes_len(length: usize) -> usize {
     varint_len(length as u64) + length
 }

@@ -23,11 +23,11 @@ pub(crate) struct UnixFs<'a> {
     pub(crate) kind: Kind,
     pub(crate) data: Option<Cow<'a, [u8]>>,
     pub(crate) file_size: Option<u64>,
-    /// How many bytes of the file each link leads to.
+    /// The number of file bytes under each of the node's links.
     pub(crate) block_sizes: Vec<u64>,
-    /// The code of the function that hashes the names in a shard.
+    /// The multihash code of the function that hashes entry names in a HAMT shard.
     pub(crate) hash_type: Option<u64>,
-    /// Limit on the links of a shard.
+    /// The number of slots in a HAMT shard.
     pub(crate) fanout: Option<u64>,
     pub(crate) attributes: Attributes,
 }
@@ -101,7 +101,7 @@ impl<'a> UnixFs<'a> {
     }
 }
 
-/// Returns how many bytes the message of a plain folder takes in its node.
+/// Returns the encoded size of the UnixFS data in an unsharded folder's node.
 pub(crate) fn folder_len(attributes: Attributes) -> usize {
     let mode = attributes.mode.map_or(0, |mode| varint_len(u64::from(mode)));
     let mtime = attributes.mtime.map_or(0, |mtime| bytes_len(mtime_len(mtime)));
@@ -112,7 +112,7 @@ fn mtime_len(mtime: Mtime) -> usize {
     varint_len(mtime.seconds as u64) + if mtime.nanos > 0 { 5 } else { 0 }
 }
 
-/// Reads a modification time. If its nanoseconds are invalid, it counts as missing, as in Kubo.
+/// Decodes a modification time. Returns `None` if the nanoseconds are out of range, as Kubo does.
 fn read_mtime(mut bytes: &[u8]) -> Result<Option<Mtime>, Malformed> {
     let (mut seconds, mut nanos) = (None, None);
     while let Some((field, value)) = next_field(&mut bytes)? {

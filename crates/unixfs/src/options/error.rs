@@ -2,7 +2,7 @@
 
 use crate::{ChunkerError, long_cid::MAX_INLINED};
 
-/// Options that Kubo would not accept. The texts are Kubo's where Kubo has one.
+/// Invalid import options. The messages match Kubo's, where it has an equivalent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OptionsError {
     /// The chunker is invalid.
@@ -11,10 +11,10 @@ pub enum OptionsError {
     /// No hash function has this name.
     #[error("unrecognized hash function: {0:?}")]
     UnknownHash(String),
-    /// The hash function has a code, but Kubo is built without it.
+    /// The hash function is in the multihash table, but Kubo does not implement it.
     #[error("unknown multihash code {0} ({0:#x}): no such hash registered")]
     HashNotBuiltIn(u64),
-    /// The hash function is too weak to name content.
+    /// The hash function is too weak for content addressing.
     #[error("potentially insecure hash functions not allowed")]
     InsecureHash,
     /// CIDs of version 0 allow only sha2-256.
@@ -26,16 +26,16 @@ pub enum OptionsError {
     /// Permissions and times cannot be stored in raw leaves.
     #[error("raw-leaves can't be used with UnixFS metadata like mode or modification time")]
     RawLeavesWithAttributes,
-    /// The limit for blocks inside CIDs is higher than the longest block that a CID may contain.
+    /// The inline limit exceeds `MAX_INLINED`.
     #[error("inline-limit {0} exceeds maximum allowed size of {MAX_INLINED} bytes")]
     InlineLimit(usize),
-    /// The limit on the links of a file's nodes is too low: the tree could not grow.
+    /// `--max-file-links` is less than 2.
     #[error("max-file-links must be at least 2, got {0}")]
     FileLinks(usize),
-    /// The limit on the links of a shard is below 8, or not a power of two.
+    /// The HAMT fanout is less than 8, or not a power of two.
     #[error("HAMT fanout must be a positive power of 2 and multiple of 8: {0}")]
     Fanout(usize),
-    /// The limit on the links of a shard is above 1024.
+    /// The HAMT fanout exceeds 1024.
     #[error("hamt width ({0}) exceed maximum allowed (1024)")]
     WideFanout(usize),
 }

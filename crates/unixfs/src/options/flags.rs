@@ -45,7 +45,7 @@ impl AddFlags {
     /// Derives the options, as Kubo does.
     ///
     /// # Errors
-    /// With Kubo's text, if a flag is invalid or two flags exclude each other.
+    /// If a flag is invalid or two flags conflict. The message matches Kubo's.
     pub fn options(&self) -> Result<Options, OptionsError> {
         if self.has_attributes && self.raw_leaves == Some(true) {
             return Err(OptionsError::RawLeavesWithAttributes);

@@ -2,10 +2,10 @@
 
 use super::{AddFlags, SizeEstimate};
 
-/// Options with which all implementations make the same CIDs (IPIP-499).
+/// A standard set of import options (IPIP-499), which yields the same CIDs in every implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// `unixfs-v0-2015`: what Kubo has always done, with CIDs of version 0.
+    /// `unixfs-v0-2015`: Kubo's legacy defaults, with CIDv0.
     UnixfsV0_2015,
     /// `unixfs-v1-2025`: recommended for new content.
     UnixfsV1_2025,
@@ -21,7 +21,7 @@ impl Profile {
         }
     }
 
-    /// Returns the profile as flags, which can then be changed.
+    /// Returns the equivalent `ipfs add` flags, which the caller can then override individually.
     pub fn flags(self) -> AddFlags {
         let (version, chunker, links, estimate) = match self {
             Self::UnixfsV0_2015 => (0, "size-262144", 174, SizeEstimate::Links),

@@ -7,7 +7,7 @@ use crate::{
     node::{DagNode, Kind, UnixFs},
 };
 
-/// What the root block says about an entry.
+/// The type and attributes of a UnixFS entry, as read from its root block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspected {
     /// The type of the entry.
@@ -27,10 +27,10 @@ pub enum Content {
     Symlink(Vec<u8>),
 }
 
-/// Finds out what the entry with this root block is.
+/// Reads the type and attributes of a UnixFS entry from its root block.
 ///
 /// # Errors
-/// If the block is not the root of an entry.
+/// If the block is not the root of a file, folder or symlink.
 pub fn inspect(cid: &LongCid, block: &[u8]) -> Result<Inspected, ReadError> {
     if cid.codec() == RAW {
         let content = Content::File(block.len() as u64);

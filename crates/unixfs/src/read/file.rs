@@ -10,14 +10,14 @@ use bytes::Bytes;
 use cid::Cid;
 use std::ops::{Bound, Range, RangeBounds};
 
-/// Limit on the levels of a file's tree. Even the deepest tree of a file of an exabyte has fewer.
+/// Maximum depth of a file's DAG. Even an exabyte-sized file needs fewer levels.
 const MAX_DEPTH: usize = 64;
 
 /// Reads a file, or a range of it, from front to back.
 #[derive(Debug)]
 pub struct FileReader {
     range: Range<u64>,
-    /// Parts of the file that are still to be read. The last element is the next part.
+    /// A stack of the subtrees still to be read, with the next one on top.
     parts: Vec<Part>,
     /// Bytes that were read but not returned yet.
     ready: Bytes,
@@ -29,13 +29,13 @@ struct Part {
     cid: Bytes,
     /// Where the part starts in the file.
     start: u64,
-    /// Its length according to the node above it; unknown for the root.
+    /// The number of file bytes in this subtree, as declared by its parent; `None` for the root.
     length: Option<u64>,
     depth: usize,
 }
 
 impl FileReader {
-    /// Starts to read a range of a file. A range beyond the end of the file is shortened.
+    /// Creates a reader for a byte range of a file. The range is clamped to the file's size.
     pub fn new(root: &LongCid, range: impl RangeBounds<u64>) -> Self {
         let start = match range.start_bound() {
             Bound::Included(start) => *start,
@@ -56,13 +56,13 @@ impl FileReader {
         self.size
     }
 
-    /// Returns the blocks that are needed soon, the next one first, so that the caller can fetch them at the same time.
+    /// Returns the CIDs of upcoming blocks in reading order, so that the caller can prefetch them concurrently.
     pub fn ahead(&self) -> impl Iterator<Item = Cid> + '_ {
         let cids = self.parts.iter().rev().filter_map(|part| read_cid(&part.cid));
         cids.filter(|cid| cid_format::inlined(cid).is_none()).filter_map(|cid| cid_format::shorten(&cid))
     }
 
-    /// Continues reading.
+    /// Returns the next bytes of the file, or asks for the block needed to continue.
     ///
     /// # Errors
     /// If the root is not that of a file, or a block of the file is invalid.
@@ -123,7 +123,7 @@ impl FileReader {
         Ok(())
     }
 
-    /// Compares the length of a part with the length in the node above it.
+    /// Checks a subtree's actual `length` against the length declared by its parent.
     fn check_length(&mut self, part: &Part, cid: &LongCid, length: u64) -> Result<(), ReadError> {
         if part.length.is_some_and(|said| said != length) {
             return Err(ReadError::malformed(cid, "its length differs from that in the node above it"));
@@ -132,7 +132,7 @@ impl FileReader {
         Ok(())
     }
 
-    /// Keeps the bytes that are in the requested range.
+    /// Buffers the part of `data` that lies in the requested range. `start` is the file offset of `data`.
     fn read(&mut self, start: u64, data: Bytes) {
         let place = |at: u64| at.saturating_sub(start).min(data.len() as u64) as usize;
         let (from, until) = (place(self.range.start), place(self.range.end));

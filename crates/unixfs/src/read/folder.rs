@@ -35,7 +35,7 @@ struct Ready {
 pub struct FolderEntry {
     /// Its name.
     pub name: Bytes,
-    /// Its root, with the size that the folder states, which is not checked.
+    /// The link to the entry. Its size is taken from the folder's node and is not verified.
     pub link: Link,
 }
 
@@ -45,7 +45,7 @@ impl FolderReader {
         Self { blocks: vec![(root.to_bytes().into(), Position::ROOT)], ready: VecDeque::new() }
     }
 
-    /// Continues listing.
+    /// Returns the next entry, or asks for the block needed to continue.
     ///
     /// # Errors
     /// If the root is not that of a folder, or a block of the folder is invalid.

@@ -16,18 +16,18 @@ use std::collections::VecDeque;
 /// Finds the entry at the end of a path. Does not follow symlinks on the way.
 #[derive(Debug)]
 pub struct PathReader {
-    /// The folder in which the next name is searched.
+    /// The folder in which the next path component is looked up.
     folder: LongCid,
-    /// The block of this folder that is read next.
+    /// The next block to read: the root of `folder`, or one of its shards.
     at: LongCid,
     position: Position,
-    /// The names that are still to be followed.
+    /// The path components still to be resolved.
     names: VecDeque<Vec<u8>>,
     is_done: bool,
 }
 
 impl PathReader {
-    /// Starts at a folder. The path consists of names with slashes between them; additional slashes are ignored.
+    /// Creates a reader that resolves the slash-separated `path` relative to `root`. Empty components are ignored.
     pub fn new(root: &LongCid, path: impl AsRef<[u8]>) -> Self {
         let names = path.as_ref().split(|byte| *byte == b'/').filter(|name| !name.is_empty());
         Self {
@@ -39,7 +39,7 @@ impl PathReader {
         }
     }
 
-    /// Continues. The only item that it returns is the CID of the entry at the end of the path.
+    /// Asks for the next block needed to resolve the path, or yields the CID that the path resolves to.
     ///
     /// # Errors
     /// If an entry does not exist, the path goes through something that is not a folder, or a block is invalid.

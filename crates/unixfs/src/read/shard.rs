@@ -6,26 +6,26 @@ use crate::{
     node::{DagNode, UnixFs},
 };
 
-/// The position of a shard in its folder.
+/// The position of a shard in a folder's HAMT.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Position {
     pub(super) depth: u32,
-    /// The bits with which the hashes of all its names start.
+    /// The hash prefix shared by all names under this shard.
     pub(super) hash: u64,
-    /// The fanout of the shards above it.
+    /// The fanout of this shard's ancestors; `None` for the root.
     pub(super) fanout: Option<Fanout>,
 }
 
 impl Position {
     pub(super) const ROOT: Self = Self { depth: 0, hash: 0, fanout: None };
 
-    /// Returns the position of the shard that a slot of this shard leads to.
+    /// Returns the position of the child shard in `slot`.
     pub(super) fn below(self, slot: usize, fanout: Fanout) -> Self {
         Self { depth: self.depth + 1, hash: self.hash << fanout.bits() | slot as u64, fanout: Some(fanout) }
     }
 
-    /// Says whether a name belongs into a slot. Without this check, a few blocks could pose as an endless folder, by
-    /// linking to the same block from many slots.
+    /// Returns whether `name` hashes to `slot` of this shard. Without this check, a malicious DAG could make a few
+    /// blocks look like a huge folder by linking to the same shard from many slots.
     pub(super) fn is_place_of(self, name: &[u8], slot: usize, fanout: Fanout) -> bool {
         let bits = (self.depth + 1) * fanout.bits();
         hamt::name_hash(name) >> (64 - bits) == self.below(slot, fanout).hash
@@ -61,7 +61,7 @@ pub(super) fn check_shard(
     Ok(fanout)
 }
 
-/// Splits the name of a link into the slot and the name of the entry. The latter is empty if the link leads to another
+/// Splits a shard's link name into the slot number and the entry name. The entry name is empty for a link to a child
 /// shard.
 pub(super) fn split_name<'a>(
     cid: &LongCid,

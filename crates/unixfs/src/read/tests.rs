@@ -23,7 +23,7 @@ fn import(store: &mut Store, options: &Options, mut content: &[u8]) -> Link {
     root
 }
 
-/// Runs a reader to its end. A block that is missing in the store is an error, too.
+/// Drives a reader to completion, supplying blocks from the store. Fails if a block is missing.
 fn run<R, T>(
     mut reader: R,
     store: &Store,
@@ -184,8 +184,8 @@ fn invalid_nodes_are_errors() {
         "120b0a09015500050001020304",
         "12140a0901550005000102030418ffffffffffffff0f",
         "120e0a09015500050001020304120161120e0a09015500050001020304120161",
-        // Two data fields; data between links; a size without a link; a file longer than its parts; a folder of
-        // another kind; a field that is cut off.
+        // In order: two `Data` fields; `Data` between links; a block size with no matching link; a file size larger
+        // than the content; an unknown UnixFS type; a truncated field.
         "0a0208020a020802",
         "120b0a090155000500010203040a020801120b0a09015500050001020304",
         "0a0408022005",
@@ -216,7 +216,7 @@ fn a_cid_holds_at_most_128_bytes() {
 
 #[test]
 fn a_split_folder_cannot_repeat_its_parts_without_end() {
-    // Each shard links to the same next shard eight times.
+    // Build a chain of shards in which all eight slots of each link to the same child.
     let mut store = Store::new();
     let (mut below, _) = folder(&mut store, 0, 1);
     for _ in 0..20 {
@@ -255,7 +255,7 @@ fn damaged_blocks_never_panic() {
     let mut noticed = 0;
     for round in 0..20_000 {
         let root = [split, plain, file][round % 3];
-        // Damage the root more often than any of the many other blocks.
+        // Corrupt the root in every other round, since a random pick would rarely hit it.
         let damaged = if round % 2 == 0 {
             cid_format::shorten(&root).unwrap()
         } else {

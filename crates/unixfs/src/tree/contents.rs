@@ -1,4 +1,4 @@
-//! Encodes a folder once all folders in it are finished.
+//! Encodes a folder whose subfolders are already encoded.
 
 use super::entries::{Entries, Target};
 use crate::{
@@ -9,28 +9,28 @@ use crate::{
     node::{DagWriter, Kind, UnixFs, folder_len, link_len},
 };
 
-/// The hash of a name, and the number of its entry.
+/// The HAMT hash of an entry's name, and the entry's index.
 pub(super) type Key = (u64, u32);
 
 /// A finished folder.
 #[derive(Debug, Default)]
 pub(super) struct Made {
     pub(super) name: Box<[u8]>,
-    /// The bytes of its CID. There are none if the folder is left out because it has no entries.
+    /// The folder's binary CID, or empty if the folder is omitted because of `skip_empty_folders`.
     pub(super) cid: Box<[u8]>,
     pub(super) cumulative_size: u64,
-    /// The folders in it, in the order of its links.
+    /// The indices of the subfolders, in link order.
     pub(super) inner: Box<[u32]>,
 }
 
-/// The entries of a folder, and the finished folders that some of them lead to.
+/// A folder's entries, plus the already encoded folders, in which its subfolders' CIDs are looked up.
 #[derive(Clone, Copy)]
 pub(super) struct Contents<'a> {
     pub(super) entries: &'a Entries,
     pub(super) made: &'a [Made],
 }
 
-/// An entry with everything that its link needs.
+/// The name, CID and cumulative size needed to link to an entry.
 #[derive(Clone, Copy)]
 pub(super) struct Linked<'a> {
     pub(super) name: &'a [u8],
@@ -56,7 +56,7 @@ impl<'a> Contents<'a> {
         all.filter(|(_, linked)| !linked.cid.is_empty())
     }
 
-    /// Finds the folders among the given entries. Returns their numbers in the tree, in the same order.
+    /// Returns the index in `Tree::folders` of each entry in `order` that is a subfolder.
     pub(super) fn folders(self, order: impl Iterator<Item = u32>) -> Box<[u32]> {
         let folder = |entry: u32| match self.entries.get(entry as usize).1 {
             Target::Folder(folder) => Some(folder as u32),
@@ -65,7 +65,7 @@ impl<'a> Contents<'a> {
         order.filter_map(folder).collect()
     }
 
-    /// Says whether the folder has to be split into shards.
+    /// Returns whether the folder has to be split into shards.
     pub(super) fn is_to_be_split(self, options: &Options, attributes: Attributes) -> bool {
         let sharding = options.sharding;
         let size = match sharding.estimate {

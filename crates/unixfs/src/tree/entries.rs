@@ -1,33 +1,32 @@
-//! Stores the entries of one folder in little memory.
+//! Compact storage for the entries of one folder.
 
 use hashbrown::HashTable;
 use std::{collections::hash_map::RandomState, hash::BuildHasher, sync::LazyLock};
 
-/// Records are stored in pieces of about this many bytes. A single large buffer would be copied whenever it grows, and
-/// the old and the new one would need memory at the same time.
+/// Approximate size of each buffer of entry records. A single large buffer would be copied as it grows, temporarily
+/// needing memory for both copies.
 const PIECE: usize = 256 << 10;
 
-/// Randomly seeded, because names come from strangers, who must not be able to choose many names with the same hash.
+/// Randomly seeded to prevent hash flooding, since entry names are untrusted.
 static HASHES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
-/// Names and what they lead to, in the order of their arrival.
+/// A map from entry names to their targets, in insertion order.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    /// One record after the other: length of the name, length of the CID, name, CID, number. For a file or symlink, the
-    /// number is its cumulative size. A folder has no CID yet; the number is its position in the tree's list of
-    /// folders.
+    /// Packed records of name length, CID length, name, CID and an integer. For a file or symlink, the integer is the
+    /// cumulative size. For a folder, which has no CID yet, it is the index in `Tree::folders`.
     pieces: Vec<Vec<u8>>,
     /// Where each record starts: index of the piece, and offset in it.
     places: Vec<(u32, u32)>,
     by_name: HashTable<u32>,
 }
 
-/// What an entry leads to.
+/// The target of a folder entry.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Target<'a> {
     /// A file or symlink.
     Content { cid: &'a [u8], cumulative_size: u64 },
-    /// A folder, by its number in the tree.
+    /// A subfolder, identified by its index in `Tree::folders`.
     Folder(usize),
 }
 
@@ -74,12 +73,12 @@ impl Entries {
         self.by_name.find(HASHES.hash_one(name), is_it).map(|entry| *entry as usize)
     }
 
-    /// Returns an entry by its order of arrival, counted from 0.
+    /// Returns the entry at the given index, in insertion order.
     pub(super) fn get(&self, entry: usize) -> (&[u8], Target<'_>) {
         read(&self.pieces, self.places[entry])
     }
 
-    /// Frees the index of names. After this, entries are only found by number.
+    /// Frees the name lookup table. Afterwards, entries can only be accessed by index.
     pub(super) fn drop_index(&mut self) {
         self.by_name = HashTable::new();
     }

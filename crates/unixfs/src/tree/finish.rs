@@ -12,34 +12,33 @@ use crate::{Block, ImportError, Link, LongCid, Options};
 pub enum FolderOutput {
     /// A block to store.
     Block(Block),
-    /// A finished folder, after all its blocks.
+    /// A finished folder, whose blocks have all been yielded already.
     Folder(FinishedFolder),
 }
 
 /// A folder that is complete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FinishedFolder {
-    /// Its path below the topmost folder, whose own path is empty.
+    /// The path relative to the root folder; empty for the root itself.
     pub path: Vec<u8>,
-    /// Its root.
+    /// The folder's CID and cumulative size.
     pub link: Link,
 }
 
-/// Builds the folders of a [`Tree`](crate::Tree) block by block, and never has more than one block in memory. Ends
-/// after an error.
+/// An iterator that encodes the folders of a [`Tree`](crate::Tree), holding only one block in memory at a time. It ends
+/// after the first error.
 ///
-/// The first step of each folder sorts its names, which takes a second for a few million names.
+/// The `next` call that starts a folder sorts its entries, which takes about a second for a few million names.
 #[derive(Debug)]
 pub struct Folders {
     options: Options,
-    /// The unfinished folders. Each comes after its parent. So the last one contains no other unfinished folder, and
-    /// can be finished next.
+    /// The folders still to be encoded. Children come after their parents, so the last element is always ready to be
+    /// encoded.
     folders: Vec<Folder>,
     made: Vec<Made>,
-    /// The state of the next folder while it is split into shards.
+    /// The HAMT builder for the folder being encoded, if that folder is sharded.
     split: Option<ShardedFolder>,
-    /// The way from the topmost folder to the folder that is listed next. For each folder on it: its number, and how
-    /// many of its subfolders were listed.
+    /// The traversal stack for yielding finished folders, as `(folder index, subfolders already visited)`, root first.
     way: Vec<(usize, usize)>,
     path: Vec<u8>,
 }
@@ -69,7 +68,7 @@ impl Folders {
         Self { options, folders, made, split: None, way: vec![(0, 0)], path: Vec::new() }
     }
 
-    /// Takes the next step in building the last folder. Returns the block that this completes, if any.
+    /// Advances the encoding of the last element of `self.folders`. Returns the block produced, if any.
     fn make(&mut self) -> Result<Option<Block>, ImportError> {
         let number = self.folders.len() - 1;
         let folder = &mut self.folders[number];
@@ -107,7 +106,7 @@ impl Folders {
         Ok(block)
     }
 
-    /// Returns the next finished folder. A folder comes after the folders in it.
+    /// Returns the next finished folder in post-order (subfolders before their parent).
     fn list(&mut self) -> Option<FinishedFolder> {
         loop {
             let (number, listed) = self.way.last_mut()?;

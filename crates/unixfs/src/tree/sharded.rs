@@ -1,4 +1,4 @@
-//! Builds a sharded folder: a tree of blocks in which the hash of a name leads to its entry.
+//! Builds the HAMT of a sharded folder.
 
 use super::contents::{Contents, Key};
 use crate::{
@@ -13,7 +13,7 @@ use std::ops::Range;
 /// Builds the shards, the deepest first.
 #[derive(Debug)]
 pub(super) struct ShardedFolder {
-    /// Sorted, so that the names of each shard are next to each other.
+    /// The entries sorted by name hash, so that each shard covers a contiguous range.
     keys: Vec<Key>,
     /// The unfinished shards, the root first.
     open: Vec<Shard>,
@@ -22,7 +22,7 @@ pub(super) struct ShardedFolder {
 
 #[derive(Debug)]
 struct Shard {
-    /// The keys that still have to be linked.
+    /// The range of `ShardedFolder::keys` still to be added to this shard.
     keys: Range<usize>,
     links: DagWriter,
     /// A bitmap of the slots in use. The lowest bit of the last byte is slot 0.
@@ -31,9 +31,9 @@ struct Shard {
 
 /// The result of one step.
 pub(super) enum Step {
-    /// A finished shard, with its block unless the CID contains it.
+    /// A finished shard, with its block unless that is inlined in the CID.
     Shard(Option<Block>),
-    /// The root, which is the last shard.
+    /// The root shard, which is finished last.
     Root(Option<Block>, Link),
 }
 
@@ -74,7 +74,7 @@ impl ShardedFolder {
         self.close(options)
     }
 
-    /// Finishes the deepest shard, which has all its links.
+    /// Encodes the deepest unfinished shard, once all of its links have been added.
     fn close(&mut self, options: &Options) -> Result<Step, ImportError> {
         let fanout = options.sharding.fanout;
         let depth = self.open.len() as u32 - 1;
@@ -92,8 +92,8 @@ impl ShardedFolder {
         let Some(above) = self.open.last_mut() else {
             return Ok(Step::Root(block, Link { cid, cumulative_size }));
         };
-        // The slot follows from any key of the closed shard. Its last key comes right before the next key of the shard
-        // above.
+        // Any key in the finished shard determines its slot in the parent. Use its last key, which directly precedes
+        // the parent's remaining range.
         let (hash, _) = self.keys[above.keys.start - 1];
         let slot = hamt::slot(hash, depth - 1, fanout).ok_or(ImportError::TooDeep)?;
         above.links.link(&[hamt::prefix(slot, fanout).as_bytes()], &cid.to_bytes(), cumulative_size);
@@ -128,7 +128,7 @@ mod tests {
         let contents = Contents { entries: &entries, made: &[] };
         let mut split = ShardedFolder::new(vec![(7, 0), (7, 1)], &options, Attributes::default());
         assert!(matches!(split.step(&options, contents), Err(ImportError::TooDeep)));
-        // A difference in the last bit is enough: the names part on the last level.
+        // Hashes that differ only in the last bit can still be separated, at the deepest level of the HAMT.
         let mut split = ShardedFolder::new(vec![(7, 0), (6, 1)], &options, Attributes::default());
         let steps = std::iter::from_fn(|| match split.step(&options, contents).unwrap() {
             Step::Shard(_) => Some(()),

@@ -1,4 +1,4 @@
-//! The local copy of a configuration that is kept elsewhere.
+//! The locally cached copy of a remote configuration.
 
 use super::url::SourceUrl;
 use crate::config::secret_text::SecretText;
@@ -11,10 +11,11 @@ use std::{
 };
 use zeroize::Zeroizing;
 
-/// Name of the file with the copy. It is in the folder of the configuration file.
+/// Name of the cache file, which is stored next to the configuration file.
 const FILE: &str = "source-copy.json";
 
-/// The last valid answer of a source. The file has mode 0600, since it can hold the cluster's secret.
+/// The file that caches the last valid configuration fetched from `source`. It has mode 0600, since it can hold the
+/// cluster secret.
 pub(super) struct KeptCopy(PathBuf);
 
 /// The content of the file.
@@ -36,7 +37,7 @@ impl KeptCopy {
         &self.0
     }
 
-    /// Reads the copy of what `url` served, and its age; `None` if there is none.
+    /// Returns the configuration cached for `url` and its age, or `None` if there is no such copy.
     pub(super) fn read(&self, url: &SourceUrl) -> Option<(Zeroizing<String>, Duration)> {
         let bytes = match fs::read(&self.0) {
             Ok(bytes) => Zeroizing::new(bytes),
@@ -47,7 +48,7 @@ impl KeptCopy {
                 return None;
             }
         };
-        // The parser's message is left out: it may repeat a secret.
+        // Do not log the parse error: it may quote a secret.
         let Ok(raw) = serde_json::from_slice::<RawCopy>(&bytes) else {
             tracing::warn!(target: "config", "ignoring the copy of the configuration: {} is damaged", self.0.display());
             return None;
@@ -57,7 +58,7 @@ impl KeptCopy {
         (raw.source.expose() == url.expose()).then(|| (Zeroizing::new(raw.text.expose().to_owned()), age))
     }
 
-    /// Writes what `url` served just now. After a power cut, the file is either the old copy or the new one.
+    /// Atomically replaces the cached copy with `text`, which was just fetched from `url`.
     pub(super) fn write(&self, url: &SourceUrl, text: &Zeroizing<String>) -> io::Result<()> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let raw = RawCopy {

@@ -1,4 +1,4 @@
-//! Fetches a configuration by one GET, with limits of time and size.
+//! Fetches a configuration with an HTTP GET, subject to a timeout and a size limit.
 
 use super::url::SourceUrl;
 use cluster_core::{
@@ -20,16 +20,16 @@ use std::{
 };
 use zeroize::Zeroizing;
 
-/// Limit for the whole request. A gateway may have to find the content in the DHT first.
+/// Timeout for the whole request. It is generous because an IPFS gateway may first have to search the DHT.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Limit for making the connection.
+/// Timeout for connecting.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Largest configuration, in bytes.
 const LARGEST: usize = 4 << 20;
 
-/// The first bytes of everything that gzip has compressed.
+/// The gzip magic number.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// How much of an error response is shown, in bytes.
@@ -46,7 +46,7 @@ pub enum FetchError {
         /// The beginning of the response.
         body: String,
     },
-    /// No answer, or one that broke off.
+    /// The server could not be reached, or the connection broke during the response.
     #[error("{0}")]
     Transport(String),
     /// The response took too long.
@@ -80,7 +80,7 @@ pub(super) fn get(url: &SourceUrl) -> Result<Zeroizing<String>, FetchError> {
         let within = async { tokio::time::timeout(LIMIT, request(url.url())).await };
         runtime.map_err(FetchError::Thread)?.block_on(within).unwrap_or(Err(FetchError::TooLate))
     };
-    // Use a thread: the caller may already run inside a tokio runtime, and there a second one cannot be started.
+    // Fetch on a separate thread: the caller may be inside a tokio runtime, and runtimes cannot be nested.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("fetch".to_owned());
         let thread = thread.spawn_scoped(scope, work).map_err(FetchError::Thread)?;
@@ -119,8 +119,8 @@ async fn request(url: &Url) -> Result<Zeroizing<String>, FetchError> {
     Ok(Zeroizing::new(text::decode(&body)?.into_owned()))
 }
 
-/// Unpacks a body that is compressed by gzip. Some file stores serve a file as it was uploaded, whatever the request
-/// accepts, and not all of them name the encoding in a header.
+/// Decompresses `body` if it starts with the gzip magic number. Some object stores serve a gzipped upload as is,
+/// regardless of `Accept-Encoding`, and not all of them set `Content-Encoding`.
 fn unpack(body: Zeroizing<Vec<u8>>) -> Result<Zeroizing<Vec<u8>>, FetchError> {
     if !body.starts_with(&GZIP) {
         return Ok(body);
@@ -141,15 +141,16 @@ fn client(url: &Url) -> Result<reqwest::Client, FetchError> {
         if is_reached_directly(url.host_str().unwrap_or_default()) { builder.no_proxy() } else { builder }
     };
     let client = match builder().build() {
-        // This fails on a system without certificates, but plain HTTP needs none.
+        // Building the client fails on a system without root certificates. Plain HTTP needs none, so retry without
+        // them.
         Err(_) if !is_tls => builder().tls_certs_only([]).build(),
         built => built,
     };
     client.map_err(|error| failed(&error))
 }
 
-/// Resolves names as the system does, except that names below `localhost` are always this machine (RFC 6761 §6.3). Not
-/// every system knows them, and Kubo's gateway redirects from `localhost` to such names.
+/// A DNS resolver that maps `*.localhost` to loopback (RFC 6761 §6.3) and passes other names to the system resolver.
+/// Kubo's gateway redirects to such subdomains, and not every system resolves them.
 struct LocalNames;
 
 impl Resolve for LocalNames {

@@ -3,15 +3,15 @@
 use reqwest::Url;
 use std::fmt;
 
-/// The URL of a configuration, by HTTP or HTTPS. When shown, its password is hidden, and so is its query, which may
-/// hold a token.
+/// The HTTP(S) URL of a remote configuration. Formatting it redacts the password and the query string, which may hold a
+/// token.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SourceUrl {
     text: String,
     url: Url,
 }
 
-/// Why a text is no [`SourceUrl`].
+/// An error from parsing a [`SourceUrl`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SourceUrlError {
     /// Not a URL.
@@ -39,8 +39,8 @@ impl SourceUrl {
         }
     }
 
-    /// Returns the text as it was given, with its secrets. It may be written to the configuration file and the copy,
-    /// but never to the log.
+    /// Returns the original, unredacted URL. It may be written to the configuration file and the cached copy, but must
+    /// never be logged.
     pub fn expose(&self) -> &str {
         &self.text
     }

@@ -1,4 +1,4 @@
-//! Files of Go IPFS Cluster.
+//! Tests of compatibility with Go IPFS Cluster's `service.json`.
 
 use super::{SECRET, effective, nothing};
 use crate::config::{Config, ConfigError, ConfigFormat, CrdtConfig, Environment, TrustedPeers};
@@ -6,7 +6,7 @@ use cluster_datastore::EngineKind;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// What `init` of Go 1.1.6 writes, with a secret and a name of its own.
+/// The `service.json` written by `init` in Go IPFS Cluster 1.1.6, with a test secret and peer name.
 const GO_FILE: &str = include_str!("../../../tests/fixtures/go-service.json");
 
 fn parse_with(text: &str, environment: &Environment) -> Result<(Config, Vec<String>), ConfigError> {
@@ -27,7 +27,7 @@ fn go_file() -> Value {
     serde_json::from_str(GO_FILE).unwrap()
 }
 
-/// The file with one thing changed.
+/// Returns `GO_FILE` as JSON, with `change` applied.
 fn changed(change: impl FnOnce(&mut Value)) -> Value {
     let mut tree = go_file();
     change(&mut tree);
@@ -45,7 +45,7 @@ fn a_new_file_of_go_equals_our_new_configuration() {
     let environment = Environment::of([("CLUSTER_SECRET", SECRET), ("CLUSTER_PEERNAME", "go-peer")]);
     let initial = Config::initial(Path::new("/nowhere"), &environment).unwrap();
     assert_eq!(config, Config { format: ConfigFormat::Json, ..initial.clone() });
-    // What we write equals Go's file, except for the settings of Go's datastore.
+    // Our JSON output matches Go's file, except that we leave the `pebble` section empty.
     let written: Value = serde_json::from_str(&initial.to_json("pebble")).unwrap();
     assert_eq!(written, changed(|tree| tree["datastore"]["pebble"] = json!({})));
     assert!(initial.to_json("pebble").starts_with("{\n  \"cluster\": {\n    \"peername\": \"go-peer\",\n"));
@@ -85,7 +85,7 @@ fn sled_may_stand_beside_the_store_of_go() {
     let written: Value = serde_json::from_str(&config.to_json("pebble")).unwrap();
     let budget = effective(&config, "datastore.sled.memory_budget");
     assert_eq!(written["datastore"], json!({"sled": {"folder": "s", "memory_budget": budget}, "pebble": {}}));
-    // The section is written even if it has only defaults, since it decides the engine.
+    // The `sled` section is written even if it has only defaults, because its presence selects the engine.
     let (plain, _) = parse(&changed(|tree| tree["datastore"]["sled"] = json!({})));
     let (again, _) = parse(&serde_json::from_str(&plain.to_json("pebble")).unwrap());
     assert_eq!((again.datastore.engine, &again.datastore), (EngineKind::Sled, &plain.datastore));
@@ -132,7 +132,7 @@ fn missing_keys_have_the_values_that_go_assumes() {
     assert_eq!(effective(&config, "informer.tags.tags"), json!({}));
     assert_eq!(effective(&config, "informer.pinqueue.weight_bucket_size"), json!(0));
     assert_eq!((&config.pinsvcapi, &config.ipfsproxy), (&None, &None));
-    // A variable overrides it.
+    // An environment variable overrides the value assumed for a missing key.
     let environment = Environment::of([("CLUSTER_DISABLEREPINNING", "true")]);
     assert!(parse_with(&tree.to_string(), &environment).unwrap().0.cluster.disable_repinning);
 

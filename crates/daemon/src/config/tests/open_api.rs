@@ -1,4 +1,4 @@
-//! APIs that anyone on the network could use.
+//! Tests for detecting APIs that are exposed to the network without a password.
 
 use super::*;
 
@@ -46,7 +46,8 @@ fn only_a_variable_or_the_file_of_a_go_peer_decides_that_it_is_open() {
     assert_eq!(decided(&parse(&closed).unwrap()), [false; 0]);
     assert_eq!(decided(&parse(&opened).unwrap()), [false]);
     assert_eq!(decided(&parse_with(&closed, &environment).unwrap()), [true]);
-    // A variable for one API does not open the other, and a variable for another key opens none.
+    // Exposure is considered intentional only for the API whose listen address comes from the environment. Variables
+    // for other keys make no difference.
     assert_eq!(decided(&parse_with(&opened, &environment).unwrap()), [true, false]);
     let elsewhere = Environment::of([("CLUSTER_PINSVCAPI_READTIMEOUT", "1s")]);
     assert_eq!(decided(&parse_with(&opened, &elsewhere).unwrap()), [false]);

@@ -1,4 +1,4 @@
-//! Values and files as shells, editors and other programs leave them.
+//! Tests that parsing tolerates the quirks that shells, editors and other tools introduce, such as stray quotes.
 
 use super::*;
 use std::os::unix::fs::PermissionsExt;
@@ -9,7 +9,7 @@ fn with_api() -> String {
     format!("{MINIMAL}[api.restapi]\n")
 }
 
-/// Says whether this user with this password would be let in.
+/// Returns whether the REST API would accept these credentials.
 fn lets_in(config: &Config, user: &str, password: &str) -> bool {
     let users = config.restapi.as_ref().unwrap().basic_auth_credentials.as_ref().unwrap();
     users.get(user).is_some_and(|own| own.expose() == password)
@@ -77,7 +77,7 @@ fn passwords_in_a_file_are_lines_or_json_and_an_empty_secret_is_none() {
     let secret = "[cluster]\nsecret_file";
     let config = load(&format!("{first}\n{second}\n"), secret).unwrap();
     assert_eq!(*config.cluster.secret.unwrap().expose_hex(), SECRET);
-    // An empty secret would open the private network.
+    // An empty secret file is rejected, since running without a secret would let anyone join the network.
     assert!(load("", secret).unwrap_err().to_string().contains("the file is empty"));
 }
 

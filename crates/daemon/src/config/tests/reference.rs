@@ -1,4 +1,4 @@
-//! The tables of the reference (reference/configuration.md), key by key.
+//! Checks every key against the reference documentation (reference/configuration.md).
 
 use super::{effective, nothing};
 use crate::config::{Config, ConsensusKind, table};
@@ -6,8 +6,8 @@ use cluster_datastore::EngineKind;
 use serde_json::Value;
 use std::{collections::BTreeSet, path::Path};
 
-/// Key, environment variable, whether it is written only if it differs from its default, and that default in a new
-/// configuration. An empty text stands for a default that cannot be listed here.
+/// Rows of `(key, environment variable, hidden, default)`. A hidden key is written only if it differs from its default.
+/// `""` stands for a default that cannot be hard-coded, such as the host name.
 const ROWS: &[(&str, &str, bool, &str)] = &[
     ("cluster.peername", "CLUSTER_PEERNAME", false, ""),
     ("cluster.secret", "CLUSTER_SECRET", false, "null"),
@@ -253,7 +253,8 @@ fn every_key_has_the_variable_and_the_default_of_the_reference() {
     assert_eq!(effective(&config, "datastore.fjall.folder"), "store");
     assert_eq!(effective(&config, "datastore.fjall.memory_budget"), "96MiB");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    // Any other key would be written to every `service.json`, which Go IPFS Cluster must be able to read.
+    // Keys missing from `ROWS` must be marked `ours` or `hidden`. Otherwise they would be written to every
+    // `service.json`, which Go IPFS Cluster must be able to read.
     let known: BTreeSet<&str> = ROWS.iter().map(|(path, ..)| *path).collect();
     for key in table::keys().filter(|key| !key.path.starts_with("datastore.")) {
         let is_ours = key.marks.ours || key.marks.hidden;

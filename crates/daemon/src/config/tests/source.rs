@@ -1,4 +1,4 @@
-//! Configurations that are kept elsewhere.
+//! Tests of configurations fetched from a `source` URL.
 
 use super::*;
 use cluster_testkit::file_server::FileServer;
@@ -36,7 +36,7 @@ fn settings_come_from_the_url_and_from_the_copy_when_it_is_down() {
     assert!(server.last_request().starts_with("GET /a/service.toml HTTP/1.1"), "{}", server.last_request());
     assert_eq!(fs::metadata(copy_of(&base)).unwrap().permissions().mode() & 0o777, 0o600);
 
-    // The newest answer counts, and the environment overrides it.
+    // Each load fetches the URL again, and environment variables override the fetched settings.
     server.serve(&settings("second"));
     assert_eq!(load(&base).unwrap().cluster.peername, "second");
     let environment = Environment::of([("CLUSTER_PEERNAME", "third")]);
@@ -47,7 +47,7 @@ fn settings_come_from_the_url_and_from_the_copy_when_it_is_down() {
     assert!(report.text.contains("peername = \"third\"  # environment, CLUSTER_PEERNAME"), "{}", report.text);
     assert_eq!(server.request_count(), 4);
 
-    // An error response counts as no answer.
+    // On an HTTP error, the cached copy is used.
     server.answer("503 Service Unavailable", &[], "try\nlater");
     let config = load(&base).unwrap();
     assert_eq!(config.cluster.peername, "second");
@@ -58,7 +58,7 @@ fn settings_come_from_the_url_and_from_the_copy_when_it_is_down() {
     assert_eq!(config.cluster.peername, "second");
     assert!(config.sourced.unwrap().unavailable.unwrap().contains("refused"));
 
-    // A copy from another URL does not count.
+    // The cached copy is ignored once `source` points to a different URL.
     let other = server.url("/b");
     fs::write(base.path().join("service.toml"), format!("source = \"{other}\"\n")).unwrap();
     let error = refused(&base);
@@ -124,7 +124,7 @@ fn gzip_is_unpacked_even_if_no_header_names_it() {
     };
     let server = FileServer::start("").unwrap();
     let base = folder_of(&server.url("/x"));
-    // Not every server names the encoding.
+    // A gzipped body must be recognised with or without a `Content-Encoding` header.
     for (name, headers) in [("declared", &["Content-Encoding: gzip"][..]), ("undeclared", &[])] {
         server.answer("200 OK", headers, packed(&settings(name)));
         assert_eq!(load(&base).unwrap().cluster.peername, name);
@@ -154,7 +154,7 @@ fn a_source_allows_no_other_keys() {
         assert!(refused(&base).contains("source: found no valid URL"), "{}", refused(&base));
     }
     assert_eq!(server.request_count(), 0);
-    // As in Go, other keys of such a service.json are ignored.
+    // As in Go, a `service.json` with a `source` may have other keys, which are ignored.
     fs::remove_file(&file).unwrap();
     let json = json!({"source": server.url("/x"), "cluster": {"peername": "local"}});
     fs::write(base.path().join("service.json"), json.to_string()).unwrap();

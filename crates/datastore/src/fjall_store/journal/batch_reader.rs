@@ -9,7 +9,7 @@ pub(super) const START: u8 = 1;
 const ITEM: u8 = 2;
 const END: u8 = 3;
 const CLEAR: u8 = 4;
-/// Last bytes of an end entry.
+/// The magic bytes that terminate a batch's end entry.
 pub(super) const TRAILER: [u8; 4] = *b"FJL\x03";
 
 /// Highest value kind that an item can have: 0 is a value, 1 a tombstone, 2 a weak tombstone. The engine's other kinds
@@ -17,13 +17,13 @@ pub(super) const TRAILER: [u8; 4] = *b"FJL\x03";
 const LAST_VALUE_KIND: u8 = 2;
 /// Highest known compression: 0 is none, 1 is LZ4.
 const LAST_COMPRESSION: u8 = 1;
-/// Bytes of a start entry: kind, item count (u32), sequence number (u64).
+/// Length of a batch's start entry: kind, item count (u32), sequence number (u64).
 pub(super) const START_LEN: u64 = 13;
-/// Bytes of an item's head: kind, value kind, compression, keyspace (u64), key length (u16), value length (u32), stored
-/// value length (u32).
+/// Length of an item header: kind, value kind, compression, keyspace (u64), key length (u16), value length (u32),
+/// stored value length (u32).
 const ITEM_LEN: u64 = 21;
 
-/// What the reader found next.
+/// The result of trying to read the next batch.
 pub(super) enum Next {
     /// A complete batch and its marker, if it has one.
     Batch(Option<CommitMarker>),
@@ -48,17 +48,17 @@ impl<R: Read> BatchReader<R> {
         Self { source, len, position: 0, valid_len: 0, bytes: Vec::new(), ran_out: false }
     }
 
-    /// Returns the end of the last complete batch.
+    /// Returns the offset just past the last complete batch.
     pub(super) fn valid_len(&self) -> u64 {
         self.valid_len
     }
 
-    /// Says whether the file ended in the middle of the invalid batch.
+    /// After `Next::Invalid`, returns whether the cause was an unexpected end of file.
     pub(super) fn ran_out(&self) -> bool {
         self.ran_out
     }
 
-    /// Reads what comes next. After anything but a batch, this must not be called again.
+    /// Reads the next batch. Must not be called again after returning anything other than `Next::Batch`.
     pub(super) fn next(&mut self) -> io::Result<Next> {
         if self.position >= self.len {
             return Ok(Next::Zeroes);

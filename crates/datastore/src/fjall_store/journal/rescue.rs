@@ -11,8 +11,7 @@ pub(super) fn find_later_batches(tail: &[u8]) -> impl Iterator<Item = CommitMark
             let start = at + found;
             at = start + 1;
             let Some(rest) = tail.get(start..) else { break };
-            // Every batch begins with its marker. Looking for the marker is quicker than computing the checksum of
-            // whatever follows.
+            // Every batch starts with a commit marker, so check for one before computing the more expensive checksum.
             let looks_like_one = usize::try_from(START_LEN)
                 .ok()
                 .and_then(|len| rest.get(len..))
@@ -30,8 +29,7 @@ pub(super) fn find_later_batches(tail: &[u8]) -> impl Iterator<Item = CommitMark
     })
 }
 
-/// Says whether `tail` is the first part of a batch, followed by zeros or nothing. A journal ends like this if the
-/// system accepted only a part of a write.
+/// Returns whether `tail` is a truncated batch, optionally followed by zeros, as left by a partial write.
 pub(super) fn is_beginning_of_a_batch(tail: &[u8]) -> bool {
     let written = tail.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     let written = &tail[..written];

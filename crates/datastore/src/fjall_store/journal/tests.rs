@@ -3,7 +3,7 @@ use crate::FjallStore;
 use cluster_core::ports::datastore::{Batch, Datastore as _, Durability, Tree};
 use std::fs;
 
-/// A journal the engine wrote, and where in it each commit ends.
+/// A journal written by fjall, with the end offset of each commit.
 struct Written {
     bytes: Vec<u8>,
     ends: Vec<usize>,
@@ -29,7 +29,8 @@ fn written(commits: usize) -> Written {
 }
 
 impl Written {
-    /// Lists offsets in a batch: all in the heads, the keys and the end, and some in the long value.
+    /// Returns the byte offsets to test in a batch: every byte of the headers, keys and end entry, but only a sample of
+    /// the long value.
     fn offsets(&self, batch: usize) -> impl Iterator<Item = usize> + use<> {
         let start = if batch == 0 { 0 } else { self.ends[batch - 1] };
         let end = self.ends[batch];
@@ -79,7 +80,7 @@ fn a_last_batch_cut_anywhere_is_cut_off() {
 fn a_last_batch_changed_anywhere_is_cut_off() {
     let image = written(3);
     let Written { bytes, ends } = &image;
-    // The checksum does not cover the sequence number in the head.
+    // Skip the sequence number in the batch header, which the checksum does not cover.
     let unseen = ends[1] + 5..ends[1] + 13;
     for at in image.offsets(2).filter(|at| !unseen.contains(at)) {
         for change in [0x01, 0xff] {

@@ -1,4 +1,4 @@
-//! Reads the list of a keyspace's tables. The number of a table is the name of its file.
+//! Parses the file that lists a keyspace's SSTables. Each table's number is also its file name.
 //!
 //! Table of contents: magic, number of sections (u32), then for each section its position (u64), length (u64) and name
 //! (u16 and bytes). The section `tables` has the number of levels (u8), for each level the number of runs (u8), and for
@@ -10,7 +10,8 @@ pub(super) const TRAILER_LEN: u64 = 38;
 
 const MAGIC: &[u8] = b"TOC!";
 
-/// Reads the tables' numbers from a list whose checksum was verified; `None` when it has another format.
+/// Extracts the SSTable numbers from a table list whose checksum was already verified. Returns `None` if the format is
+/// not recognised.
 pub(super) fn parse(list: &[u8]) -> Option<Vec<u64>> {
     let contents_end = list.len().checked_sub(usize::try_from(TRAILER_LEN).ok()?)?;
     let position = u64::from_le_bytes(*list.get(contents_end + 22..)?.first_chunk()?);

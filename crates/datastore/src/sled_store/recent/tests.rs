@@ -44,7 +44,8 @@ fn changes_list_what_the_engine_must_write_and_the_length_it_has_now() {
     assert!(recent.pending_bytes() > 0);
     recent.written();
     assert_eq!((changes(&recent), recent.pending_bytes()), (vec![], 0));
-    // A snapshot of commit 1 keeps the versions here, so the engine's version is known without reading it.
+    // With a snapshot open at commit 1, "b" stays in the overlay, so it can be staged again without reading its old
+    // value from sled.
     recent.prune(1);
     stage(&mut recent, "b", Some("again"), None);
     assert_eq!(changes(&recent), [(b"b".to_vec(), None, true)]);

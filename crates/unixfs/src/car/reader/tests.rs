@@ -15,7 +15,7 @@ fn version_1(roots: &[LongCid], blocks: &[Block]) -> Vec<u8> {
     file
 }
 
-/// Wraps a file of version 1 into version 2, with a gap before it and an index after it.
+/// Wraps a CARv1 file in a CARv2 container, with padding before the payload and an index after it.
 fn version_2(inner: &[u8]) -> Vec<u8> {
     let mut file = b"\x0a\xa1\x67version\x02".to_vec();
     file.extend([0; 16]);
