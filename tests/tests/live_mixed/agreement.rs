@@ -34,7 +34,9 @@ async fn four_go_peers_and_one_agree() {
 }
 
 async fn agree(go: usize, ours: usize) {
-    let Some(mut cluster) = MixedCluster::start(&Plan::new(go, ours)).await.unwrap() else { return };
+    // Go peers pin all direct pins again at this interval, which would change their statuses during a comparison.
+    let plan = Plan::new(go, ours).variable("CLUSTER_PINRECOVERINTERVAL", "1h");
+    let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
     until_metrics(&cluster).await;
     let mut entries = 0;
     for number in 0..cluster.peers.len() {
