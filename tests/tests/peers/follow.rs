@@ -92,7 +92,7 @@ async fn a_follower_follows_a_published_cluster() {
     // While the follower is running, both `remove` and a second `run` are refused.
     for command in [&["run"][..], &["remove", "--force"]] {
         let error = program.refused(&[&[NAME], command].concat()).await.unwrap();
-        let remedy = "or another command uses its folder; to stop it, run: cluster-follow friends stop\n";
+        let remedy = "or another command uses its folder. To stop the follower, run: cluster-follow friends stop\n";
         assert!(error.contains("someone else has the lock. ") && error.ends_with(remedy), "{error}");
     }
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("has stopped"));
@@ -172,7 +172,7 @@ async fn under_the_name_of_gos_program_it_writes_service_json() {
     let mut running = program.start(&[NAME, "run"]).unwrap();
     running.until_logged("Checking if IPFS is online").await.unwrap();
     let error = program.refused(&[NAME, "remove", "--force"]).await.unwrap();
-    assert!(error.ends_with("to stop it, run: ipfs-cluster-follow friends stop\n"), "{error}");
+    assert!(error.ends_with("To stop the follower, run: ipfs-cluster-follow friends stop\n"), "{error}");
     let output = program.run(&[NAME, "nonsense"]).await.unwrap();
     assert_eq!(output.status.code(), Some(3));
     assert!(program.refused(&["../friends", "info"]).await.unwrap().contains("is not a valid cluster name"));

@@ -207,7 +207,7 @@ async fn each_failure_has_its_status_and_text() {
         (
             || ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)),
             412,
-            "the pin is not the one expected: it has changed or does not exist",
+            "the pin is not the one expected: it has changed or does not exist (If-Match), or it exists already (If-None-Match)",
         ),
         (
             || ApiError::Submit(SubmitError::Rejected(Rejection::RequestMismatch)),

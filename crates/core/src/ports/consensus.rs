@@ -187,7 +187,9 @@ pub enum Rejection {
         available: usize,
     },
     /// The precondition does not hold.
-    #[error("the pin is not the one expected: it has changed or does not exist")]
+    #[error(
+        "the pin is not the one expected: it has changed or does not exist (If-Match), or it exists already (If-None-Match)"
+    )]
     PreconditionFailed,
     /// The request id was used before for another request.
     #[error("this idempotency key was used before for another request: use a new one")]

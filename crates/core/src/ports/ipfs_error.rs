@@ -70,7 +70,9 @@ pub enum IpfsError {
     #[error("no blocks")]
     NoBlocks,
     /// This peer could not update its on-disk record of the blocks that it uploads to the daemon.
-    #[error("cannot update this peer's record of the blocks that it adds to the IPFS daemon: {cause}")]
+    #[error(
+        "cannot protect the uploaded blocks from garbage collection (see the peer's folder kept-blocks): {cause}"
+    )]
     Record {
         /// Why the record could not be written.
         cause: String,

@@ -83,7 +83,7 @@ pub enum FollowError {
     /// The peer is running, or another command uses the folder.
     #[error(
         "obtaining execution lock: lock {}: {}. The follower peer for \"{name}\" is running already, or another \
-         command uses its folder; to stop it, run: {program} {name} stop",
+         command uses its folder. To stop the follower, run: {program} {name} stop",
         path.display(), LockCause::Held
     )]
     Held {

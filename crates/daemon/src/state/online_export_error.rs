@@ -19,8 +19,9 @@ pub enum OnlineExportError {
     },
     /// The API wants a password that this command was not given.
     #[error(
-        "the peer's REST API at {place} wants a password: set CLUSTER_RESTAPI_BASICAUTHCREDENTIALS to the value that \
-         the peer has, or stop the peer. Then export again"
+        "the peer's REST API at {place} needs a password: export again with \
+         CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=<user>:<password>. Or stop the peer first: the export then reads the store \
+         directly"
     )]
     Password {
         /// Address of the API.

@@ -36,7 +36,7 @@ impl Peer {
         tokio::time::sleep(2 * self.config().ping_interval).await;
         for lost in self.parts().trust.forgotten() {
             if let Err(error) = self.reallocate(Loss::Forgotten(lost), |_| true).await {
-                tracing::warn!(target: "cluster", peer = %lost, %error, "cannot reallocate the pins of a peer that was removed for good; trying again when this peer starts the next time");
+                tracing::warn!(target: "cluster", peer = %lost, %error, "cannot reallocate the pins of a permanently removed peer; the local peer will try again at its next start");
             }
         }
     }
