@@ -43,7 +43,7 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     let hosts = hosts(&global.host).await?;
     if global.debug {
         let list: Vec<String> = hosts.iter().map(Host::to_string).collect();
-        eprintln!("debug: hosts in order: {}", list.join(", "));
+        eprintln!("debug: hosts will be tried in this order: {}", list.join(", "));
     }
     // With a password, use HTTPS unless plain HTTP is requested.
     let https = (global.https || (!global.basic_auth.is_empty() && !global.force_http))

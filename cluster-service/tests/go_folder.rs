@@ -126,7 +126,7 @@ fn called_by_the_name_of_gos_program_init_writes_gos_file() {
         [(Path::new(PROGRAM), &["init", "-f"][..]), (&program, &["init", "-f", "--format", "toml"])]
     {
         let error = failed(&run(program, arguments));
-        assert!(error.contains("service.json exists, and a folder has only one configuration"), "{error}");
+        assert!(error.contains("service.json. Move that file away"), "{error}");
     }
 }
 

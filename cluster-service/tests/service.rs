@@ -206,10 +206,7 @@ fn a_store_of_sled_is_made_and_used() {
     assert_eq!(marked.as_deref(), Some("sled\n"));
     fs::write(&path, config.replace("[datastore.sled]", "[datastore.fjall]")).unwrap();
     let error = failed(&run(&base, &["state", "check"], &[], ""));
-    assert!(
-        error.contains("written by the engine \"sled\", but the configuration names \"fjall\""),
-        "{error}"
-    );
+    assert!(error.contains("uses the engine \"sled\", but \"fjall\" is configured"), "{error}");
 }
 
 #[test]
@@ -283,7 +280,8 @@ fn a_mistyped_folder_is_named_and_not_made() {
         for arguments in [&["daemon"][..], &["state", "export"], &["config", "check"], &["config", "convert"]]
         {
             let error = failed(&run(base, arguments, &[], ""));
-            let expected = format!("nothing was initialised in {},", base.display());
+            let expected =
+                format!("no configuration (service.toml or service.json) found in {}:", base.display());
             assert!(error.contains(&expected) && !error.contains("lock"), "{error}");
         }
         assert_eq!(base.exists(), was_there);
@@ -356,7 +354,7 @@ fn files_that_others_can_read_are_pointed_out() {
     let warned = || {
         let output = run(&base, &["state", "export"], &[], "");
         assert!(output.status.success(), "{output:?}");
-        text(&output.stderr).contains("others can read this file")
+        text(&output.stderr).contains("is readable by other users")
     };
     assert!(!warned());
     fs::set_permissions(base.join("service.toml"), fs::Permissions::from_mode(0o644)).unwrap();

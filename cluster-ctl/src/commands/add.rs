@@ -133,8 +133,8 @@ fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
         return Err(Failure::client("", text));
     }
     if args.import.nocopy {
-        let text =
-            "nocopy is not supported: IPFS daemons always store a copy of the content; leave nocopy out";
+        let text = "nocopy is not supported: content added through the cluster is always copied to the IPFS daemons. \
+             Remove the nocopy option";
         return Err(Failure::client("", text));
     }
     Ok(AddOptions {

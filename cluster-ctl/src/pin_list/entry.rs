@@ -7,13 +7,13 @@ use std::io;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum NotInList {
     /// The format is unknown.
-    #[error("this is not a list of pins: line {line} is neither a CID, nor JSON, nor the header of a table")]
+    #[error("cannot read the list of pins: line {line} is not a CID, JSON or a table header")]
     Line {
         /// Number of the line, from 1.
         line: u64,
     },
     /// The table's CID column could not be identified from either the header or the first row.
-    #[error("cannot find the column with the CIDs in this table: name it \"cid\" in the header")]
+    #[error("cannot find the table's CID column: name it \"cid\" in the header")]
     NoColumn,
 }
 

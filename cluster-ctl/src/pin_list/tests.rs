@@ -60,8 +60,8 @@ fn all_formats_are_read() {
 #[test]
 fn files_that_are_not_lists_are_refused() {
     for (text, error) in [
-        ("\nhello\n", "this is not a list of pins: line 2 is neither"),
-        ("a,b\n1,2\n", "cannot find the column with the CIDs in this table"),
+        ("\nhello\n", "cannot read the list of pins: line 2 is not"),
+        ("a,b\n1,2\n", "cannot find the table's CID column"),
         ("{\"cid\":\"x\"}\n{\"cid\":", "EOF while parsing"),
     ] {
         let found = read(text.as_bytes()).unwrap_err();

@@ -51,7 +51,7 @@ async fn invalid_arguments_are_reported_on_standard_error_before_anything_is_sen
         ("--host nope id", "error parsing host multiaddress: \"nope\" is not a multiaddress"),
         (
             "--host /ip4/127.0.0.1/tcp/1/https id",
-            "error parsing host multiaddress: \"/ip4/127.0.0.1/tcp/1/https\" ends in https",
+            "error parsing host multiaddress: the host address \"/ip4/127.0.0.1/tcp/1/https\" must not end in /https",
         ),
         ("status nope", "error parsing cid: "),
         ("recover nope", "error parsing cid: "),

@@ -137,7 +137,7 @@ async fn addresses_in_place_of_ids_are_explained() {
         (
             format!("peers add {SECOND} /p2p/{SECOND}"),
             format!(
-                "address: \"/p2p/{SECOND}\" has no address before the peer ID, such as /ip4/192.0.2.1/tcp/9096"
+                "address: \"/p2p/{SECOND}\" has no address: put one such as /ip4/192.0.2.1/tcp/9096 in front of /p2p"
             ),
         ),
     ] {

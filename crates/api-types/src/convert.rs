@@ -31,7 +31,7 @@ pub enum ConvertProblem {
     #[error("\"{0}\" is not a multiaddress")]
     NotAnAddress(String),
     /// The time is before 1970. Stored pins cannot contain such times.
-    #[error("{0} cannot be stored, because it is before 1970")]
+    #[error("cannot store the time {0}: it is before 1970")]
     BeforeEpoch(crate::Timestamp),
 }
 

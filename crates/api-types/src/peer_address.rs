@@ -34,7 +34,7 @@ pub enum PeerAddressError {
         wanted: PeerText,
     },
     /// The text has only a peer ID, and no address before it.
-    #[error("\"/p2p/{peer}\" has no address before the peer ID, such as /ip4/192.0.2.1/tcp/9096")]
+    #[error("\"/p2p/{peer}\" has no address: put one such as /ip4/192.0.2.1/tcp/9096 in front of /p2p")]
     NoPlace {
         /// The peer ID in the text.
         peer: PeerText,

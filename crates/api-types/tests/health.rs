@@ -141,7 +141,7 @@ fn addresses_end_in_the_peer_id() {
     let nowhere = of(&format!("/p2p/{A}"), A).unwrap_err().to_string();
     assert_eq!(
         nowhere,
-        format!("\"/p2p/{A}\" has no address before the peer ID, such as /ip4/192.0.2.1/tcp/9096")
+        format!("\"/p2p/{A}\" has no address: put one such as /ip4/192.0.2.1/tcp/9096 in front of /p2p")
     );
     for text in ["", "192.0.2.1:9096", "/ip4/192.0.2.1/tcp", "/p2p/nope", "/"] {
         let error = of(text, A).unwrap_err().to_string();

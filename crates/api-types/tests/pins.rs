@@ -101,6 +101,6 @@ fn errors_name_their_field() {
     assert_eq!(error(r#"{"cid":"bafkqaaa","reference":"r"}"#), "reference: \"r\" is not a CID");
     assert_eq!(
         error(r#"{"cid":"bafkqaaa","expire_at":"1960-01-01T00:00:00Z"}"#),
-        "expire_at: 1960-01-01T00:00:00Z cannot be stored, because it is before 1970"
+        "expire_at: cannot store the time 1960-01-01T00:00:00Z: it is before 1970"
     );
 }

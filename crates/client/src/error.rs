@@ -42,7 +42,7 @@ pub enum AnswerProblem {
     #[error("the body is not the expected JSON ({0})")]
     Json(String),
     /// A line or body is longer than the client accepts.
-    #[error("a line or body is longer than {limit} bytes")]
+    #[error("the response, or one of its lines, is longer than {limit} bytes")]
     TooLong {
         /// The limit in bytes.
         limit: usize,
@@ -50,7 +50,7 @@ pub enum AnswerProblem {
 }
 
 impl ClientError {
-    /// Returns the HTTP status of the server's error, and 0 forevery other failure.
+    /// Returns the HTTP status of the server's error, and 0 for every other failure.
     pub fn code(&self) -> i32 {
         match self {
             Self::Server(error) => error.code,

@@ -63,13 +63,16 @@ pub enum HostError {
         text: String,
     },
     /// The address ends in `/https` or `/tls`; HTTPS is an option of the client instead.
-    #[error("\"{text}\" ends in https: remove that part and turn HTTPS on instead (cluster-ctl --https)")]
+    #[error(
+        "the host address \"{text}\" must not end in /https: remove that suffix and use the HTTPS option instead \
+         (cluster-ctl --https)"
+    )]
     Https {
         /// The text as the caller gave it.
         text: String,
     },
     /// A libp2p address that does not end in the host's peer ID.
-    #[error("\"{text}\" does not end in /p2p/<peer ID>, which the address of a libp2p host needs")]
+    #[error("the libp2p address \"{text}\" is incomplete: it must end in /p2p/<peer ID>")]
     NoPeerId {
         /// The text as the caller gave it.
         text: String,

@@ -27,7 +27,7 @@ pub struct ReqwestConnector {
 
 impl ReqwestConnector {
     /// Creates a connector for `hosts`. `timeout` limits each request, its body included; `None` means no limit. With
-    /// `https` it uses HTTPS forevery host except Unix sockets.
+    /// `https` it uses HTTPS for every host except Unix sockets.
     ///
     /// # Errors
     /// When the HTTP client cannot be made.

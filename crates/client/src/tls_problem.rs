@@ -25,7 +25,8 @@ pub enum TlsProblem {
     NotYetValid,
     /// The host's certificate is for another name.
     #[error(
-        "the host's certificate is not valid for this name or address: use a name or address that it lists"
+        "the host's certificate is not valid for the requested name or address: connect using one that is listed \
+         in the certificate"
     )]
     OtherName,
     /// The issuer of the host's certificate is not trusted.

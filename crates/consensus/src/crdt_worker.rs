@@ -164,10 +164,11 @@ impl CrdtWorker {
         if walks > 0 {
             tracing::info!(
                 target: "crdt", walks, merged, missing,
-                "fetching missing blocks of the pinset's DAG; the count may grow, as each block links to older ones"
+                "fetching missing blocks of the pinset's history from other peers; more may be discovered along \
+                 the way"
             );
         } else if self.was_walking {
-            tracing::info!(target: "crdt", merged, "fetched all missing blocks");
+            tracing::info!(target: "crdt", merged, "fetched all missing blocks of the pinset's history");
         }
         self.was_walking = walks > 0;
     }
@@ -222,7 +223,10 @@ impl CrdtWorker {
                     Ok(answer) => of_cluster(&name, &answer)
                         .and_then(|heads| Broadcast::decode(heads).map(|broadcast| broadcast.heads).ok()),
                     Err(error) => {
-                        tracing::debug!(target: "crdt", %peer, %error, "cannot exchange heads with another peer");
+                        tracing::debug!(
+                            target: "crdt", %peer, %error,
+                            "cannot check another peer for new pinset changes (exchange of CRDT heads)"
+                        );
                         None
                     }
                 };
@@ -238,7 +242,7 @@ impl CrdtWorker {
         if let Err(error) = &result
             && !self.was_failing
         {
-            tracing::error!(target: "crdt", %error, "cannot read the pinset's store; will try again");
+            tracing::error!(target: "crdt", %error, "cannot read the pinset from the datastore; trying again later");
         }
         self.was_failing = result.is_err();
         for output in result.unwrap_or_default() {
@@ -248,16 +252,15 @@ impl CrdtWorker {
                         let (lost, holes) = (lost.len(), holes.len());
                         tracing::warn!(
                             target: "crdt", lost, holes,
-                            "blocks of the pinset's DAG are missing from the store; fetching them from other \
-                             peers (`lost` counts blocks that were stored once, `holes` blocks that never \
-                             arrived)"
+                            "blocks of the pinset's history are missing from the store; fetching them from other \
+                             peers (`lost`: previously stored, `holes`: never received)"
                         );
                     }
                     if input == CrdtInput::ClearMark {
                         tracing::info!(
                             target: "crdt",
-                            "`state crdt mark-dirty` or `mark-clean` has taken effect; clearing the mark, so \
-                             that later starts are not affected"
+                            "applied the one-time request from `state crdt mark-dirty` or `mark-clean`; the next \
+                             start will not repeat it"
                         );
                     }
                     self.outbox.push_back(input);
@@ -286,7 +289,7 @@ impl CrdtWorker {
         self.jobs.push(Box::pin(async move {
             let fetched = blocks.fetch(id.cid(), from, limit).await;
             if let Err(error) = &fetched {
-                tracing::debug!(target: "crdt", block = %id, %error, "cannot fetch a block of the pinset's DAG");
+                tracing::debug!(target: "crdt", block = %id, %error, "cannot fetch a block of the pinset's history");
             }
             Done::Fetched { id, bytes: fetched.ok() }
         }));

@@ -24,10 +24,10 @@ pub enum NotText {
         line: u64,
     },
     /// The text is UTF-16 with an incomplete character.
-    #[error("the text is damaged UTF-16: save the file again, preferably as UTF-8")]
+    #[error("the file contains invalid UTF-16: save it again, preferably as UTF-8")]
     DamagedUtf16,
     /// The text is UTF-32, which is not supported.
-    #[error("the text is in UTF-32: save the file as UTF-8")]
+    #[error("the UTF-32 encoding is not supported: save the file as UTF-8")]
     Utf32,
     /// The file is compressed.
     #[error("the file is compressed by gzip: unpack it first")]

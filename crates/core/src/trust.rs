@@ -84,7 +84,8 @@ impl TrustSet {
         }
     }
 
-    /// Adds `peer` to the list of forgotten (banned) peers, or removes it. Blocks until the change is durable.
+    /// Adds `peer` to the list of forgotten (banned) peers, or removes it. Does blocking disk I/O until the change is
+    /// durable.
     ///
     /// # Errors
     /// When the list could not be written; nothing changed.

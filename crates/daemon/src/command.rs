@@ -76,7 +76,7 @@ impl DaemonOptions {
         if self.upgrade {
             tracing::info!(
                 target: "service",
-                "--upgrade has no effect: every start upgrades the state if an older version wrote it"
+                "--upgrade has no effect: data from older versions is upgraded automatically at startup"
             );
         }
         if self.no_trust && self.bootstrap.as_deref().unwrap_or_default().is_empty() {

@@ -88,7 +88,10 @@ pub(crate) async fn until_stopped(
     notify_service_manager(NotifyState::Stopping);
     tokio::spawn(async move {
         signals.next().await;
-        tracing::warn!(target: "service", "still stopping; one more signal ends the process at once");
+        tracing::warn!(
+            target: "service",
+            "still stopping; press Ctrl-C or send the signal again to exit immediately"
+        );
         signals.next().await;
         crate::logging::flush();
         std::process::exit(1);
@@ -103,6 +106,9 @@ pub(crate) async fn until_stopped(
 /// Reports the peer's state to systemd. Does nothing unless `NOTIFY_SOCKET` is set.
 fn notify_service_manager(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
-        tracing::warn!(target: "service", %error, "cannot report the state of the peer to the service manager");
+        tracing::warn!(
+            target: "service", %error,
+            "cannot send a status notification to the service manager (systemd)"
+        );
     }
 }

@@ -89,7 +89,8 @@ pub fn init(
     if let Some(url) = &source {
         if options.random_ports || options.custom_secret || !peers.is_empty() {
             eprintln!(
-                "ports, secret and trusted peers come from {url}: command-line options that set these have no effect"
+                "ignoring command-line options for ports, secret and trusted peers: these settings come from the \
+                 configuration at {url}"
             );
         }
     } else if let Some(note) = note {

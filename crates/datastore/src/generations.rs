@@ -86,7 +86,7 @@ impl Generations {
     fn remove_leftovers(&self) -> Result<(), OpenError> {
         let current = self.current_name()?;
         if let Some(purpose) = self.note(&current, BUILT)? {
-            tracing::info!(target: "service", "{purpose} is complete: the peer uses the new state");
+            tracing::info!(target: "service", "{purpose} is complete: the peer's stored data has been replaced");
             durable_file::remove(&self.root.join(&current).join(BUILT))?;
         }
         for name in self.names()? {
@@ -101,10 +101,13 @@ impl Generations {
                     .map_or("a replacement of the whole state".to_owned(), |what| what.to_string());
                 tracing::warn!(
                     target: "service",
-                    "{what} was interrupted before it was complete: the peer keeps its old state, unchanged"
+                    "{what} was interrupted; the peer's previous data is unchanged and remains in use"
                 );
             }
-            tracing::info!(target: "service", folder = %folder.display(), "removing the files of a state that the peer does not use");
+            tracing::info!(
+                target: "service", folder = %folder.display(),
+                "removing a leftover datastore folder that is not in use"
+            );
             durable_file::remove_folder(&folder)?;
         }
         Ok(())

@@ -12,7 +12,9 @@ pub enum OpenError {
     Store(#[from] StoreError),
     /// Another engine wrote the folder.
     #[error(
-        "the store at {path} was written by the engine {found:?}, but the configuration names {configured:?}: change the configuration back; to change the engine, run `state export` with the old configuration, and then `state import` with the new one"
+        "cannot open the store at {path}: it uses the engine {found:?}, but {configured:?} is configured. Change \
+         the configuration back. To switch engines, run `state export` with the old configuration, then `state \
+         import` with the new one"
     )]
     OtherEngine {
         /// Folder of the store.

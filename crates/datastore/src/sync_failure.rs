@@ -57,7 +57,9 @@ impl SyncFailure {
             tracing::warn!(
                 store = %self.folder.display(),
                 %error,
-                "cannot record that a write failed: if this peer is killed before the store accepts writes again, reboot the machine before the next start"
+                "cannot create the file that triggers repair after a failed disk write. If the peer is killed \
+                 before the store is writable again, reboot the machine before restarting the peer; otherwise it \
+                 may mistake data in the OS cache for data saved on disk"
             );
         }
     }

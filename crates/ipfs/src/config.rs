@@ -81,13 +81,13 @@ pub enum KuboConfigError {
     #[error(transparent)]
     Node(#[from] EndpointError),
     /// A timeout is zero, so every call would fail.
-    #[error("{name} must be longer than zero")]
+    #[error("the setting {name} must be longer than zero")]
     ZeroTimeout {
         /// Name of the setting.
         name: &'static str,
     },
     /// `max_connections` is below [`KuboConfig::MIN_CONNECTIONS`].
-    #[error("max_connections is {given}, but at least {} are needed", KuboConfig::MIN_CONNECTIONS)]
+    #[error("the setting max_connections is {given}, but must be at least {}", KuboConfig::MIN_CONNECTIONS)]
     TooFewConnections {
         /// The configured number of connections.
         given: usize,

@@ -27,9 +27,8 @@ pub(crate) enum Route {
 /// The error for an address that this connector cannot use.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "cannot use {node} as the address of an IPFS daemon: {reason}; \
-     expected /ip4/<address>/tcp/<port>, /ip6/<address>/tcp/<port> or /dns/<name>/tcp/<port>, each with /https after it \
-     where the daemon speaks TLS, or /unix/<path>"
+    "cannot use {node} as the address of an IPFS daemon: {reason}; expected /ip4/<address>/tcp/<port>, \
+     /ip6/<address>/tcp/<port>, /dns/<name>/tcp/<port> or /unix/<path>. For TLS, append /https after the port"
 )]
 pub struct EndpointError {
     node: Multiaddr,

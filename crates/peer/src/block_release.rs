@@ -47,8 +47,7 @@ impl Rounds for BlockRelease {
         {
             tracing::debug!(
                 target: "adder", %error,
-                "cannot release the blocks of earlier uploads for the IPFS daemon's garbage collection; trying \
-                 again later"
+                "cannot remove the garbage-collection protection from blocks of earlier uploads; trying again later"
             );
         }
         pause_after(began, LOOK_EVERY)

@@ -136,7 +136,8 @@ impl InformersWorker {
                     if !std::mem::replace(&mut failing, true) {
                         tracing::warn!(
                             target: "informers", %error,
-                            "cannot measure a metric; trying again. Until that succeeds, other peers may stop allocating pins to this one"
+                            "cannot measure a metric used to allocate pins; trying again. Meanwhile, this peer \
+                             may not be allocated new pins"
                         );
                     }
                     gauge.pause_after_failure()

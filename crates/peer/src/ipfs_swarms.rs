@@ -113,7 +113,8 @@ impl IpfsSwarms {
         if ours.id == theirs.id {
             tracing::warn!(
                 target: "cluster", %peer, ipfs = %ours.id,
-                "this peer and another one use the same IPFS daemon: content that both hold exists only once"
+                "another peer uses the same IPFS daemon as the local peer: content pinned on both counts as two \
+                 replicas, but is stored only once"
             );
             return Attempt::Connected;
         }
@@ -130,13 +131,19 @@ impl IpfsSwarms {
     async fn connect_to(&self, peer: &PeerId, address: &Multiaddr) -> bool {
         let problem = match timeout(ADDRESS_LIMIT, self.ipfs.swarm_connect(address.clone())).await {
             Ok(Ok(())) => {
-                tracing::debug!(target: "cluster", %peer, %address, "connected this peer's IPFS daemon to that of another member");
+                tracing::debug!(
+                    target: "cluster", %peer, %address,
+                    "connected the local IPFS daemon to another member's IPFS daemon"
+                );
                 return true;
             }
             Ok(Err(error)) => error.to_string(),
             Err(_) => format!("no answer within {}s", ADDRESS_LIMIT.as_secs()),
         };
-        tracing::debug!(target: "cluster", %peer, %address, problem, "cannot connect this peer's IPFS daemon to that of another member at this address");
+        tracing::debug!(
+            target: "cluster", %peer, %address, problem,
+            "cannot connect the local IPFS daemon to another member's IPFS daemon"
+        );
         false
     }
 }

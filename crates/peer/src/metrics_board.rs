@@ -73,7 +73,10 @@ impl MetricsBoard {
     pub fn on_own_metric(&self, metric: Metric) {
         let name = metric.name.clone();
         if let Err(error) = self.lock().monitor.insert(metric, now()) {
-            tracing::warn!(target: "monitor", metric = name, %error, "ignoring one of this peer's own metrics");
+            tracing::warn!(
+                target: "monitor", metric = name, %error,
+                "cannot record a locally measured metric; ignoring it"
+            );
         }
     }
 
@@ -174,11 +177,12 @@ fn warn_about(peer: &PeerId, taken: Result<Taken, MetricRefusal>, counts: Monito
         Ok(Taken::Fresh) => {}
         Ok(Taken::Shortened) => tracing::warn!(
             target: "monitor", %peer, shortened,
-            "a peer's metrics claim to be valid for more than a day; taking them as valid for one day. Is its clock ahead?"
+            "received metrics that expire more than a day from now; keeping them for one day only. The sender's \
+             clock may be ahead"
         ),
         Ok(Taken::Late) => tracing::warn!(
             target: "monitor", %peer, late,
-            "ignoring metrics of a peer: they had expired when they arrived. Is its clock behind?"
+            "ignoring metrics of a peer: they had expired when they arrived. The sender's clock may be behind"
         ),
         Err(error) => {
             tracing::warn!(target: "monitor", %peer, %error, refused, "ignoring metrics of a peer");

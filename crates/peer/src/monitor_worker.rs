@@ -37,14 +37,18 @@ impl MonitorWorker {
 
     fn on_alert(&self, alert: Alert) {
         let (name, peer) = (&alert.metric.name, alert.metric.peer);
-        tracing::warn!(target: "monitor", metric = name, %peer, "a metric expired, and the peer has sent no new one");
+        tracing::warn!(
+            target: "monitor", metric = name, %peer,
+            "another peer's metric expired without an update; that peer may be down or unreachable"
+        );
         if name != PING || peer == self.board.me() {
             return;
         }
         if let Err(TrySendError::Full(_)) = self.silent.try_send(alert) {
             tracing::warn!(
                 target: "monitor", %peer,
-                "not reallocating the pins of an unresponsive peer: too many peers stopped sending pings at once"
+                "not reallocating the pins of an unresponsive peer: too many peers became unresponsive at once, \
+                 which suggests a network problem"
             );
         }
     }

@@ -147,7 +147,8 @@ impl TrackerWorker {
             {
                 tracing::error!(
                     target: "pintracker", %error,
-                    "the tracker cannot read the store; trying again. Until that succeeds, it starts no more pins or unpins"
+                    "cannot read pins from the datastore; trying again. Pinning and unpinning on the IPFS daemon \
+                     are paused meanwhile"
                 );
             }
             self.jobs.offer();

@@ -65,8 +65,8 @@ impl TrustWatch {
             if probes.is_due(&peer) && probes.note(peer, self.probe(peer).await) {
                 tracing::warn!(
                     target: "cluster", %peer,
-                    "a trusted member does not trust this peer: pins and unpins made here do not reach that member. \
-                     Add this peer's ID to consensus.crdt.trusted_peers in the configuration of that member"
+                    "a trusted member does not trust this peer, so it ignores local pins and unpins. On the \
+                     remote member, add the local peer's ID to the setting consensus.crdt.trusted_peers"
                 );
             }
         }

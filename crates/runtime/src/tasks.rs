@@ -115,7 +115,10 @@ impl Tasks {
                 tracing::error!(target: "service", task = name, "a background task panicked");
             }
             if on_end == OnEnd::Stop && !stop.is_cancelled() {
-                tracing::error!(target: "service", task = name, "a background task that the peer needs has ended; stopping the peer");
+                tracing::error!(
+                    target: "service", task = name,
+                    "an essential background task ended unexpectedly; stopping the peer"
+                );
                 failed.cancel();
             }
         });

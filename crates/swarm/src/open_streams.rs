@@ -27,13 +27,13 @@ pub enum OpenError {
     #[error("cannot connect: {0}")]
     NotConnected(String),
     /// The peer supports none of the offered protocols.
-    #[error("the peer does not speak {0}")]
+    #[error("the remote peer does not support the protocol {0}")]
     Unsupported(&'static str),
     /// Too many streams to this peer are open, or the peer did not answer in time.
     #[error("cannot open a stream to the peer: {0}")]
     Refused(String),
     /// The host is stopping.
-    #[error("the swarm is stopping")]
+    #[error("the peer's networking is shutting down")]
     Stopping,
 }
 

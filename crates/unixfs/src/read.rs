@@ -73,7 +73,7 @@ pub enum ReadError {
     #[error("{0} is not a folder")]
     NotAFolder(Box<LongCid>),
     /// The DAG is deeper than any legitimate file or folder would be.
-    #[error("the tree of blocks has too many levels at {0}")]
+    #[error("cannot read the content: its DAG is nested too deeply at block {0}")]
     TooDeep(Box<LongCid>),
     /// A folder has no entry of this name.
     #[error("no link named {name:?} under {folder}")]
@@ -84,7 +84,7 @@ pub enum ReadError {
         name: String,
     },
     /// The caller supplied a block although the reader had not asked for one.
-    #[error("the caller supplied a block although the reader had not asked for one")]
+    #[error("internal error: received an unrequested block while reading a file or folder")]
     NotNeeded,
 }
 

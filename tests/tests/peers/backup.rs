@@ -144,11 +144,11 @@ fn a_bad_backup_changes_nothing() {
     fs::write(&manifest, text.replace("\"rows\",", "\"../rows\",")).unwrap();
     assert!(lab.failed(&restore).contains("which is outside the folder"));
     fs::remove_file(&manifest).unwrap();
-    assert!(lab.failed(&restore).contains("this is not a backup, or it was not finished"));
+    assert!(lab.failed(&restore).contains("the folder is not a backup, or the backup is incomplete"));
     fs::write(&manifest, &text).unwrap();
     let other = Lab::new();
     let logged = other.failed(&restore);
-    assert!(logged.contains("is of peer ") && logged.contains("identity.json"), "{logged}");
+    assert!(logged.contains("it belongs to peer ") && logged.contains("identity.json"), "{logged}");
 
     let silence = lab.failed(&["restore", &backup]);
     assert!(silence.contains("asking for confirmation"), "{silence}");
@@ -274,7 +274,7 @@ fn a_killed_backup_is_complete_or_refused_and_the_state_is_unchanged() {
         } else {
             unfinished += 1;
             let logged = lab.failed(&["restore", "--force", &backup]);
-            assert!(logged.contains("this is not a backup, or it was not finished"), "{logged}");
+            assert!(logged.contains("the folder is not a backup, or the backup is incomplete"), "{logged}");
         }
     }
     lab.done(&["check"]);

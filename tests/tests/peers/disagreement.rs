@@ -16,9 +16,9 @@ const LIMIT: Duration = Duration::from_secs(90);
 /// Distinctive parts of the log lines.
 const NOT_TRUSTED: &str = "a trusted member does not trust this peer";
 const NOT_TAKEN: &str = "ignoring changes of the pinset from an untrusted peer";
-const OTHER_TOPIC: &str = "does not share our pinset";
+const OTHER_TOPIC: &str = "cannot sync the pinset with a connected peer";
 const OTHER_SECRET: &str = "most likely the other side has a different cluster secret";
-const START: &str = "settings that all peers of the cluster should share";
+const START: &str = "starting with these settings, which should be the same on all peers";
 
 /// A peer with its own mock IPFS daemon.
 struct Loner {

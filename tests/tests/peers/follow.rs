@@ -92,7 +92,8 @@ async fn a_follower_follows_a_published_cluster() {
     // While the follower is running, both `remove` and a second `run` are refused.
     for command in [&["run"][..], &["remove", "--force"]] {
         let error = program.refused(&[&[NAME], command].concat()).await.unwrap();
-        let remedy = "or another command uses its folder. To stop the follower, run: cluster-follow friends stop\n";
+        let remedy =
+            "or another command uses its folder. To stop the follower, run: cluster-follow friends stop\n";
         assert!(error.contains("someone else has the lock. ") && error.ends_with(remedy), "{error}");
     }
     assert!(program.said(&[NAME, "stop"]).await.unwrap().contains("has stopped"));
@@ -109,7 +110,7 @@ async fn a_follower_follows_a_published_cluster() {
         let mut running = program.start(&[NAME, "run", "--init", &url]).unwrap();
         running.until_logged("peer started").await.unwrap();
         assert!(running.log().unwrap().contains("ignoring --init"), "{}", running.log().unwrap());
-        assert!(running.log().unwrap().contains("using the copy from"), "{}", running.log().unwrap());
+        assert!(running.log().unwrap().contains("using the cached copy"), "{}", running.log().unwrap());
         running.child.kill().unwrap();
         running.child.wait().unwrap();
         assert!(program.socket().exists(), "a crash leaves the socket");

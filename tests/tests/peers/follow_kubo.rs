@@ -170,7 +170,7 @@ async fn a_thousand_pins_are_followed_and_stay_without_the_network() {
     let offline = publisher.lines("offline", &left);
     running = [by_name.start(&[NAME, "run"]).unwrap(), by_url.start(&[NAME, "run"]).unwrap()];
     for running in &mut running {
-        running.until_logged("cannot fetch the configuration: using the copy from ").await.unwrap();
+        running.until_logged("cannot fetch the configuration: using the cached copy ").await.unwrap();
         running.until_logged("peer started").await.unwrap();
     }
     until_list_is(&by_name, &mut running[0], "the pins without a network", &rest).await;

@@ -33,7 +33,7 @@ const HALF_OBJECT: usize = 5;
 /// Returns the ways in which a call can fail, with the error that the peer reports for each. `NODE` stands for the
 /// daemon's address and `CALL` for the call.
 fn troubles(hang: &str, early: &str) -> Vec<(End, String)> {
-    let unusable = "the answer of the IPFS daemon at NODE to CALL cannot be used: ";
+    let unusable = "invalid response from the IPFS daemon at NODE (request CALL): ";
     vec![
         (End::Hang, hang.to_owned()),
         (
@@ -179,7 +179,8 @@ async fn a_failed_check_of_the_daemon_changes_no_status() {
     let looks = |m: &MockKubo| {
         cids.iter().zip(&before).all(|(cid, before)| m.calls_for(Endpoint::PinLs, cid) > *before)
     };
-    // Keep requesting statuses: a request makes the peer call `pin/ls` again once its last check is a few seconds old.
+    // Keep requesting statuses: a request triggers a new `pin/ls` call only if the peer's last check is a few seconds
+    // old.
     let deadline = Instant::now() + LIMIT;
     while !looks(&one.ipfs) {
         assert!(Instant::now() < deadline, "{:?}", one.ipfs.log());

@@ -218,5 +218,9 @@ async fn our_peer_helps_a_go_peer_that_was_killed_during_its_first_sync() {
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     println!("{:?} after its restart it has all pins", again.elapsed());
-    assert!(ours.peer.log_text().contains("publishing these pins again"), "{}", ours.peer.log_text());
+    assert!(
+        ours.peer.log_text().contains("missed some pins or unpins; resending them"),
+        "{}",
+        ours.peer.log_text()
+    );
 }

@@ -135,8 +135,9 @@ async fn a_peer_starts_without_metrics_if_their_port_is_in_use() {
     one.client.version().await.unwrap();
     let log = one.peer.log_text();
     assert!(
-        log.contains("cannot serve metrics for Prometheus: check observations.metrics.prometheus_endpoint")
-            && !log.contains("restapi.http_listen_multiaddress"),
+        log.contains(
+            "cannot serve metrics for Prometheus: check the setting observations.metrics.prometheus_endpoint"
+        ) && !log.contains("restapi.http_listen_multiaddress"),
         "{log}"
     );
 }

@@ -219,9 +219,9 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
             cluster.health(number).await.members.iter().filter(|member| member.role == "voter").count() == 3
         })
         .await;
-    assert!(cluster.peers[lost].log_text().contains("was a voter, but started with an empty store"));
+    assert!(cluster.peers[lost].log_text().contains("this peer started with an empty store"));
     let log = cluster.peers[other].log_text() + &cluster.peers[(other + 1) % 3].log_text();
-    assert!(log.contains("a voter came back with an empty store"), "{log}");
+    assert!(log.contains("another member restarted with an empty store"), "{log}");
     cluster.pin(lost, 6).await.unwrap();
     // The recovered peer votes again: with another peer killed, the cluster still has a majority.
     cluster.peers[other].kill().unwrap();

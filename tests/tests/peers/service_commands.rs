@@ -120,7 +120,7 @@ fn a_dirty_mark_is_checked_and_removed_at_the_next_start() {
     assert!(!is_dirty(&peer));
     mark(&peer, "mark-dirty");
     peer.start().unwrap();
-    until_logged(&peer, "has taken effect; clearing the mark");
+    until_logged(&peer, "applied the one-time request from");
     peer.stop().unwrap();
     assert!(!is_dirty(&peer));
 }
@@ -196,7 +196,7 @@ fn config_convert_works_in_both_directions() {
     assert_eq!(printed(&convert(&[&path("two.json")])), toml);
 
     let refused = failed(&convert(&["-o", &path("one.toml"), &path("two.json")]));
-    assert!(refused.contains("one.toml exists: --force overwrites it"), "{refused}");
+    assert!(refused.contains("one.toml already exists: use --force to overwrite it"), "{refused}");
     printed(&convert(&["-o", &path("one.toml"), "-f", &path("two.json")]));
 }
 

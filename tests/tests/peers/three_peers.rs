@@ -211,5 +211,5 @@ async fn peers_add_reports_a_different_secret() {
     let stranger = Cluster::start(1, &[]).await.unwrap();
     let address = cluster.members[0].peer.swarm_address();
     let refused = stranger.ctl(0, &["peers", "add", address]).unwrap_err().to_string();
-    assert!(refused.contains("most likely its cluster secret differs from ours"), "{refused}");
+    assert!(refused.contains("most likely its cluster secret differs from the local one"), "{refused}");
 }

@@ -35,13 +35,20 @@ impl CopiedHeaders {
         let names = names.iter().filter_map(|name| {
             let parsed = name.parse();
             if parsed.is_err() {
-                tracing::warn!(target: "ipfsproxy", name, "api.ipfsproxy.extract_headers_extra: ignoring a header whose name is not valid");
+                tracing::warn!(
+                    target: "ipfsproxy", name,
+                    "ignoring an invalid header name in the setting api.ipfsproxy.extract_headers_extra"
+                );
             }
             parsed.ok()
         });
         let names = names.collect();
         let path = path.parse().unwrap_or_else(|_| {
-            tracing::warn!(target: "ipfsproxy", path, "api.ipfsproxy.extract_headers_path is not a valid path, using /api/v0/version");
+            tracing::warn!(
+                target: "ipfsproxy", path,
+                "the setting api.ipfsproxy.extract_headers_path is not a valid path; using /api/v0/version \
+                 instead"
+            );
             PathAndQuery::from_static("/api/v0/version")
         });
         Self { path, names, ttl, known: Mutex::default() }
@@ -69,8 +76,8 @@ impl CopiedHeaders {
                 };
                 tracing::warn!(
                     target: "ipfsproxy", cause,
-                    "cannot get the IPFS daemon's HTTP headers to copy into the proxy's responses; using the \
-                     cached ones, if any"
+                    "cannot fetch HTTP headers from the IPFS daemon; the proxy's responses will use the \
+                     previously fetched headers, if any"
                 );
                 (None, Some(Instant::now() + PAUSE))
             }

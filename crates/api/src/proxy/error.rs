@@ -42,7 +42,8 @@ pub(super) enum ProxyError {
     #[error("too many uploads at once: try again when some have finished")]
     Busy,
     #[error(
-        "too many entries for one answer: remove stream-channels=false, or add the files in several requests"
+        "the upload has too many entries to list in a non-streamed response: remove stream-channels=false, or add \
+         the files in several requests"
     )]
     LongAnswer,
     #[error(transparent)]

@@ -95,7 +95,7 @@ impl RunningPut {
         Ok(last)
     }
 
-    /// Records the root CID, if any, in a line of the daemon's response, for pinning later.
+    /// Parses a line of the daemon's response. If the line names a root CID, remembers that root for pinning later.
     fn note(&mut self, line: &[u8]) -> Result<(), String> {
         let root = match self.put {
             Put::Block => json::from_slice(line).map(|PutBlock { key }| Some(key.to_string())),

@@ -127,7 +127,8 @@ where
                 Poll::Ready(Some(Err(error))) => {
                     tracing::warn!(
                         target: "restapi", error = %ErrorChain(&error),
-                        "cannot read the rest of a streamed response; the client gets an incomplete response"
+                        "cannot get the remaining items of a list while sending it; the client gets an incomplete \
+                         list"
                     );
                     self.errors.push(trailer_value(&error));
                     if self.errors.len() >= MAX_ERRORS {

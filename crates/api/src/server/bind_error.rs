@@ -8,7 +8,7 @@ use std::{io, path::PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// Another process uses the port.
-    #[error("{address} is taken by another process: stop it, or choose another port in {setting}")]
+    #[error("{address} is taken by another process: stop that process, or choose another port in {setting}")]
     Taken {
         /// The configured address.
         address: Multiaddr,
@@ -17,7 +17,8 @@ pub enum BindError {
     },
     /// The address overlaps with another listen address of the same API, as 127.0.0.1 does with 0.0.0.0.
     #[error(
-        "{address} overlaps with another listen address of this API (0.0.0.0 includes 127.0.0.1): remove one of the two"
+        "cannot listen on {address}: it overlaps with another listen address of the same API (for example, \
+         0.0.0.0 includes 127.0.0.1); remove one of the two"
     )]
     Covered {
         /// The configured address.
@@ -25,7 +26,8 @@ pub enum BindError {
     },
     /// The address is neither an IP address with a TCP port nor a Unix socket.
     #[error(
-        "{address} is neither an IP address with a TCP port nor a Unix socket: use one such as /ip4/127.0.0.1/tcp/9094"
+        "cannot listen on {address}: expected a Unix socket, or an IP address and TCP port such as \
+         /ip4/127.0.0.1/tcp/9094"
     )]
     UnsupportedAddress {
         /// The configured address.
@@ -42,7 +44,7 @@ pub enum BindError {
     },
     /// The path of a Unix socket is too long.
     #[error(
-        "{} is longer than the 107 bytes that the path of a Unix socket may have: use a folder with a shorter path",
+        "the Unix socket path {} exceeds the limit of 107 bytes: use a folder with a shorter path",
         path.display()
     )]
     LongPath {
@@ -59,8 +61,8 @@ pub enum BindError {
     },
     /// The access log cannot be written.
     #[error(
-        "{setting}: cannot open {} for appending: {source}; name a file that the peer may write to, \
-         or leave the key empty to write to the peer's log",
+        "{setting}: cannot open {} for appending: {source}; choose a writable file, or leave the setting empty to \
+         use the peer's main log",
         path.display()
     )]
     Log {

@@ -215,6 +215,6 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), b"kept");
         let long = folder.path().join("x".repeat(100));
         let error = Listener::bind(&address(&long)).await.err().unwrap().to_string();
-        assert!(error.contains("longer than"), "{error}");
+        assert!(error.contains("exceeds the limit"), "{error}");
     }
 }

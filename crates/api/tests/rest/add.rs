@@ -140,7 +140,7 @@ async fn failed_uploads_have_their_status() {
     assert!(server.api.calls().is_empty());
 
     let half = "--b\r\nX: y";
-    let truncated = "the upload ends before the last boundary";
+    let truncated = "the multipart upload is incomplete: its closing boundary is missing";
     upload(server.address, "", half).await.is_error(400, truncated);
     upload(server.address, "?stream-channels=false", half).await.is_error(400, truncated);
     // Once the first response line has been sent, errors are reported in the trailer.

@@ -59,9 +59,12 @@ async fn a_search_without_a_limit_streams_all_pages() {
     }
     for (query, message) in [
         ("limit=0", "limit must be a number from 1 to 1000"),
-        ("order=up", "order must be newest or oldest"),
+        ("order=up", "the order parameter must be newest or oldest"),
         ("created-from=x", "created-from must be a time such as 2026-01-31T12:00:00Z, not before 1970"),
-        ("cursor=x", "the cursor is not valid: use the value of X-Next-Cursor unchanged"),
+        (
+            "cursor=x",
+            "the cursor is not valid: pass the exact value of the previous page's X-Next-Cursor header",
+        ),
     ] {
         server.send(&format!("GET /allocations?{query}"), &[]).await.is_error(400, message);
         server.send(&format!("GET /pins?{query}"), &[]).await.is_error(400, message);
@@ -128,7 +131,7 @@ async fn events_come_as_lines_or_as_server_sent_events() {
     let gone = server.send("GET /events?cursor=00000001-3", &[]).await;
     assert_eq!(gone.status, 410);
     assert!(
-        gone.json()["message"].as_str().unwrap().contains("the oldest cursor is 00000001-12;"),
+        gone.json()["message"].as_str().unwrap().contains("read the changes from cursor 00000001-12"),
         "{gone:?}"
     );
 }

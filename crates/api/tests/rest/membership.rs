@@ -70,7 +70,7 @@ async fn bodies_without_a_valid_peer_are_bad_requests() {
         (String::new(), "\"\" is not a multiaddress ".to_owned()),
         (
             format!("/p2p/{id}"),
-            format!("\"/p2p/{id}\" has no address before the peer ID, such as /ip4/192.0.2.1/tcp/9096"),
+            format!("\"/p2p/{id}\" has no address: put one such as /ip4/192.0.2.1/tcp/9096 in front of /p2p"),
         ),
         (
             format!("/ip4/192.0.2.1/tcp/9096/p2p/{other}"),
@@ -118,7 +118,11 @@ async fn a_peer_that_cannot_be_reached_is_500() {
         (
             || ApiError::Connect(ConnectError::NoAddress { peer: peer(2) }),
             500,
-            format!("no address of peer {} is known: give one, or connect to a peer that knows it", peer(2)),
+            format!(
+                "no address of peer {} is known: specify its full multiaddress, or connect to another cluster \
+                 member first to discover the address",
+                peer(2)
+            ),
         ),
         (
             || ApiError::Call(CallError::Unreachable { cause: "dial <failed>".to_owned() }),
@@ -128,7 +132,7 @@ async fn a_peer_that_cannot_be_reached_is_500() {
         (
             || ApiError::Call(CallError::Refused { method: "ID" }),
             500,
-            "the peer refuses ID: it does not trust this peer".to_owned(),
+            "the remote peer refused the call ID: it does not trust the caller".to_owned(),
         ),
         (|| ApiError::Stopping, 503, "the peer is stopping".to_owned()),
     ];
@@ -167,10 +171,11 @@ async fn removals_that_are_refused_keep_their_texts() {
     server.send(&line, &[]).await.is_error(500, "crdt consensus component cannot remove peers");
     let line = format!("{line}?forget=true");
     server.api.fail_with(|| ApiError::ForgetSelf);
-    let text = "a peer cannot forget itself: stop it, and forget it on the other peers";
+    let text = "a peer cannot permanently remove itself: stop it, then run `peers rm --forget` with its ID on the \
+     other peers";
     server.send(&line, &[]).await.is_error(400, text);
     server.api.fail_with(|| ApiError::Forgotten { cause: "disk full".to_owned() });
-    let text = "the list of forgotten peers could not be written: disk full";
+    let text = "cannot save the list of permanently removed peers (`peers rm --forget`): disk full";
     server.send(&line, &[]).await.is_error(500, text);
 }
 

@@ -55,7 +55,8 @@ async fn a_request_that_waits_for_its_next_line_ends_with_an_outcome() {
     let last = parse(&text).body.lines().last().unwrap().to_owned();
     assert_eq!(
         last,
-        "{\"line\":2,\"cid\":null,\"code\":503,\"error\":\"the peer is stopping; the rest was not read\"}"
+        "{\"line\":2,\"cid\":null,\"code\":503,\"error\":\"the peer is stopping; the remaining lines of the \
+         request were not processed\"}"
     );
     stream.write_all(b"0\r\n\r\n").await.unwrap();
     assert!(read_all(&mut stream).await.is_empty());

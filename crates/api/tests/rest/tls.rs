@@ -250,7 +250,7 @@ async fn files_that_cannot_be_used_are_named_with_what_is_wrong() {
         (None, secret.as_str(), &["ssl_cert_file: cannot read", "cert.pem", "No such file"][..]),
         (Some("x"), &secret, &["ssl_cert_file", "holds no certificate in PEM"]),
         (Some(&*certificate), "x", &["ssl_key_file", "key.pem", "no private key in PEM"]),
-        (Some(&*certificate), &encrypted, &["ssl_key_file", "must be decrypted first"]),
+        (Some(&*certificate), &encrypted, &["ssl_key_file", "decrypt it first"]),
         (Some(&*certificate), cut, &["ssl_key_file", "is not a valid PEM file", "an END line is missing"]),
         (
             Some("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"),

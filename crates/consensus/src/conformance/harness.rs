@@ -17,7 +17,7 @@ pub trait Harness: Send {
     /// Reads a pin, as a client of this peer would.
     fn read(&self, key: &PinKey) -> Option<(Pin, Etag)>;
 
-    /// Cuts the power of all replicas and restarts them. Returns when they accept operations.
+    /// Cuts the power of all replicas and restarts them. Waits until they accept operations.
     fn power_cut(&mut self) -> BoxFuture<'_, ()>;
 
     /// Injects a fault so that the next submission reports an unknown outcome. The operation is applied only if

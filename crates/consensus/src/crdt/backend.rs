@@ -97,8 +97,8 @@ pub struct CrdtBackend {
     pub(super) republish: Causes,
     /// Operations that the current batch accepted. They are packed before the batch is written.
     pub(super) open: BTreeMap<PinKey, PendingRow>,
-    /// Whether the last [`CrdtOutput::Waiting`] had a non-zero count, in which case another must be sent when the count
-    /// drops to zero.
+    /// Whether the last [`CrdtOutput::Waiting`] reported pending operations. If so, a final report is due when none
+    /// remain.
     reported_waiting: bool,
     /// Number of rows in [`Tree::Pending`].
     pub(super) pending_rows: u64,

@@ -83,13 +83,16 @@ pub enum BlockError {
     #[error("a link in the block is not a dag-pb CID with a sha2-256 hash")]
     Link,
     /// The priority is above [`MAX_PRIORITY`].
-    #[error("the block's priority (height in the DAG) is {priority}; at most {MAX_PRIORITY} is allowed")]
+    #[error(
+        "invalid block in the pinset's history: its height (CRDT priority) is {priority}, but the limit is \
+         {MAX_PRIORITY}"
+    )]
     Priority {
         /// Priority of the refused block.
         priority: u64,
     },
     /// The data is not a delta.
-    #[error("the block's data is not a valid CRDT delta")]
+    #[error("the block does not contain valid pinset changes (a CRDT delta)")]
     Delta(#[from] prost::DecodeError),
 }
 

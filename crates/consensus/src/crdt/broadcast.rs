@@ -28,10 +28,12 @@ pub struct Broadcast {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BroadcastError {
     /// The bytes are not a protobuf of heads.
-    #[error("the message is not a list of heads")]
+    #[error("cannot decode the message as an announcement of pinset changes (CRDT heads)")]
     Protobuf(#[from] prost::DecodeError),
     /// A head is not a valid block ID. Like Go peers, this peer then rejects the whole message.
-    #[error("an announced head is not a dag-pb CID with a sha2-256 hash")]
+    #[error(
+        "an announcement of pinset changes contains an invalid CID: expected dag-pb with a sha2-256 hash"
+    )]
     Head,
 }
 

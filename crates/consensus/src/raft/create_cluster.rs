@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 const BEGIN: LogPosition = LogPosition { term: 1, index: 1 };
 
 /// Makes a peer the only voter of a new cluster with the pins in its store. The peer must be stopped and must not have
-/// a log yet. When it starts, it elects itself. Blocks on disk I/O.
+/// a log yet. When it starts, it elects itself. Does blocking disk I/O.
 ///
 /// # Errors
 /// When the store fails; then nothing was changed.

@@ -28,7 +28,7 @@ pub(super) struct CheckedLog {
     pub(super) entries: Option<(u64, LogPosition)>,
 }
 
-/// Reads the whole log and calls `each` for every entry that is not purged. Blocks on disk I/O.
+/// Reads the whole log and calls `each` for every entry that is not purged. Does blocking disk I/O.
 ///
 /// # Errors
 /// [`StoreError::DamagedRaft`], naming the row, if an entry or the vote is damaged or missing. Losing unflushed entries

@@ -88,7 +88,7 @@ pub enum OpenLogError {
 
 impl RaftLogStore {
     /// Opens the log of a store and starts the thread that writes it. Reads the whole log first, to make sure that no
-    /// entry is damaged or missing. Blocks on disk I/O.
+    /// entry is damaged or missing. Does blocking disk I/O.
     ///
     /// # Errors
     /// When the store cannot be read, its log is damaged, or the thread cannot be spawned.

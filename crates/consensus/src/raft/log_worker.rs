@@ -240,7 +240,7 @@ impl LogWorker {
 
     fn fail(&mut self, error: &StoreError) -> String {
         let cause = error.to_string();
-        tracing::error!(target: "raft", %cause, "cannot write Raft's log; Raft will restart from what the store holds");
+        tracing::error!(target: "raft", %cause, "cannot write Raft's log; restarting Raft from its last saved state");
         self.failed = Some(cause.clone());
         cause
     }

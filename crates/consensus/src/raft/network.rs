@@ -128,7 +128,7 @@ type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 /// Chunks are read and offered in groups. A group is complete once it has this many bytes.
 const GROUP_BYTES: usize = 1024 * 1024;
 
-/// Reads and encodes the next chunks; none at the end. Blocks on disk I/O.
+/// Reads and encodes the next chunks; none at the end. Does blocking disk I/O.
 fn next_group(source: &mut ChunkSource) -> Result<Vec<(ChunkName, Vec<u8>)>, StoreError> {
     let mut group = Vec::new();
     let mut bytes = 0;

@@ -164,14 +164,18 @@ impl RaftNode {
         if let Some((peer, cluster)) = self.cluster_of_others(members).await {
             tracing::info!(
                 target: "raft", %peer, %cluster,
-                "another initial member (consensus.raft.init_peerset) already belongs to a cluster; waiting for \
-                 that cluster's leader to add this peer"
+                "not creating a new cluster: a peer listed in the setting consensus.raft.init_peerset already \
+                 belongs to one; waiting to be added by its leader"
             );
             return Ok(());
         }
         let _guard = self.beginning.lock().await;
         if let Some((peer, cluster)) = *self.met.borrow() {
-            tracing::info!(target: "raft", %peer, %cluster, "an existing cluster already lists this peer as a member; joining it instead of creating a new one");
+            tracing::info!(
+                target: "raft", %peer, %cluster,
+                "not creating a new cluster: this peer is already a member of an existing cluster, and will \
+                 rejoin it"
+            );
             return Ok(());
         }
         let nodes: BTreeMap<NodeId, EmptyNode> =

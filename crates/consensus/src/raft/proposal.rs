@@ -38,17 +38,18 @@ const EXPIRES_AT_ZERO: u8 = 1;
 pub enum ProposalError {
     /// The proposal uses a newer format than this peer supports.
     #[error(
-        "the change was written by a newer version (format {found}; this peer reads up to {VERSION}): update this peer"
+        "cannot decode a Raft log entry written by a newer version (format {found}; highest supported: \
+         {VERSION}): update this peer"
     )]
     Newer {
         /// The proposal's format version.
         found: u8,
     },
     /// The proposal is malformed.
-    #[error("the change cannot be read")]
+    #[error("the pinset change in a Raft log entry cannot be read")]
     Unreadable,
     /// The proposal is too large.
-    #[error("the change has {size} bytes, but at most {MAX_PROPOSAL} are allowed")]
+    #[error("the pinset change is too large for the Raft log: {size} bytes, but the limit is {MAX_PROPOSAL}")]
     TooLarge {
         /// Size of the proposal in bytes.
         size: usize,

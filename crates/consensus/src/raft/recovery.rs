@@ -31,7 +31,8 @@ pub enum RecoverError {
     NoCluster,
     /// A snapshot is half installed, so the pinset is partly old and partly new.
     #[error(
-        "this peer was receiving a snapshot when it stopped: start it once so that it finishes, stop it, and try again"
+        "cannot recover yet: this peer stopped while receiving a snapshot. Start the peer to finish installing \
+         the snapshot, then stop the peer and try again"
     )]
     Installing,
 }
@@ -57,7 +58,7 @@ struct Found {
 }
 
 /// Makes this peer the only voter of its cluster. Use this only if a majority of the voters is lost for good. The peer
-/// must be stopped. When it starts again, it elects itself. Blocks on disk I/O.
+/// must be stopped. When it starts again, it elects itself. Does blocking disk I/O.
 ///
 /// This peer keeps all entries of its log: the acknowledged ones that reached its disk, and perhaps some that were
 /// never acknowledged. Entries that only the lost peers had are lost. If several peers remain, use the one whose log

@@ -126,7 +126,10 @@ impl RaftStateMachine {
         let mut machine = Self { shared, applied, built: Arc::default() };
         match installing {
             Some(row) => {
-                tracing::info!(target: "raft", "this peer stopped while it was installing a snapshot; completing the installation");
+                tracing::info!(
+                    target: "raft",
+                    "resuming a Raft snapshot installation that was interrupted when the peer last stopped"
+                );
                 let spool = machine.shared.spool.hold().ok_or(StateMachineError::Stopping)?;
                 machine.install(row, spool).await?;
             }

@@ -13,7 +13,7 @@ use openraft::EntryPayload;
 
 /// Counts the changes in a stopped peer's log that its pinset has not applied. Some of them may have been acknowledged.
 /// The peer applies them when a leader tells it that they are committed. Returns 0 for a peer that does not use Raft.
-/// Blocks on disk I/O.
+/// Does blocking disk I/O.
 ///
 /// # Errors
 /// [`RecoverError::Installing`] when a snapshot is half installed. Other errors when the store fails or its log is

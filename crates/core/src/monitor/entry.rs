@@ -25,13 +25,13 @@ pub const ENTRY_LEN: usize = 512;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MetricRefusal {
     /// The metric's name is empty, or longer than [`MAX_NAME_LEN`] bytes.
-    #[error("the name of a metric has {len} bytes, but 1 to {MAX_NAME_LEN} are allowed")]
+    #[error("invalid metric name: it is {len} bytes long, but must be 1 to {MAX_NAME_LEN} bytes")]
     NameLength {
         /// The refused length, in bytes.
         len: usize,
     },
     /// The metric's value has more than [`MAX_VALUE_LEN`] bytes.
-    #[error("the value of a metric has {len} bytes, but at most {MAX_VALUE_LEN} are allowed")]
+    #[error("the metric value is too long: {len} bytes, but the limit is {MAX_VALUE_LEN}")]
     ValueLength {
         /// The refused length, in bytes.
         len: usize,
@@ -40,11 +40,11 @@ pub enum MetricRefusal {
     #[error("cannot store the metric: the limit of {MAX_NAMES} metrics per peer is reached")]
     TooManyNames,
     /// Metrics of [`MAX_PEERS`] other peers are stored already.
-    #[error("cannot store the metric: the limit of {MAX_PEERS} peers with metrics is reached")]
+    #[error("cannot store a new peer's metric: already tracking the maximum of {MAX_PEERS} peers")]
     TooManyPeers,
     /// The metrics of all peers would become larger than [`MAX_TOTAL_LEN`].
     #[error(
-        "cannot store the metric: the limit of {MAX_TOTAL_LEN} bytes for the metrics of all peers is reached"
+        "cannot store the metric: the total size of stored metrics would exceed the limit of {MAX_TOTAL_LEN} bytes"
     )]
     NoRoom,
 }

@@ -58,7 +58,7 @@ struct MetadataMessage {
 
 /// A stored value is not a pin.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("the stored value is not the protobuf of a pin")]
+#[error("cannot decode a stored pin: invalid protobuf data")]
 pub struct PinDecodeError(#[source] prost::DecodeError);
 
 impl Pin {

@@ -10,10 +10,10 @@ pub struct PinKey(Box<[u8]>);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PinKeyError {
     /// The bytes are not exactly one binary CID.
-    #[error("the key of a pin is not a valid binary CID")]
+    #[error("a pin's datastore key is not a valid binary CID")]
     NotACid,
     /// The text is not a slash followed by upper-case base32.
-    #[error("the text is not the datastore key of a pin")]
+    #[error("invalid datastore key for a pin")]
     NotADatastoreKey,
 }
 

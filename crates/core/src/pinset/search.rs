@@ -58,7 +58,8 @@ pub enum SearchError {
     Store(#[from] StoreError),
     /// The index that the search needs is not complete yet.
     #[error(
-        "the search index by {index} is still being built: {done} of {pins} pins are in it; try again later"
+        "cannot search pins by {index} yet: the index is still being built, with {done} of {pins} pins done; try \
+         again later"
     )]
     NotReady {
         /// Name of the index that is still being built.

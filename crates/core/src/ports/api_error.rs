@@ -37,17 +37,21 @@ pub enum ApiError {
     Barrier(#[from] BarrierError),
     /// The pinset of this peer cannot be read yet.
     #[error(
-        "this peer is not ready: it has not caught up with the other members since it started; try again later, or ask another peer"
+        "this peer is not ready: it is still catching up with the cluster after starting; try again later, or ask \
+         another peer"
     )]
     NotReady,
     /// Peers cannot be removed with the Merkle-CRDT, which keeps no member list (reference/rest-api.md#endpoints).
     #[error("crdt consensus component cannot remove peers")]
     CannotRemovePeers,
     /// `peers rm --forget` named the peer that received the request.
-    #[error("a peer cannot forget itself: stop it, and forget it on the other peers")]
+    #[error(
+        "a peer cannot permanently remove itself: stop it, then run `peers rm --forget` with its ID on the other \
+         peers"
+    )]
     ForgetSelf,
     /// The list of peers removed with `peers rm --forget` could not be saved; nothing changed.
-    #[error("the list of forgotten peers could not be written: {cause}")]
+    #[error("cannot save the list of permanently removed peers (`peers rm --forget`): {cause}")]
     Forgotten {
         /// Why the list could not be written.
         cause: String,
@@ -63,7 +67,8 @@ pub enum ApiError {
     BadPosition,
     /// Some changes after the requested position have already been pruned from the change feed.
     #[error(
-        "changes after this cursor are no longer kept: the oldest cursor is {oldest}; list the pins again, then continue from that cursor"
+        "the cursor is too old: some changes after it are no longer kept. List the pins again, then read the \
+         changes from cursor {oldest}"
     )]
     EventsGone {
         /// The oldest position from which the change feed can still be read without gaps.

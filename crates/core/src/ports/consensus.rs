@@ -188,15 +188,15 @@ pub enum Rejection {
     },
     /// The precondition does not hold.
     #[error(
-        "the pin is not the one expected: it has changed or does not exist (If-Match), or it exists already (If-None-Match)"
+        "precondition failed: the pin has changed or does not exist (If-Match), or already exists (If-None-Match)"
     )]
     PreconditionFailed,
     /// The request id was used before for another request.
-    #[error("this idempotency key was used before for another request: use a new one")]
+    #[error("the idempotency key was already used for a different request: use a new key")]
     RequestMismatch,
     /// The encoded pin is too large to fit into a CRDT delta.
     #[error(
-        "the pin takes {size} bytes, but at most {limit} are possible: shorten name, metadata or origins"
+        "the pin's record is too large ({size} bytes, limit {limit}): shorten its name, metadata or origins"
     )]
     TooLarge {
         /// Bytes needed.

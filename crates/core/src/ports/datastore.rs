@@ -98,8 +98,8 @@ pub trait Datastore: Send + Sync + 'static {
     fn is_compacting(&self) -> bool;
 
     /// Compacts away deleted index rows, which slow down range scans. Call this every 30 seconds; it is a no-op unless
-    /// many deleted rows have accumulated and nothing was committed since the previous call. Blocks the caller, but not
-    /// other threads' reads and commits.
+    /// many deleted rows have accumulated and nothing was committed since the previous call. Its disk I/O blocks the
+    /// caller, but not other threads' reads and commits.
     ///
     /// # Errors
     /// When the engine fails. No data is lost.

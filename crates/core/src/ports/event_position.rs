@@ -34,9 +34,7 @@ impl fmt::Display for EventPosition {
 
 /// The text is not a position in the stream of changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "this is not the cursor of an event (such as 0a1b2c3d-12-3): copy one from an event, or use \"oldest\""
-)]
+#[error("invalid event cursor: copy the cursor of an event (such as 0a1b2c3d-12-3), or use \"oldest\"")]
 pub struct EventPositionError;
 
 impl FromStr for EventPosition {

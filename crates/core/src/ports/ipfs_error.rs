@@ -57,7 +57,7 @@ pub enum IpfsError {
         after: Duration,
     },
     /// The answer ended early, or has an unexpected form.
-    #[error("the answer of the IPFS daemon at {node} to {path} cannot be used: {cause}")]
+    #[error("invalid response from the IPFS daemon at {node} (request {path}): {cause}")]
     BadAnswer {
         /// Address of the daemon.
         node: String,
@@ -71,7 +71,8 @@ pub enum IpfsError {
     NoBlocks,
     /// This peer could not update its on-disk record of the blocks that it uploads to the daemon.
     #[error(
-        "cannot protect the uploaded blocks from garbage collection (see the peer's folder kept-blocks): {cause}"
+        "cannot protect the uploaded blocks from garbage collection: {cause}; check the peer's \"kept-blocks\" \
+         folder, where the protection is recorded"
     )]
     Record {
         /// Why the record could not be written.

@@ -15,7 +15,7 @@ use std::{sync::Arc, time::Duration};
 pub enum CallError {
     /// The remote peer does not authorize this call. Cluster-wide queries omit such peers from their results
     /// (reference/wire-protocol.md#rpc-errors).
-    #[error("the peer refuses {method}: it does not trust this peer")]
+    #[error("the remote peer refused the call {method}: it does not trust the caller")]
     Refused {
         /// Name of the method that was called.
         method: &'static str,
@@ -41,7 +41,7 @@ pub enum CallError {
         message: String,
     },
     /// The answer cannot be read, or is larger than allowed.
-    #[error("the answer to {method} cannot be used: {cause}")]
+    #[error("invalid response to the call {method}: {cause}")]
     BadAnswer {
         /// Name of the method that was called.
         method: &'static str,

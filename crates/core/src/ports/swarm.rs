@@ -71,10 +71,10 @@ pub enum FetchError {
         after: Duration,
     },
     /// This peer is requesting too many blocks already.
-    #[error("this peer is requesting too many blocks already: the block was not requested")]
+    #[error("cannot request the block: too many block requests are already in progress")]
     Full,
     /// The swarm is stopping.
-    #[error("the swarm is stopping")]
+    #[error("the peer's networking is shutting down")]
     Stopping,
 }
 
@@ -120,7 +120,10 @@ pub struct KnownPeer {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConnectError {
     /// No address of the peer is known.
-    #[error("no address of peer {peer} is known: give one, or connect to a peer that knows it")]
+    #[error(
+        "no address of peer {peer} is known: specify its full multiaddress, or connect to another cluster member \
+         first to discover the address"
+    )]
     NoAddress {
         /// The peer.
         peer: PeerId,
@@ -143,7 +146,8 @@ pub enum ConnectError {
     },
     /// The address was reachable, but the handshake failed, as it does when the cluster secrets differ.
     #[error(
-        "cannot connect to peer {peer}: the handshake broke ({cause}); most likely its cluster secret differs from ours (cluster.secret)"
+        "cannot connect to peer {peer}: the handshake failed ({cause}); most likely its cluster secret differs \
+         from the local one (setting cluster.secret)"
     )]
     Secret {
         /// The peer.
@@ -152,13 +156,16 @@ pub enum ConnectError {
         cause: String,
     },
     /// The peer was removed with `forget`.
-    #[error("peer {peer} was removed with `peers rm --forget`: add it again to connect to it")]
+    #[error(
+        "cannot connect to peer {peer}: it was removed with `peers rm --forget`. To allow connections, add it \
+         again"
+    )]
     Forgotten {
         /// The peer.
         peer: PeerId,
     },
     /// The swarm is stopping.
-    #[error("the swarm is stopping")]
+    #[error("the peer's networking is shutting down")]
     Stopping,
 }
 

@@ -22,7 +22,7 @@ impl Retries {
         Self { backoff, due: Vec::new() }
     }
 
-    /// Returns when to retry after `failures` failed attempts. `random` provides the jitter.
+    /// Returns the time at which to retry after `failures` failed attempts. `random` provides the jitter.
     pub(super) fn next_attempt(&self, failures: u32, now: UnixMillis, random: u64) -> UnixMillis {
         now.plus(self.backoff.spread_after(failures, random))
     }

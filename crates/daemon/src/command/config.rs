@@ -82,7 +82,10 @@ fn run_convert(base: &Path, options: ConfigConvert) -> Result<(), ConvertError> 
         let files = ConfigFiles::of(path.parent().unwrap_or(Path::new("")));
         let other = files.path(format.other());
         if path == files.path(format) && other.exists() {
-            eprintln!("the peer will not start while {} exists too: move that file away", other.display());
+            eprintln!(
+                "the peer will not start with two configuration files: move {} out of the folder",
+                other.display()
+            );
         }
     }
     Ok(())

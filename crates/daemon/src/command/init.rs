@@ -22,8 +22,8 @@ fn move_state_aside(prepared: &Prepared) {
     match state::make_way(prepared) {
         Ok(None) => {}
         Ok(Some(place)) => eprintln!(
-            "the existing pinset belongs to another consensus or datastore: it was moved to {}, and the peer starts \
-             with an empty one.",
+            "the existing pinset was created with a different consensus or datastore setting, so it was moved to \
+             {}. The peer will start with an empty pinset.",
             place.display()
         ),
         Err(error) => eprintln!("cannot move the existing state aside: {error}"),

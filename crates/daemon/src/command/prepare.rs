@@ -34,6 +34,9 @@ fn warn_if_readable(path: &Path) {
     let mode = fs::metadata(path).map_or(0, |metadata| metadata.permissions().mode() & 0o777);
     if mode & 0o077 != 0 {
         let mode = format!("{mode:04o}");
-        tracing::warn!(target: "config", path = %path.display(), mode, "others can read this file; run chmod 0600 on it");
+        tracing::warn!(
+            target: "config", path = %path.display(), mode,
+            "a file that may contain secrets is readable by other users; run chmod 0600 on it"
+        );
     }
 }

@@ -41,7 +41,7 @@ pub enum ConvertError {
     Config(#[from] ConfigError),
     /// The name of the file ends neither in `.toml` nor in `.json`.
     #[error(
-        "{} ends neither in .toml nor in .json: rename the file, as the extension determines the format", path.display()
+        "cannot determine the format of {}: the file name must end in .toml or .json", path.display()
     )]
     Notation {
         /// The file.
@@ -55,7 +55,8 @@ pub enum ConvertError {
     },
     /// Some settings cannot be expressed in the target format.
     #[error(
-        "{} cannot express these settings: {}; nothing was written. Change their values, or keep the current format",
+        "cannot convert to {}: that format does not support the values of these settings: {}; nothing was \
+         written. Change the values, or keep the current format",
         format.file_name(), keys.join(", ")
     )]
     Lost {
@@ -65,7 +66,7 @@ pub enum ConvertError {
         format: ConfigFormat,
     },
     /// The file to write exists.
-    #[error("{} exists: --force overwrites it", path.display())]
+    #[error("{} already exists: use --force to overwrite it", path.display())]
     Exists {
         /// The file that exists already.
         path: PathBuf,

@@ -12,7 +12,9 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The folder has both a `service.toml` and a `service.json`.
-    #[error("both {} and {} exist, but only one may: move one of them away", toml.display(), json.display())]
+    #[error(
+        "found two configuration files, {} and {}: move one of them out of the folder", toml.display(), json.display()
+    )]
     TwoFiles {
         /// Path of the `service.toml`.
         toml: PathBuf,
@@ -21,8 +23,8 @@ pub enum ConfigError {
     },
     /// Writing the file would leave the folder with both a `service.toml` and a `service.json`.
     #[error(
-        "{} exists, and a folder has only one configuration: to write {wanted}, first move the existing file \
-         away, or use another folder",
+        "cannot write {wanted}: the folder already has the configuration file {}. Move that file away, or use \
+         another folder",
         exists.display()
     )]
     OtherFile {
@@ -33,8 +35,8 @@ pub enum ConfigError {
     },
     /// The folder has no configuration.
     #[error(
-        "nothing was initialised in {}, which has neither service.toml nor service.json: run init there, or name the \
-         right folder by --config or IPFS_CLUSTER_PATH",
+        "no configuration (service.toml or service.json) found in {}: run init to create one, or select another \
+         folder with --config or IPFS_CLUSTER_PATH",
         toml.parent().unwrap_or(toml).display()
     )]
     Missing {

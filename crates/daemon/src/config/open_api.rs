@@ -6,9 +6,9 @@ use cluster_core::Multiaddr;
 /// Other machines could use an API without a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{section} would listen on {listen}, which other machines can reach, without asking for a password: \
-     set {section}.basic_auth_credentials, listen on a loopback address such as /ip4/127.0.0.1/tcp/9094, \
-     or start with --allow-open-api if something else protects it"
+    "refusing to start: {section} has no password, and other machines can reach its address {listen}. Set \
+     {section}.basic_auth_credentials, or listen on a loopback address such as /ip4/127.0.0.1/tcp/9094. If a \
+     firewall or proxy protects the API, start with --allow-open-api"
 )]
 pub struct OpenApiError {
     /// Section of the API.

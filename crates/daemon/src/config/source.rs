@@ -29,8 +29,8 @@ const KEY: &str = "source";
 pub enum SourceError {
     /// The URL cannot be fetched, and there is no cached copy to fall back on.
     #[error(
-        "could not fetch configuration from source: {url}: {why}; no copy was saved at {} yet: make the URL \
-         reachable, or set another one with init",
+        "could not fetch configuration from source: {url}: {why}; there is no cached copy at {} to fall back on. \
+         Make the URL reachable, or run init with another URL",
         copy.display()
     )]
     Fetch {
@@ -43,7 +43,8 @@ pub enum SourceError {
     },
     /// A configuration that must contain the actual settings has only a `source` URL.
     #[error(
-        "{place} only names the URL of another configuration (source), but must contain the settings themselves"
+        "cannot use the configuration from {place}: it points to yet another URL (key \"source\") instead of \
+         containing the settings"
     )]
     Nested {
         /// The URL, or the file.
@@ -122,7 +123,7 @@ pub(super) fn read(
     let age = go_duration::print(Duration::from_secs(age.as_secs()));
     tracing::warn!(
         target: "config", source = %url, %age, reason = %why,
-        "cannot fetch the configuration: using the copy from {age} ago in {}", copy.path().display()
+        "cannot fetch the configuration: using the cached copy {}, saved {age} ago", copy.path().display()
     );
     Ok((text, Sourced { url, unavailable: Some(why.to_string()) }))
 }
@@ -137,7 +138,8 @@ pub(super) fn keep(text: &Zeroizing<String>, sourced: &Sourced, base: &Path) {
     if let Err(error) = copy.write(&sourced.url, text) {
         tracing::warn!(
             target: "config", %error,
-            "cannot save a copy of the configuration to {}: the next start fails if the URL does not answer then",
+            "cannot cache the downloaded configuration in {}; the next start may fail if the configuration URL is \
+             unreachable",
             copy.path().display()
         );
     }

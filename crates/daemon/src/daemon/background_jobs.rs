@@ -176,7 +176,7 @@ impl Rounds for Tidying {
         if let Ok(Err(error)) = tokio::task::spawn_blocking(move || store.tidy()).await {
             tracing::debug!(
                 target: "service", %error,
-                "cannot compact the store to purge deleted rows; trying again later"
+                "cannot compact the datastore; trying again later"
             );
         }
         TIDY_EVERY

@@ -50,10 +50,10 @@ pub enum DaemonError {
     #[error("preparing metrics: {0}")]
     Numbers(#[from] prometheus::Error),
     /// A background task that must run for the peer's whole lifetime exited.
-    #[error("a background task that the peer needs has ended; the log says which")]
+    #[error("an essential background task ended unexpectedly; see the log for its name")]
     PartEnded,
     /// A task or thread failed, or did not end in time.
-    #[error("stopping: a task or thread of the peer failed, or did not end within {}s", limit.as_secs())]
+    #[error("cannot shut down cleanly: a background task failed, or did not end within {}s", limit.as_secs())]
     Stop {
         /// How long each part of the peer may take to stop.
         limit: Duration,

@@ -48,8 +48,9 @@ impl UntrustedPeers {
         if is_new {
             tracing::info!(
                 target: "cluster", %peer,
-                "ignoring changes of the pinset from an untrusted peer. Add it to consensus.crdt.trusted_peers, \
-                 unless it is a follower: a follower only passes on changes that other peers made"
+                "ignoring changes of the pinset from an untrusted peer. To accept them, add its ID to the setting \
+                 consensus.crdt.trusted_peers. No action is needed for a follower, which only relays other peers' \
+                 changes"
             );
         }
         is_new

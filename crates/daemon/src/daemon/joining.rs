@@ -43,8 +43,8 @@ impl Bootstrap {
             for domain in domains {
                 tracing::warn!(
                     target: "cluster", %domain,
-                    "joining the peers that this domain names, but not trusting them: only those in \
-                     consensus.crdt.trusted_peers may change the pinset"
+                    "peers found through a /dnsaddr bootstrap address are not trusted automatically: to accept \
+                     their pinset changes, list them in the setting consensus.crdt.trusted_peers"
                 );
             }
         }

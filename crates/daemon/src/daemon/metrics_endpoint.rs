@@ -15,7 +15,10 @@ pub(super) async fn serve(numbers: Registry, config: &MetricsConfig, serving: &T
     let address = &config.prometheus_endpoint;
     let registered = JobNumbers::register(&numbers, vec![jobs.clone(), serving.clone()]);
     if let Err(error) = registered {
-        tracing::warn!(target: "cluster", %error, "the metrics of background jobs will be missing: cannot register them");
+        tracing::warn!(
+            target: "cluster", %error,
+            "cannot register the Prometheus metrics for background jobs; they will be missing from /metrics"
+        );
     }
     match MetricsServer::bind(address, numbers).await {
         Ok(server) => {
@@ -30,7 +33,7 @@ pub(super) async fn serve(numbers: Registry, config: &MetricsConfig, serving: &T
         Err(error) => {
             tracing::warn!(
                 target: "cluster", %error,
-                "cannot serve metrics for Prometheus: check observations.metrics.prometheus_endpoint"
+                "cannot serve metrics for Prometheus: check the setting observations.metrics.prometheus_endpoint"
             );
         }
     }

@@ -86,8 +86,8 @@ pub(super) async fn log_twins(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
         let addresses: Vec<String> = network.addresses_of(&peer).iter().map(ToString::to_string).collect();
         tracing::error!(
             target: "cluster", %peer, addresses = addresses.join(", "),
-            "two processes run with one identity (peer ID): find the duplicate among these addresses, stop it, \
-             give it an identity of its own (`init` in a new folder), and restart the original"
+            "two processes run with one identity (peer ID); their addresses are listed. Stop the duplicate and \
+             give it a new identity (`init` in a new folder). Then restart the original"
         );
     }
 }
@@ -122,7 +122,7 @@ pub(super) async fn leave(raft: &RaftNode, wanted: bool) -> Membership {
         Err(error) => {
             tracing::error!(
                 target: "cluster", %error,
-                "could not leave the cluster: it still counts this peer as a member"
+                "could not leave the cluster; this peer is still listed as a member"
             );
             Membership::Kept
         }

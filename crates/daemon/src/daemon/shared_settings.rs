@@ -19,7 +19,7 @@ pub(super) fn log(config: &Config) {
                 %trusted,
                 replication_factor_min = replication.min,
                 replication_factor_max = replication.max,
-                "settings that all peers of the cluster should share"
+                "starting with these settings, which should be the same on all peers"
             );
         }
         ConsensusConfig::Raft(raft) => tracing::info!(
@@ -29,7 +29,7 @@ pub(super) fn log(config: &Config) {
             election_timeout = ?raft.election_timeout,
             replication_factor_min = replication.min,
             replication_factor_max = replication.max,
-            "settings that all peers of the cluster should share"
+            "starting with these settings, which should be the same on all peers"
         ),
     }
     if config.cluster.leave_on_shutdown && config.consensus.crdt().is_some() {

@@ -43,7 +43,10 @@ impl Traces {
         let exporter = match exporter(&url, is_reached_directly(&host)) {
             Ok(inner) => LoggedExporter { inner, fails: AtomicBool::new(false) },
             Err(error) => {
-                tracing::warn!(target: "cluster", %error, "cannot prepare the connection to the collector, so no traces are sent");
+                tracing::warn!(
+                    target: "cluster", %error,
+                    "cannot set up the OpenTelemetry exporter; no traces will be sent"
+                );
                 return None;
             }
         };
@@ -62,7 +65,7 @@ impl Traces {
         tracing::info!(
             target: "cluster",
             share = config.sampling_prob,
-            "traces of requests go to {url}, by OpenTelemetry's protocol (OTLP), which Jaeger accepts"
+            "traces of requests go to {url} (OpenTelemetry protocol, OTLP)"
         );
         Some(Self { provider })
     }
@@ -93,11 +96,14 @@ impl Export for LoggedExporter {
             (Err(error), false) => {
                 tracing::warn!(
                     target: "cluster", %error,
-                    "cannot send traces: they are dropped until the collector answers"
+                    "cannot send traces to the OpenTelemetry collector; dropping them until it is reachable again"
                 );
             }
             (Ok(()), true) => {
-                tracing::info!(target: "cluster", "the collector answers again: traces are sent")
+                tracing::info!(
+                    target: "cluster",
+                    "the OpenTelemetry collector is reachable again; resumed sending traces"
+                )
             }
             _ => {}
         }

@@ -43,7 +43,7 @@ pub enum FollowError {
     #[error("configuration URL not provided")]
     NoUrl,
     /// The configuration's URL or the gateway is not a valid URL.
-    #[error("{what} is not valid: {reason}; expected for example {expected}")]
+    #[error("{what} is not valid: {reason}; a valid example is {expected}")]
     Url {
         /// Which URL is invalid: the configuration's or the gateway's.
         what: &'static str,
@@ -61,7 +61,10 @@ pub enum FollowError {
         source: io::Error,
     },
     /// The API socket's path is not valid UTF-8, so it cannot be used in a multiaddress.
-    #[error("{} is not valid UTF-8, so no socket can be made there: use another --config folder", path.display())]
+    #[error(
+        "cannot create the API socket: the path {} is not valid UTF-8; choose another folder with --config",
+        path.display()
+    )]
     PathText {
         /// Path of the socket.
         path: PathBuf,
@@ -112,8 +115,8 @@ pub enum FollowError {
     Ipfs(#[from] KuboConfigError),
     /// The IPFS daemon did not answer in time.
     #[error(
-        "timed out waiting for IPFS to be available: {node}: {cause}. Start the IPFS daemon (ipfs daemon), or name the address \
-         of its RPC in CLUSTER_IPFSHTTP_NODEMULTIADDRESS"
+        "timed out waiting for IPFS to be available: {node}: {cause}. Start the IPFS daemon (ipfs daemon), or set \
+         the environment variable CLUSTER_IPFSHTTP_NODEMULTIADDRESS to its API address"
     )]
     NoIpfs {
         /// Address of the IPFS daemon.
@@ -122,7 +125,7 @@ pub enum FollowError {
         cause: String,
     },
     /// A signal stopped the command before the peer had started.
-    #[error("received {signal}: stopped before the peer had started")]
+    #[error("received {signal}: startup was cancelled")]
     Interrupted {
         /// Name of the signal.
         signal: &'static str,

@@ -66,7 +66,8 @@ impl FirstSync {
                 let SyncFigures { merged, missing, pins, pinned, pinning, errors } = seen;
                 tracing::info!(
                     target: "cluster", pins, pinned, pinning, errors, merged, missing, left,
-                    "progress of the first sync: pins by status, blocks merged and missing, and the time left"
+                    "first sync with the cluster is in progress (`merged` and `missing` count blocks of the \
+                     pinset's history; `left` is the estimated time remaining)"
                 );
             }
         }
@@ -82,7 +83,7 @@ impl FirstSync {
                 let SyncFigures { merged, pins, pinned, errors, .. } = seen;
                 tracing::info!(
                     target: "cluster", pins, pinned, errors, merged,
-                    "first sync finished: pins by status, and blocks merged"
+                    "first sync finished (`merged` counts the downloaded blocks of the pinset's history)"
                 );
             }
         }

@@ -47,7 +47,10 @@ pub enum IdentityError {
         why: NotText,
     },
     /// The file is not JSON with the expected keys.
-    #[error("{} is not JSON with the keys id and private_key (line {line}, column {column})", path.display())]
+    #[error(
+        "invalid identity file {} (line {line}, column {column}): expected JSON with the keys id and private_key",
+        path.display()
+    )]
     Form {
         /// The file.
         path: PathBuf,

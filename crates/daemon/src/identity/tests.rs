@@ -104,8 +104,8 @@ fn mistakes_are_named_and_never_show_the_key() {
             "identity ID does not match the private_key",
         ),
         (format!(r#"{{"id": "xyz", "private_key": "{}"}}"#, GO_1.1), "\"xyz\" is not a peer ID"),
-        (format!(r#"{{"id": "{stranger}", "private_key": "{}"#, GO_1.1), "is not JSON"),
-        (format!(r#"{{"id": "{stranger}"}}"#), "is not JSON with the keys id and private_key"),
+        (format!(r#"{{"id": "{stranger}", "private_key": "{}"#, GO_1.1), "invalid identity file"),
+        (format!(r#"{{"id": "{stranger}"}}"#), "expected JSON with the keys id and private_key"),
         (
             format!(r#"{{"id": "{stranger}", "private_key": "CAES!{}"}}"#, &GO_1.1[..63]),
             "is not base64 (character 5)",

@@ -11,7 +11,7 @@ const ATTEMPTS: usize = 3;
 #[derive(Debug, thiserror::Error)]
 pub enum PromptError {
     /// Input ended before an answer.
-    #[error("the input ended before an answer; use --force to go on without the question")]
+    #[error("standard input was closed before the prompt was answered; use --force to skip the prompt")]
     Closed,
     /// The user pressed Ctrl-C instead of entering a secret, or the input ended.
     #[error("no secret was given")]

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The folder for the backup is not empty.
-    #[error("{path} is not empty: name a folder that is new, or remove what is in it")]
+    #[error("the backup folder {path} is not empty: choose a new or empty folder")]
     NotEmpty {
         /// The folder.
         path: PathBuf,
     },
     /// There is no manifest.
-    #[error("{path} does not exist: this is not a backup, or it was not finished")]
+    #[error("{path} does not exist: the folder is not a backup, or the backup is incomplete")]
     Missing {
         /// Path at which a backup has its manifest.
         path: PathBuf,
@@ -35,8 +35,8 @@ pub enum BackupError {
     },
     /// The backup is of another peer.
     #[error(
-        "the backup {path} is of peer {bound}, but this folder's identity is {found}: restore the identity.json of \
-         that peer, or move the pins with `state export` and `state import`"
+        "cannot restore the backup {path}: it belongs to peer {bound}, but the local peer ID is {found}. Restore \
+         the matching identity.json first, or transfer the pins with `state export` and `state import`"
     )]
     OtherPeer {
         /// The backup.
@@ -47,7 +47,7 @@ pub enum BackupError {
         found: String,
     },
     /// The manifest names a file in another folder.
-    #[error("the manifest in {folder} lists the file {name:?}, which is outside the folder")]
+    #[error("invalid backup in {folder}: its manifest lists the file {name:?}, which is outside the folder")]
     Name {
         /// Folder of the manifest.
         folder: PathBuf,
@@ -56,7 +56,8 @@ pub enum BackupError {
     },
     /// A file does not have the size that the manifest says.
     #[error(
-        "{path} has {found} bytes, but the manifest says {expected}; nothing was changed: use another backup"
+        "the backup file {path} has {found} bytes, but the manifest says {expected}. The restore was aborted and \
+         nothing was changed; use another backup"
     )]
     Size {
         /// The file with the wrong size.
@@ -68,14 +69,18 @@ pub enum BackupError {
     },
     /// A file has changed since it was written.
     #[error(
-        "{path} is damaged: its checksum is not the one in the manifest; nothing was changed: use another backup"
+        "the backup file {path} is damaged: its checksum does not match the manifest. The restore was aborted and \
+         nothing was changed; use another backup"
     )]
     Checksum {
         /// The file with the wrong checksum.
         path: PathBuf,
     },
     /// A row cannot be read.
-    #[error("{path} is damaged before byte {position}; nothing was changed: use another backup")]
+    #[error(
+        "the backup file {path} is damaged (detected at byte {position}). The restore was aborted and nothing was \
+         changed; use another backup"
+    )]
     Row {
         /// The file with the unreadable row.
         path: PathBuf,
@@ -83,7 +88,10 @@ pub enum BackupError {
         position: u64,
     },
     /// The backup does not have as many rows as its manifest says.
-    #[error("{path} holds {found} rows, but the manifest says {expected}; nothing was changed")]
+    #[error(
+        "the backup file {path} holds {found} rows, but the manifest says {expected}. The restore was aborted and \
+         nothing was changed"
+    )]
     Rows {
         /// The backup.
         path: PathBuf,

@@ -95,7 +95,7 @@ pub struct StateImport {
 
 /// A text is not a peer ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not a peer ID such as 12D3KooW…")]
+#[error("not a peer ID: expected a value such as 12D3KooW…")]
 pub struct NoPeerId;
 
 /// Reads one of the peers of [`StateImport::allocations`].
@@ -108,7 +108,7 @@ pub fn parse_allocation(text: &str) -> Result<PeerId, NoPeerId> {
 
 /// The text is not the name of a consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not a consensus: choose crdt or raft")]
+#[error("unknown consensus type: choose crdt or raft")]
 pub struct NoConsensus;
 
 /// Reads the consensus of [`StateConvert`].

@@ -18,9 +18,8 @@ pub(super) fn run(prepared: &Prepared, mark: Mark) -> Result<(), StateError> {
                 tracing::warn!(
                     target: "service",
                     walks,
-                    "the 'clean' mark is set, but some blocks of the pinset's DAG are known to be missing. The \
-                     peer fetches them after its next start; `state crdt info` shows the state as dirty until \
-                     they arrive"
+                    "marked the state as clean, but part of the pinset's history is still missing. `state crdt \
+                     info` will report it as dirty until the peer has started and fetched the missing blocks"
                 );
             }
         }

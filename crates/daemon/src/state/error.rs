@@ -20,10 +20,11 @@ pub enum StateError {
     /// A Raft member's store is corrupt. It cannot resume from a backup, which would lack log entries that the member
     /// has since acknowledged to the leader.
     #[error(
-        "the store is damaged at {} ({detail}), so this Raft member neither starts nor votes. The other members have \
-         all pins: run `cluster-ctl peers rm` with this peer's ID on one of them, then `state cleanup` here, and \
-         start with --bootstrap and the address of a member. Do not restore a backup: it lacks what this member has \
-         acknowledged since", path.display()
+        "cannot start this Raft member: the store is damaged at {} ({detail}). To resync from the cluster, run \
+         `cluster-ctl peers rm <damaged peer's ID>` on a healthy member. Then run `state cleanup` on the damaged \
+         peer, and start it with --bootstrap <healthy member's address>. Do not restore a backup: changes \
+         confirmed after the backup could be lost",
+        path.display()
     )]
     DamagedMember {
         /// The file, or the folder if the file is not known.
@@ -39,8 +40,8 @@ pub enum StateError {
     Online(#[from] OnlineExportError),
     /// The store belongs to another peer.
     #[error(
-        "the store at {path} belongs to peer {bound}, but this folder's identity is {found}: restore the right \
-         identity.json, or move the pins with `state export` and `state import`"
+        "the store at {path} belongs to peer {bound}, but the local peer ID is {found}: restore the matching \
+         identity.json, or transfer the pins with `state export` and `state import`"
     )]
     OtherPeer {
         /// Folder of the store.
@@ -52,8 +53,8 @@ pub enum StateError {
     },
     /// The configuration comes from a URL, so this command cannot change it.
     #[error(
-        "the configuration comes from {url}, so its consensus can only be changed there; `state convert` needs a \
-         folder with its own configuration"
+        "cannot change the consensus: `state convert` can only edit a local configuration, but this peer \
+         downloads its configuration from {url}"
     )]
     Sourced {
         /// URL of the configuration.
@@ -61,17 +62,21 @@ pub enum StateError {
     },
     /// The configuration cannot be changed.
     #[error(
-        "the state is converted, but the configuration is not. Correct the following, and run the command again: {0}"
+        "converted the state, but cannot update the configuration. Fix the following error, and run the command \
+         again: {0}"
     )]
     Configuration(#[source] ChangeConsensusError),
     /// The consensus is not Raft.
-    #[error("this peer's consensus is not raft: only a Raft peer can be recovered from a lost majority")]
+    #[error(
+        "cannot recover from a lost majority: the command is only for Raft, and this peer's consensus is not raft"
+    )]
     NoRaft,
     /// Raft's log holds changes that are not applied to the pins yet.
     #[error(
-        "Raft's log on this peer holds {changes} changes that are not applied to its pins yet: start the cluster, \
-         and wait until `cluster-ctl health raft` says that this peer is ready. Then stop this peer, and try again. If \
-         a majority is lost for good, run `state raft recover-from-lost-majority` before you start this peer"
+        "the stored pinset is out of date: the Raft log holds {changes} changes that are not applied yet. To \
+         apply them, start the cluster and wait until `cluster-ctl health raft` shows this peer as ready; then \
+         stop the peer and try again. If a majority of members is permanently lost, run `state raft \
+         recover-from-lost-majority` first"
     )]
     Behind {
         /// How many changes are not applied yet.
@@ -95,10 +100,10 @@ pub enum StateError {
     },
     /// This peer's store is empty, but the base folder contains a Go peer's state.
     #[error(
-        "{folder} holds the state of a Go peer, and this peer's own store is empty. If other peers of the cluster \
-         are running, start with `cluster-service daemon --join-empty`{bootstrap}: it gets the pinset from them. If \
-         none is, export the pins with the Go program, `ipfs-cluster-service state export -f pins.json`, and run \
-         `cluster-service state import pins.json` here. To start without pins, move the folder away"
+        "cannot start: {folder} holds the state of a Go peer (Go IPFS Cluster), which has not been imported. To \
+         get the pinset from other running peers, start with `cluster-service daemon --join-empty`{bootstrap}. If \
+         no other peer is running, run Go's `ipfs-cluster-service state export -f pins.json`, then \
+         `cluster-service state import pins.json`. To start without pins, move the folder away"
     )]
     GoState {
         /// Go IPFS Cluster's folder.

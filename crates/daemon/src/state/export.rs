@@ -23,8 +23,8 @@ pub(super) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
     if ahead > 0 {
         tracing::warn!(
             target: "service", changes = ahead,
-            "the export lacks changes that are in Raft's log, but not applied to the pins yet. They are applied \
-             or dropped once the peer runs again and has a leader"
+            "the export may be incomplete: it omits changes that are still pending in the Raft log. They will be \
+             applied or discarded once the peer is running and the cluster has a leader"
         );
     }
     let file = options.file.as_deref();

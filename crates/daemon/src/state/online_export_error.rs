@@ -4,12 +4,15 @@
 #[derive(Debug, thiserror::Error)]
 pub enum OnlineExportError {
     /// The peer has no REST API, or none that is reachable from this machine.
-    #[error("the peer has no REST API that this machine can reach: stop the peer, then export again")]
+    #[error(
+        "cannot export from the running peer: it has no REST API that this machine can reach. To export directly \
+         from disk, stop the peer and try again"
+    )]
     NoApi,
     /// The API does not answer.
     #[error(
         "the peer's REST API does not answer at {place} ({cause}). If the peer has just started, try again. \
-         Otherwise stop the peer, then export again"
+         Otherwise stop the peer, so that the export can read directly from disk"
     )]
     Unreachable {
         /// Address of the API.
@@ -29,7 +32,8 @@ pub enum OnlineExportError {
     },
     /// The API answers with an error.
     #[error(
-        "the peer's REST API at {place} answers with HTTP status {status}: stop the peer, then export again"
+        "the peer's REST API at {place} returned HTTP status {status}. To export directly from disk, stop the \
+         peer and try again"
     )]
     Status {
         /// Address of the API.

@@ -96,7 +96,10 @@ impl OldState {
                 Ok(Self { generations, path, store: Some(store) })
             }
             Err(damaged) if damaged.is_damage() => {
-                tracing::warn!(target: "service", "replacing a damaged state: {damaged}");
+                tracing::warn!(
+                    target: "service",
+                    "the peer's existing data is damaged and will be replaced: {damaged}"
+                );
                 let path = prepared.base.join(&prepared.config.datastore.folder);
                 let generations = Generations::open(&path, options(&prepared.config))?;
                 Ok(Self { generations, path, store: None })

@@ -65,9 +65,9 @@ pub(super) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         raft::create_cluster(&*store, peer)?;
         tracing::warn!(
             target: "service",
-            "this peer is now the only member of a new cluster, with the pins of the backup; others can join it \
-             after `state cleanup` on their side. To return to the previous cluster instead, run `state cleanup` here, \
-             and start this peer with --bootstrap and the address of a member"
+            "restoring the backup made this peer the only member of a new cluster. Other peers must run `state \
+             cleanup` before joining. To rejoin the previous cluster instead, discard the restored data with \
+             `state cleanup`, then start with --bootstrap <member's address>"
         );
     }
     drop(store);

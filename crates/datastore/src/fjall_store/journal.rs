@@ -200,7 +200,7 @@ fn cut(scanned: &Scanned) -> Result<(), StoreError> {
             journal = %scanned.path.display(),
             at = scanned.valid_len,
             last_commit = scanned.last.map(|marker| marker.number),
-            "truncating the store's journal after its last complete batch: the rest was never synced to disk"
+            "discarding an incomplete write at the end of the store's journal; it was never synced to disk"
         );
     }
     truncate(&scanned.path, scanned.valid_len)

@@ -92,7 +92,10 @@ impl Drop for Building {
         let _ = store.close();
         drop(store);
         if let Err(error) = durable_file::remove_folder(&self.folder()) {
-            tracing::warn!(target: "service", %error, "cannot remove an unfinished state; the next start removes it");
+            tracing::warn!(
+                target: "service", %error,
+                "cannot remove a partly written datastore folder; it will be removed at the next start"
+            );
         }
     }
 }

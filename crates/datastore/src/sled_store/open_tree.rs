@@ -89,7 +89,10 @@ impl Drop for OpenTree {
         let tree = self.tree.take();
         // The engine flushes and syncs when it is dropped, and panics if that fails.
         if catch_unwind(AssertUnwindSafe(move || drop(tree))).is_err() {
-            tracing::error!(folder = %self.folder.display(), "the engine panicked while it closed the files of the store");
+            tracing::error!(
+                folder = %self.folder.display(),
+                "the storage engine (sled) panicked while closing the datastore"
+            );
         }
     }
 }

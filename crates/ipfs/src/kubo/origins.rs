@@ -23,7 +23,10 @@ impl Kubo {
         let connects =
             stream::iter(origins.iter().take(MAX_ORIGINS)).for_each_concurrent(None, |origin| async move {
                 if let Err(error) = self.connect(origin, all, one).await {
-                    tracing::debug!(target: "ipfshttp", %origin, %error, "cannot connect the IPFS daemon to an origin");
+                    tracing::debug!(
+                        target: "ipfshttp", %origin, %error,
+                        "the IPFS daemon cannot connect to an address listed in a pin's `origins` option"
+                    );
                 }
             });
         connects.await;

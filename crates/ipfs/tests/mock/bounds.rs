@@ -100,11 +100,11 @@ async fn settings_that_can_never_work_are_refused() {
     let mock = mock().await;
     let refused = |config: KuboConfig| Kubo::new(config).unwrap_err().to_string();
     let zero = KuboConfig { pin_timeout: Duration::ZERO, ..config(&mock) };
-    assert_eq!(refused(zero), "pin_timeout must be longer than zero");
+    assert_eq!(refused(zero), "the setting pin_timeout must be longer than zero");
     let few = KuboConfig { max_connections: 7, ..config(&mock) };
-    assert_eq!(refused(few), "max_connections is 7, but at least 8 are needed");
+    assert_eq!(refused(few), "the setting max_connections is 7, but must be at least 8");
     let zero = KuboConfig { repogc_timeout: Duration::ZERO, ..config(&mock) };
-    assert_eq!(refused(zero), "repogc_timeout must be longer than zero");
+    assert_eq!(refused(zero), "the setting repogc_timeout must be longer than zero");
     let udp = KuboConfig::new("/ip4/127.0.0.1/udp/5001".parse().unwrap());
     assert!(refused(udp).contains("it has no TCP port after the host"));
     // A timeout of `Duration::MAX` must behave like no timeout.

@@ -85,7 +85,7 @@ async fn progress_is_reported_when_it_grows_with_and_without_bytes() {
 #[tokio::test]
 async fn every_bad_end_of_a_pin_is_an_error_and_the_next_one_works() {
     let path = format!("pin/add?arg={}&recursive=true&progress=true&fast-provide-wait=false", cid(1));
-    let unusable = format!("the answer of the IPFS daemon at NODE to {path} cannot be used: ");
+    let unusable = format!("invalid response from the IPFS daemon at NODE (request {path}): ");
     let cases = [
         (End::Early, format!("{unusable}it ended without saying that the pin is made")),
         (End::HalfObject, unusable.clone()),
@@ -268,7 +268,7 @@ async fn other_failures_of_an_unpin_are_errors() {
         (End::Hang, format!("the IPFS daemon at {node} did not answer {path} within 0.2s")),
         (
             End::Garbage(b"{}".to_vec()),
-            format!("the answer of the IPFS daemon at {node} to {path} cannot be used: "),
+            format!("invalid response from the IPFS daemon at {node} (request {path}): "),
         ),
     ] {
         mock.script(Endpoint::PinRm, Script::ending(end));

@@ -69,7 +69,7 @@ async fn peers_are_listed_and_those_that_cannot_be_read_left_out() {
 async fn a_list_of_peers_that_cannot_be_used_is_an_error() {
     let mock = mock().await;
     let kubo = Kubo::new(config(&mock)).unwrap();
-    let bad = "the answer of the IPFS daemon at NODE to swarm/peers cannot be used: ";
+    let bad = "invalid response from the IPFS daemon at NODE (request swarm/peers): ";
     for (end, text) in [
         (End::Garbage(b"[]".to_vec()), bad.to_owned()),
         (End::Garbage(b"{\"Peers\":[{\"Pee".to_vec()), bad.to_owned()),

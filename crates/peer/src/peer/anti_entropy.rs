@@ -147,7 +147,10 @@ impl Peer {
             // The peer does not trust us, so it would ignore what we publish for it.
             Err(ApiError::Call(CallError::Refused { .. })) => return None,
             Err(error) => {
-                tracing::debug!(target: "crdt", %peer, %error, "cannot compare a peer's pins with ours");
+                tracing::debug!(
+                    target: "crdt", %peer, %error,
+                    "cannot compare another peer's pinset with the local pinset"
+                );
                 return Some((progress, SETTLE));
             }
         };
@@ -157,7 +160,7 @@ impl Peer {
                 if progress.before.is_some_and(|before| before.lasting(None) > 0) {
                     tracing::info!(
                         target: "crdt", %peer,
-                        "a Go peer whose pins differed from the pinset has caught up"
+                        "the pinset of a Go IPFS Cluster peer is back in sync"
                     );
                 }
                 None
@@ -171,8 +174,9 @@ impl Peer {
             Step::GiveUp => {
                 tracing::warn!(
                     target: "crdt", %peer, lacks, keeps,
-                    "a Go peer still lacks pins or keeps removed ones after they were published again. \
-                     Stop it, run `ipfs-cluster-service state cleanup` on it, and start it again"
+                    "a Go IPFS Cluster peer is still out of sync after the changes it missed were resent. To \
+                     force a full resync, stop that peer, run `ipfs-cluster-service state cleanup` there, and \
+                     restart it"
                 );
                 None
             }
@@ -185,14 +189,14 @@ impl Peer {
                     Ok(sent) => {
                         tracing::warn!(
                             target: "crdt", %peer, lacks, keeps, told = sent,
-                            "a Go peer lacks pins or keeps removed ones; publishing these pins again"
+                            "a Go IPFS Cluster peer missed some pins or unpins; resending them"
                         );
                         sent > 0
                     }
                     Err(error) => {
                         tracing::debug!(
                             target: "crdt", %peer, %error,
-                            "cannot republish the pins and unpins that a Go peer missed"
+                            "cannot resend the pins and unpins that a Go IPFS Cluster peer missed"
                         );
                         false
                     }

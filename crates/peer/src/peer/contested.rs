@@ -166,8 +166,8 @@ impl Peer {
         if pin.republished {
             tracing::warn!(
                 target: "crdt", pin = %key, ?peers,
-                "some peers still have a pin wrong after it was published again. Stop each of them, run \
-                 `ipfs-cluster-service state cleanup` on it, and start it again"
+                "a pin is still out of sync on some peers after it was resent. To force a full resync, stop each \
+                 affected peer, run `ipfs-cluster-service state cleanup` there, and restart it"
             );
             pins.0.remove(&key);
             return;

@@ -13,7 +13,10 @@ impl Peer {
         self.set_forgotten(peer, true).await?;
         self.parts().network.forget(peer);
         self.parts().metrics.forget(&peer);
-        tracing::info!(target: "cluster", %peer, "peer removed for good; it is no longer trusted and cannot connect");
+        tracing::info!(
+            target: "cluster", %peer,
+            "permanently removed a peer; it is no longer trusted and cannot connect"
+        );
         if self.config().follower {
             return Ok(());
         }

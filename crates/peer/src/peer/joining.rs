@@ -41,7 +41,10 @@ impl Peer {
             match self.join_through(peer, Vec::new()).await {
                 Ok(peer) => return Ok(peer),
                 Err(error) => {
-                    tracing::debug!(target: "cluster", %domain, %peer, %error, "cannot join through one of the domain's peers; trying the next");
+                    tracing::debug!(
+                        target: "cluster", %domain, %peer, %error,
+                        "cannot join the cluster through a peer found in DNS (/dnsaddr); trying the next peer"
+                    );
                     failure = Some(error);
                 }
             }

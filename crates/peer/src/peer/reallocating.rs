@@ -100,7 +100,11 @@ impl Peer {
             match self.submit_reallocated(loss, pin, etag).await {
                 Err(ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed))) => {}
                 Err(ApiError::Submit(SubmitError::Rejected(rule))) => {
-                    tracing::warn!(target: "cluster", cid = %key, %rule, "cannot reallocate a pin of a lost peer; leaving it as it is");
+                    tracing::warn!(
+                        target: "cluster", cid = %key, %rule,
+                        "cannot reallocate a pin that was held by a lost peer; the pin's allocations are \
+                         unchanged"
+                    );
                     return Ok(Outcome::Short);
                 }
                 result => return result,
@@ -124,8 +128,8 @@ impl Peer {
             (Err(error), _) => {
                 tracing::warn!(
                     target: "cluster", cid = %pin.cid, %error, senders = self.senders(),
-                    "no other peer can take a pin of a lost peer. Only peers that send every metric in allocate_by can \
-                     take pins"
+                    "cannot reallocate this pin: a peer that held it is lost, and no replacement is available. A \
+                     replacement must report every metric listed in the setting allocate_by"
                 );
                 return Ok(Outcome::Short);
             }

@@ -62,7 +62,10 @@ impl Peer {
             Ok(_) if waited >= turns.longest() => silent.settled_with = Some(heard.to_vec()),
             Ok(_) => {}
             Err(error) => {
-                tracing::warn!(target: "cluster", peer = %silent.peer, %error, "cannot reallocate the pins of a silent peer; trying again");
+                tracing::warn!(
+                    target: "cluster", peer = %silent.peer, %error,
+                    "cannot reallocate the pins of an unresponsive peer; trying again"
+                );
             }
         }
     }

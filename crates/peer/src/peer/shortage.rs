@@ -13,8 +13,8 @@ impl Peer {
         if let SubmitError::Rejected(Rejection::NotEnoughPeers { needed, available, .. }) = error {
             tracing::warn!(
                 target: "cluster", %cid, needed, available, senders = self.senders(),
-                "refused a pin: too few peers can take it. Only peers that send every metric in allocate_by can take \
-                 pins"
+                "refused a pin: too few peers are eligible to store it. To be eligible, a peer must report every \
+                 metric listed in the setting allocate_by"
             );
         }
     }

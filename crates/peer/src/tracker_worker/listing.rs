@@ -60,7 +60,11 @@ impl Listing {
         let is_whole = match page {
             Some(Ok(pins)) => return TrackerEvent::Listed(pins),
             Some(Err(error)) => {
-                tracing::info!(target: "pintracker", %error, "cannot list the pins of the IPFS daemon; checking them one by one");
+                tracing::info!(
+                    target: "pintracker", %error,
+                    "cannot list the pins of the IPFS daemon; querying the status of each cluster pin separately \
+                     instead"
+                );
                 false
             }
             None => true,

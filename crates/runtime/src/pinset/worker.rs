@@ -182,9 +182,14 @@ impl<B: Backend> Worker<B> {
         let name = index.name();
         match state {
             IndexState::Building { done: 0, .. } => {
-                tracing::info!(target: "service", pins = self.writer.counters().pins(), "building the search index by {name}");
+                tracing::info!(
+                    target: "service", pins = self.writer.counters().pins(),
+                    "building the index for searching pins by {name}"
+                );
             }
-            IndexState::Ready => tracing::info!(target: "service", "the search index by {name} is ready"),
+            IndexState::Ready => {
+                tracing::info!(target: "service", "the index for searching pins by {name} is ready")
+            }
             IndexState::Building { .. } | IndexState::Clearing(_) => {}
         }
     }

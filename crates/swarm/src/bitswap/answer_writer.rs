@@ -29,7 +29,10 @@ pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
         }
         while shared.with_ledger(&session, |ledger| ledger.has_due(&session.peer)) {
             if !write_due(&shared, &session, &mut stream).await {
-                tracing::debug!(target: "bitswap", peer = %session.peer, "dropping a peer's requests for blocks, because the answers could not be sent");
+                tracing::debug!(
+                    target: "bitswap", peer = %session.peer,
+                    "cannot send responses to a peer; dropping its pending block requests"
+                );
                 shared.update_ledger(&session, LedgerInput::Stuck(session.peer));
             }
         }
@@ -44,7 +47,10 @@ async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut Ou
     let made = tokio::task::spawn_blocking(move || make_answers(&for_thread, &of_peer, dialect)).await;
     drop(permit);
     let Ok(frames) = made else {
-        tracing::error!(target: "bitswap", peer = %session.peer, "could not answer a peer: reading blocks from the store panicked");
+        tracing::error!(
+            target: "bitswap", peer = %session.peer,
+            "cannot send the blocks that a peer requested: internal error (panic) while reading the datastore"
+        );
         return true;
     };
     for frame in frames {

@@ -20,7 +20,7 @@ pub(super) enum WriteError {
     #[error("the stream broke")]
     Broken,
     /// The peer does not read.
-    #[error("the peer did not read a message within {} s", WRITE_DEADLINE.as_secs())]
+    #[error("sending a message to the remote peer timed out after {} s", WRITE_DEADLINE.as_secs())]
     Stuck,
 }
 

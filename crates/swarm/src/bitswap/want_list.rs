@@ -162,7 +162,7 @@ impl WantList {
         ready
     }
 
-    /// Returns when the next [`WantInput::Tick`] is due.
+    /// Returns the time at which the next [`WantInput::Tick`] is due.
     pub(super) fn next_alarm(&self) -> Option<Instant> {
         self.alarms.first().map(|(at, _)| *at)
     }

@@ -37,7 +37,10 @@ pub enum DomainError {
     #[error("the domain's name servers did not answer within {}s", LIMIT.as_secs())]
     Late,
     /// None of the domain's records is the address of a peer.
-    #[error("no TXT record of _dnsaddr.<domain> has the form dnsaddr=<multiaddress>/p2p/<peer ID>")]
+    #[error(
+        "found no peer addresses in DNS: _dnsaddr.<domain> has no TXT record of the form \
+         dnsaddr=<multiaddress>/p2p/<peer ID>"
+    )]
     NobodyNamed,
 }
 

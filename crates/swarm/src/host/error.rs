@@ -6,7 +6,7 @@ use cluster_core::Multiaddr;
 #[derive(Debug, thiserror::Error)]
 pub enum SwarmError {
     /// The configuration has no TCP or WebSocket address to listen on.
-    #[error("no address to listen on: give a /tcp/ address in cluster.listen_multiaddress")]
+    #[error("no address to listen on: add a /tcp/ address to the setting cluster.listen_multiaddress")]
     NoListenAddress,
     /// Another program uses the port to listen on.
     #[error(

@@ -96,7 +96,9 @@ impl Host {
         if tokio::time::timeout(STOP_LIMIT, self.finished.cancelled()).await.is_err() {
             tracing::warn!(
                 target: "swarm",
-                "the swarm did not stop within {}s; its peerstore file may be out of date", STOP_LIMIT.as_secs()
+                "networking did not shut down within {}s; the saved peer addresses (peerstore file) may be out of \
+                 date",
+                STOP_LIMIT.as_secs()
             );
         }
     }

@@ -105,7 +105,10 @@ impl InboundStreams for ToServer {
 
     fn on_stream(&self, peer: PeerId, _: StreamProtocol, stream: BoxedStream) {
         if !(self.0)(stream) {
-            tracing::debug!(target: "restapi", %peer, "dropped an HTTP stream: too many are waiting");
+            tracing::debug!(
+                target: "restapi", %peer,
+                "dropped an API connection made over libp2p: too many connections are waiting to be served"
+            );
         }
     }
 }

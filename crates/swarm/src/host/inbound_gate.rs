@@ -28,7 +28,7 @@ pub(super) struct InboundGate {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("too many connections from {0} are still in their handshake")]
+#[error("refused a connection from {0}: too many handshakes from that address are already in progress")]
 struct TooManyPending(IpAddr);
 
 impl InboundGate {

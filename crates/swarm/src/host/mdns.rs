@@ -44,8 +44,8 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
             tracing::warn!(
                 target: "swarm",
                 %error,
-                "cannot listen for mDNS: peers on the local network are not discovered \
-                 (cluster.mdns_interval = \"0s\" turns discovery off)"
+                "cannot listen for mDNS, so peers on the local network will not be discovered. If you do not need \
+                 discovery, set cluster.mdns_interval = \"0s\" to silence this warning"
             );
             return;
         }

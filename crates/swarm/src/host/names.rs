@@ -35,8 +35,7 @@ pub(super) fn settings() -> Settings {
         tracing::warn!(
             target: "swarm",
             %error,
-            "no name servers: host names in addresses of peers cannot be resolved until {RESOLV_CONF} \
-             lists some"
+            "cannot resolve the host names of peers: no name servers found; add one to {RESOLV_CONF}"
         );
         Settings::default()
     });

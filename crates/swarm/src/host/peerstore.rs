@@ -64,7 +64,7 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
     Ok(text::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes)).into_owned())
 }
 
-/// Atomically replaces the peerstore file. This call blocks.
+/// Atomically replaces the peerstore file. Does blocking disk I/O.
 pub(super) fn write(path: &Path, text: &str) -> io::Result<()> {
     replace_file(path, READABLE, text.as_bytes())
 }

@@ -65,8 +65,8 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
     if timeout(RELEASE_LIMIT, mapper.release_all()).await.is_err() {
         tracing::debug!(
             target: "swarm",
-            "the router did not confirm in time that it released the port mappings; unless they are \
-             permanent, they expire by themselves"
+            "timed out asking the router to remove this peer's port mappings; they may remain until their lease, \
+             if any, expires"
         );
     }
 }
@@ -141,12 +141,15 @@ impl Mapper {
 
     /// Logs a failure. The advice to operators is logged only for the first failure after a success.
     fn log_failure(&mut self, listener: &Listener, error: &MappingError) {
-        tracing::debug!(target: "swarm", address = %listener.address, %error, "the router did not map this port");
+        tracing::debug!(
+            target: "swarm", address = %listener.address, %error,
+            "cannot set up port forwarding on the router for a listen address"
+        );
         if !std::mem::replace(&mut self.failure_logged, true) {
             tracing::info!(
                 target: "swarm",
-                "the router did not forward a port to this peer. Peers outside the local network need a relay to \
-                 connect, unless you forward a port yourself. To stop these attempts, set \
+                "cannot set up automatic port forwarding on the router. Peers outside the local network need a \
+                 relay to connect, unless you forward a port manually. To disable automatic forwarding, set \
                  cluster.enable_port_mapping = false"
             );
         }
@@ -162,7 +165,10 @@ impl Mapper {
         }
         for address in outside.iter().filter(|address| !self.reported.contains(address)) {
             self.failure_logged = false;
-            tracing::info!(target: "swarm", %address, "the router forwards this address to this peer");
+            tracing::info!(
+                target: "swarm", %address,
+                "set up port forwarding on the router; this peer now has an external address"
+            );
         }
         self.reported.clone_from(&outside);
         // This fails only when the swarm is stopping.

@@ -48,8 +48,8 @@ impl RefusalAlarm {
             %remote,
             %cause,
             suppressed,
-            "refusing connections from other peers, because a limit is reached; this peer still \
-             connects to others. To accept more, raise {remedy}"
+            "refusing connections from other peers: a connection limit is reached. Outgoing connections still \
+             work. To accept more, raise {remedy}"
         );
     }
 }

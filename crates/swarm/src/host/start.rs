@@ -52,8 +52,8 @@ pub struct HostParts {
 }
 
 impl Host {
-    /// Starts the swarm: listens, and connects to the known peers in the background. Returns when every listener has
-    /// an address.
+    /// Starts the swarm: listens, and connects to the known peers in the background. Waits until every listener has an
+    /// address.
     ///
     /// # Errors
     /// When the host cannot listen on an address, or a part of it cannot be set up. The error says which.
@@ -61,11 +61,11 @@ impl Host {
         if config.secret.is_none() {
             tracing::warn!(
                 target: "swarm",
-                "no cluster secret (cluster.secret): anybody who reaches this peer can join its \
-                 network"
+                "no cluster secret is set (setting cluster.secret): anyone who can reach this peer can join the \
+                 cluster's network"
             );
         }
-        tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting the gossip with these parameters");
+        tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting peer-to-peer messaging (pubsub)");
         let listen = usable_listen_addresses(&config.listen)?;
         let max_open_files = descriptors::raise_limit();
         let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
@@ -144,7 +144,10 @@ fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, Sw
         .cloned()
         .partition(|address| address.iter().any(|part| matches!(part, Protocol::Tcp(_))));
     if !ignored.is_empty() {
-        tracing::info!(target: "swarm", ?ignored, "ignoring listen addresses: only TCP and WebSocket are supported");
+        tracing::info!(
+            target: "swarm", ?ignored,
+            "ignoring listen addresses that use an unsupported transport: only TCP and WebSocket are supported"
+        );
     }
     if usable.is_empty() {
         return Err(SwarmError::NoListenAddress);

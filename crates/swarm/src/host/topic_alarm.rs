@@ -57,8 +57,8 @@ impl TopicAlarm {
             tracing::warn!(
                 target: "swarm",
                 %peer,
-                "a peer has our cluster secret but does not share our pinset: its cluster name \
-                 (consensus.crdt.cluster_name) or its kind of consensus differs from ours"
+                "cannot sync the pinset with a connected peer: it has the same cluster secret, but a different \
+                 cluster name (setting consensus.crdt.cluster_name) or consensus type"
             );
         }
     }

@@ -196,7 +196,10 @@ impl Worker {
             }
         };
         if timeout(CLOSE_LIMIT, closing).await.is_err() {
-            tracing::debug!(target: "swarm", open = self.connections.len(), "some connections did not close in time");
+            tracing::debug!(
+                target: "swarm", open = self.connections.len(),
+                "timed out waiting for peer connections to close during shutdown"
+            );
         }
         if let Some(saving) = self.saving.take() {
             _ = saving.await;
@@ -319,7 +322,10 @@ impl Worker {
             BehaviourEvent::RelayClient(event) => self.on_relay(&event),
             BehaviourEvent::Dcutr(dcutr::Event { remote_peer_id: peer, result }) => match result {
                 Ok(_) => {
-                    tracing::info!(target: "swarm", %peer, "connected directly, without a relay");
+                    tracing::info!(
+                        target: "swarm", %peer,
+                        "replaced a relayed connection to a peer with a direct connection"
+                    );
                     self.shared.counters.punched_holes.increase();
                 }
                 Err(error) => {
@@ -499,7 +505,7 @@ fn save(path: &std::path::Path, text: &str) {
             target: "swarm",
             path = %path.display(),
             %error,
-            "cannot write the peerstore file; after a restart, this peer may not find the peers that it met lately"
+            "cannot write the peerstore file; recently learned peer addresses may be lost at the next restart"
         );
     }
 }

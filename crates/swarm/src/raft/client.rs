@@ -72,7 +72,7 @@ impl RaftClient {
             )));
         }
         if self.stop.is_cancelled() {
-            return Err(not_sent("the swarm is stopping"));
+            return Err(not_sent("the peer's networking is shutting down"));
         }
         let queue = self.lane(peer, lane);
         let queued = queue.push(request, Instant::now())?;
@@ -100,7 +100,8 @@ struct Waiting {
 
 impl Waiting {
     async fn answer(mut self) -> CallResult {
-        let lost = |_| RaftCallError::NotAnswered { cause: "the swarm is stopping".to_owned() };
+        let lost =
+            |_| RaftCallError::NotAnswered { cause: "the peer's networking is shutting down".to_owned() };
         (&mut self.answer).await.map_err(lost)?
     }
 }

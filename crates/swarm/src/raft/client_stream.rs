@@ -31,7 +31,7 @@ pub(super) enum StreamEnd {
     Frame(#[from] FrameError),
     #[error("the stream broke: {0}")]
     Broken(io::Error),
-    #[error("the peer read nothing for {} s", STALL_LIMIT.as_secs())]
+    #[error("sending timed out: the remote peer accepted no data for {} s", STALL_LIMIT.as_secs())]
     Stalled,
     #[error("an answer took longer than {} s to arrive", FRAME_LIMIT.as_secs())]
     Slow,
@@ -39,9 +39,9 @@ pub(super) enum StreamEnd {
     Gone,
     #[error("the peer closed the stream")]
     Closed,
-    #[error("the peer answered a request that was not sent to it, or that it had answered already")]
+    #[error("the remote peer sent a response that matches no pending request")]
     Unrequested,
-    #[error("the swarm is stopping")]
+    #[error("the peer's networking is shutting down")]
     Stopping,
 }
 

@@ -97,7 +97,10 @@ impl RaftServer {
             };
             if let Err(error) = served {
                 server.count_error(&error);
-                tracing::debug!(target: "raft", %peer, ?lane, %error, "closing a stream of another member after an error");
+                tracing::debug!(
+                    target: "raft", %peer, ?lane, %error,
+                    "closing an incoming Raft stream after an error"
+                );
             }
             let mut streams = server.lock();
             if streams.get(&(peer, lane)).is_some_and(|current| current.generation == generation) {

@@ -37,12 +37,12 @@ pub(super) enum ServeError {
     OutOfOrder,
     #[error("a request took longer than {} s to arrive", FRAME_LIMIT.as_secs())]
     Slow,
-    #[error("the peer read no answer for {} s", STALL_LIMIT.as_secs())]
+    #[error("sending a response timed out: the remote peer accepted no data for {} s", STALL_LIMIT.as_secs())]
     Stalled,
     #[error("the stream broke: {0}")]
     Broken(io::Error),
     /// This peer made an answer that is too long to be sent.
-    #[error("an answer has {bytes} bytes, but the limit is {MAX_RAFT_MESSAGE}")]
+    #[error("the Raft response is too large to send: {bytes} bytes, but the limit is {MAX_RAFT_MESSAGE}")]
     TooLong {
         /// The length of the answer.
         bytes: usize,

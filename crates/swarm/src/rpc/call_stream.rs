@@ -29,7 +29,7 @@ pub(super) enum ReadError {
     #[error("the stream broke: {0}")]
     Broken(#[from] io::Error),
     /// The other side closed the stream in the middle of a value.
-    #[error("EOF within a value")]
+    #[error("unexpected EOF in the middle of an RPC message")]
     EndsEarly,
     /// The bytes are not msgpack, or exceed the limits.
     #[error("msgpack decode error: {0}")]

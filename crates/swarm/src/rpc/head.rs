@@ -2,7 +2,7 @@
 
 /// The value begins with the byte 0xc1, which msgpack never uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the value begins with the byte 0xc1, which msgpack never uses")]
+#[error("invalid msgpack data: a value begins with the reserved byte 0xc1")]
 pub(super) struct Reserved;
 
 /// The header of a value, decoded.

@@ -19,13 +19,13 @@ pub(super) enum ScanError {
         found: u8,
     },
     /// Too many arrays and maps inside each other.
-    #[error("arrays and maps are nested deeper than {MAX_DEPTH}")]
+    #[error("the RPC message is nested deeper than the limit of {MAX_DEPTH} levels")]
     TooDeep,
     /// More bytes than the limit.
-    #[error("the value is larger than {max} bytes")]
+    #[error("a value in the RPC message is larger than {max} bytes")]
     TooLarge { max: usize },
     /// More elements in all arrays and maps together than the limit.
-    #[error("the arrays and maps in the value have more than {max} elements")]
+    #[error("the RPC message has more than {max} elements in its arrays and maps")]
     TooMany { max: usize },
 }
 

@@ -77,14 +77,17 @@ impl RpcServer {
     pub(crate) async fn serve(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
         let Some(_slot) = self.slots.take(peer) else {
             self.dropped.fetch_add(1, Ordering::Relaxed);
-            tracing::debug!(%peer, "dropped a call of a peer: too many calls are running");
+            tracing::debug!(%peer, "dropped an RPC request from another peer: too many requests are in progress");
             return;
         };
         let mut stream = CallStream::new(stream);
         match self.answer(&peer, protocol == OUR_PROTOCOL, &mut stream).await {
             Ok(()) => stream.finish().await,
             Err(error) => {
-                tracing::debug!(%peer, %error, "a call from another peer ended before it was answered in full")
+                tracing::debug!(
+                    %peer, %error,
+                    "an RPC request from another peer was interrupted before the response was complete"
+                )
             }
         }
     }

@@ -84,7 +84,8 @@ fn spawn(machines: &TwoSides, machine: u8, test: &str, speaks: &str) -> Child {
 async fn the_port_is_requested_from_the_router_and_given_back() {
     let Some(machines) = TwoSides::build(1, 1).unwrap() else { return };
     for machine in [PEER, ROUTER] {
-        // Remove this link, so that no packet can leave the two machines.
+        // Delete the network interface `control`, which leads to the test host, so that no packet can leave the two
+        // machines.
         run(&machines, machine, "ip link del control");
     }
     let inside = machines.address(ROUTER);

@@ -41,7 +41,7 @@ async fn a_peer_speaks_raft_once_it_answers_and_not_before() {
     for lane in RaftLane::ALL {
         let refused = calls.call(callee.id, lane, b"ask".to_vec()).await;
         let Err(RaftCallError::NotSent { cause }) = refused else { panic!("{refused:?}") };
-        assert!(cause.contains("the peer does not speak /cluster/raft/"), "{cause}");
+        assert!(cause.contains("the remote peer does not support the protocol /cluster/raft/"), "{cause}");
     }
     callee.swarm.serve_raft(members.clone());
     // The calls succeed over the existing connection.

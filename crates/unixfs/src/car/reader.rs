@@ -24,7 +24,7 @@ pub enum CarError {
     #[error("invalid CAR version: {0}")]
     Version(u64),
     /// A length or position in the file is invalid.
-    #[error("the CAR file has an invalid length after {0} blocks")]
+    #[error("the CAR file is damaged: found an invalid length field after reading {0} blocks")]
     Length(u64),
     /// A header or block is longer than allowed.
     #[error("the CAR file has a header or block of {length} bytes, but the limit is {limit}")]
@@ -35,7 +35,7 @@ pub enum CarError {
         limit: u64,
     },
     /// A block has no valid CID.
-    #[error("the CAR file has a block without a valid CID after {0} blocks")]
+    #[error("the CAR file is damaged: found an invalid CID after reading {0} blocks")]
     Cid(u64),
     /// The data of a block does not match its CID.
     #[error("mismatch in content integrity: the data of the block {0} does not match its CID")]

@@ -129,7 +129,7 @@ mod tests {
 
     #[test]
     fn the_number_of_pins_is_read_from_the_error() {
-        let body = br#"{"code":429,"message":"the search index by name is still being built: 4096 of 1000000 pins are in it; try again later"}"#;
+        let body = br#"{"code":429,"message":"cannot search pins by name yet: the index is still being built, with 4096 of 1000000 pins done; try again later"}"#;
         assert_eq!(done(body).unwrap(), 4096);
         assert!(done(b"busy").is_err());
     }

@@ -71,7 +71,8 @@ pub(super) async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -
         // Remove the line ending.
         array.pop();
         if array.len() > WHOLE_LIMIT {
-            let text = "too many entries for one answer: remove stream-channels=false, or add the files in several requests";
+            let text = "the upload has too many entries to list in a non-streamed response: remove \
+             stream-channels=false, or add the files in several requests";
             return answer(StatusCode::BAD_REQUEST, text);
         }
     }

@@ -33,7 +33,7 @@ pub(crate) enum MultipartError {
     LongHead,
     #[error("malformed multipart upload: a boundary line has extra text")]
     Boundary,
-    #[error("the upload ends before the last boundary")]
+    #[error("the multipart upload is incomplete: its closing boundary is missing")]
     Truncated,
 }
 

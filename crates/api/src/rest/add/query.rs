@@ -33,12 +33,13 @@ pub(crate) enum AddQueryError {
     #[error("cannot wrap a CAR file upload")]
     WrappedCar,
     #[error(
-        "shard=true is not supported: each peer that holds a pin stores all of its content; leave shard out, or add \
-         the content in parts, each with a pin of its own"
+        "shard=true is not supported: a pin's content cannot be split across peers. Remove the shard option, or \
+         split the content yourself and add each part separately"
     )]
     Sharding,
     #[error(
-        "nocopy=true is not supported: IPFS daemons always store a copy of the content; leave nocopy out"
+        "nocopy=true is not supported: content added through the cluster is always copied to the IPFS daemons. \
+         Remove the nocopy option"
     )]
     NoCopy,
 }

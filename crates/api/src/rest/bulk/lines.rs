@@ -25,9 +25,9 @@ pub(super) enum Unread {
     #[error("the line is longer than {MAX_LINE} bytes; nothing after it was read")]
     TooLong,
     /// The client disconnected, paused for too long, or sent a malformed body.
-    #[error("the request was interrupted: {0}; the rest was not read")]
+    #[error("the request was interrupted: {0}; its remaining lines were not processed")]
     Broken(String),
-    #[error("the peer is stopping; the rest was not read")]
+    #[error("the peer is stopping; the remaining lines of the request were not processed")]
     Stopping,
 }
 

@@ -12,7 +12,7 @@ const MAX_LIMIT: usize = 1000;
 pub(crate) enum PagingError {
     #[error("limit must be a number from 1 to {MAX_LIMIT}")]
     Limit,
-    #[error("the cursor is not valid: use the value of X-Next-Cursor unchanged")]
+    #[error("the cursor is not valid: pass the exact value of the previous page's X-Next-Cursor header")]
     Cursor,
     #[error("the cursor belongs to another search or filter: start again without a cursor")]
     OtherCursor,

@@ -34,8 +34,8 @@ pub enum TlsError {
     },
     /// The file has no private key.
     #[error(
-        "ssl_key_file: {} holds no private key in PEM (-----BEGIN PRIVATE KEY-----); an encrypted one must be \
-         decrypted first",
+        "ssl_key_file: {} holds no private key in PEM format (-----BEGIN PRIVATE KEY-----); if the key is \
+         encrypted, decrypt it first",
         path.display()
     )]
     NoKey {

@@ -118,7 +118,7 @@ impl HeardHeads {
         late.iter().for_each(|id| self.on_failed(id));
     }
 
-    /// Returns when the oldest request times out, at which point [`HeardHeads::expire`] must be called.
+    /// Returns the time at which the oldest request times out. Call [`HeardHeads::expire`] then.
     pub(super) fn deadline(&self, timeout: Duration) -> Option<UnixMillis> {
         self.requests.values().map(|request| request.since.plus(timeout)).min()
     }

@@ -80,7 +80,7 @@ impl Packer {
         }
     }
 
-    /// Returns when [`Packer::turn`] must next be called.
+    /// Returns the time at which [`Packer::turn`] must next be called.
     pub(super) fn deadline(&self, last_progress: UnixMillis) -> Option<UnixMillis> {
         if self.in_flight {
             return None;

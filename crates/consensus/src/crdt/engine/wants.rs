@@ -56,7 +56,7 @@ pub(super) struct Wants {
     ahead: VecDeque<BlockId>,
     /// The position of the current scan of the store's missing-block rows; `None` if no scan is running.
     sweep: Option<Cursor>,
-    /// Whether to scan again once `sweep` finishes, because rows may have been inserted behind its cursor.
+    /// Whether to start another scan after `sweep` finishes, because rows may have been inserted behind its cursor.
     sweep_again: bool,
     /// When to rescan the store for blocks whose failed requests did not fit in `retries`.
     sweep_at: Option<UnixMillis>,
@@ -197,8 +197,8 @@ impl Wants {
         self.wants.is_empty() && self.retries.is_empty() && self.ahead.is_empty() && self.sweep.is_none()
     }
 
-    /// Returns when [`Wants::expire`] or [`Wants::fill`] must next be called. `fill` is considered only if there is
-    /// room for more requests.
+    /// Returns the time at which [`Wants::expire`] or [`Wants::fill`] must next be called. Scheduled retries count only
+    /// if `may_fill` is set and there is room for more requests.
     pub(super) fn deadline(&self, config: &EngineConfig, may_fill: bool) -> Option<UnixMillis> {
         let has_room = may_fill && self.has_room(config);
         let timeouts = self.wants.values().filter_map(|want| match want {

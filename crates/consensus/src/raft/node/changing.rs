@@ -55,7 +55,10 @@ impl RaftNode {
             }
             if logged.elapsed() >= LOG_INTERVAL {
                 logged = Instant::now();
-                tracing::info!(target: "raft", %peer, lag = ?last, "a new member is receiving the pinset and the log");
+                tracing::info!(
+                    target: "raft", %peer, lag = ?last,
+                    "a new member is catching up: sending it the pinset and the Raft log"
+                );
             }
             tokio::time::sleep_until(until.min(Instant::now() + RETRY_PAUSE)).await;
         }

@@ -2,8 +2,8 @@
 //!
 //! The peer may be new, or a voter that lost its disk. Such a voter has forgotten which entries it acknowledged and
 //! whom it voted for, so it must not vote. Only the leader can tell the two cases apart, so the peer asks the leader
-//! before accepting any entries. The leader demotes a voter to learner, and the peer is promoted again once it has
-//! caught up.
+//! before accepting any entries. The leader demotes a voter to learner, and the peer is promoted back to voter after it
+//! has caught up.
 
 use super::{Answer, Instance, NodeId, RaftNode, Request, leading::CHANGE_TIMEOUT};
 use crate::raft::{cluster_id::ClusterId, rows::WANTS_VOTE};
@@ -87,8 +87,8 @@ impl RaftNode {
         }
     }
 
-    /// Returns whether this peer was a voter before losing its store and still needs to be promoted again. Blocks on
-    /// disk I/O.
+    /// Returns whether this peer was a voter before losing its store and still needs to be promoted again. Does
+    /// blocking disk I/O.
     fn wants_vote(&self) -> Result<bool, StoreError> {
         Ok(self.store.snapshot()?.get(Tree::RaftState, WANTS_VOTE)?.is_some())
     }
@@ -97,13 +97,13 @@ impl RaftNode {
     async fn vote_again(&self) {
         tracing::warn!(
             target: "raft",
-            "this peer was a voter, but started with an empty store: it does not vote until it has caught up"
+            "this peer started with an empty store, so its Raft voting rights are suspended until it has caught up"
         );
         while let Err(error) = self.add_member(self.config.local, CATCH_UP_TIMEOUT).await {
-            tracing::info!(target: "raft", %error, "cannot make this peer a voter again yet; trying again");
+            tracing::info!(target: "raft", %error, "cannot restore this peer's Raft voting rights yet; trying again");
             tokio::time::sleep(RETRY_PAUSE * 5).await;
         }
-        tracing::info!(target: "raft", "this peer has caught up and votes again");
+        tracing::info!(target: "raft", "this peer has caught up; its Raft voting rights are restored");
         // A failure is harmless: this peer would just ask for promotion again after a restart.
         let _ = self.write_row(WANTS_VOTE, None, Durability::Lazy).await;
     }
@@ -171,7 +171,7 @@ pub(super) async fn enter(node: Arc<RaftNode>) {
                 let Err(cause) = node.enter(leader, cluster).await else { continue };
                 tracing::info!(
                     target: "raft", %leader, %cause,
-                    "this peer cannot join the leader's cluster yet; trying again"
+                    "cannot join the Raft cluster yet; trying again"
                 );
                 tokio::time::sleep(RETRY_PAUSE).await;
             }

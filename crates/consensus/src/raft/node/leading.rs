@@ -115,7 +115,8 @@ impl RaftNode {
         if instance.voters().contains(&peer) {
             tracing::warn!(
                 target: "raft", %peer,
-                "a voter came back with an empty store: that member does not vote until it has caught up"
+                "another member restarted with an empty store; its Raft voting rights are suspended until it has \
+                 caught up"
             );
         }
         match self.change_now(instance, MemberChange::Demote(peer)).await {
@@ -339,7 +340,7 @@ impl RaftNode {
             return;
         }
         let id = ClusterId::random();
-        tracing::info!(target: "raft", cluster = %id, "giving the new cluster its ID");
+        tracing::info!(target: "raft", cluster = %id, "assigning an ID to the new Raft cluster");
         // If this fails, this peer tries again soon, or the next leader does.
         let _ = instance.propose(ProposalBytes(id.founding().into())).await;
     }

@@ -45,7 +45,7 @@ pub(super) async fn supervise(
         if is_over {
             tracing::error!(target: "raft", "{cause}");
         } else {
-            tracing::error!(target: "raft", %cause, "Raft failed; restarting it from what the store holds");
+            tracing::error!(target: "raft", %cause, "Raft failed; restarting it from its last saved state");
         }
         node.current.send_replace(Current::Down(cause.into()));
         node.set_state(RaftState::Failed);

@@ -52,7 +52,7 @@ impl ChunkSource {
         Self { view, next: Some(Place::FIRST) }
     }
 
-    /// Reads the next chunk; `None` at the end. Blocks on disk I/O.
+    /// Reads the next chunk; `None` at the end. Does blocking disk I/O.
     pub(in super::super) fn next_chunk(&mut self) -> Result<Option<Chunk>, StoreError> {
         let Some(place) = self.next.take() else { return Ok(None) };
         let mut rows = Vec::new();
@@ -72,8 +72,8 @@ impl ChunkSource {
     }
 }
 
-/// Builds a chunk from this peer's own rows in the key range of `name`; `None` if they do not fit in one chunk. Blocks
-/// on disk I/O.
+/// Reads the local rows in the key range that `name` specifies, and returns them as a chunk. Returns `None` if they
+/// exceed a chunk's size limits. Does blocking disk I/O.
 pub(super) fn own_chunk(view: &dyn Snapshot, name: &ChunkName) -> Result<Option<Chunk>, StoreError> {
     let mut rows = Vec::new();
     let mut bytes = 0;

@@ -47,7 +47,7 @@ pub(in super::super) struct HeldSpool {
 }
 
 impl Spool {
-    /// Opens the spool with the chunks that are left from before a restart. Blocks on disk I/O.
+    /// Opens the spool with the chunks that are left from before a restart. Does blocking disk I/O.
     pub(in super::super) fn open(store: Arc<dyn Datastore>) -> Result<Self, StoreError> {
         let row = store.snapshot()?.get(Tree::RaftLog, SPOOLED)?;
         let latest = row.and_then(|row| read_position(&row));
@@ -182,7 +182,7 @@ impl Default for Parts {
 }
 
 impl Parts {
-    /// Reads the next chunk and its checksum; `None` at the end. Blocks on disk I/O.
+    /// Reads the next chunk and its checksum; `None` at the end. Does blocking disk I/O.
     ///
     /// # Errors
     /// When the chunk is missing or damaged.

@@ -8,7 +8,8 @@ use libp2p_identity::PeerId;
 pub enum BarrierError {
     /// The cluster does not use Raft. Strongly consistent reads need Raft's total order of changes.
     #[error(
-        "strongly consistent reads need the consensus \"raft\", but this cluster uses \"{backend}\": leave out the consistency option"
+        "cannot serve a strongly consistent read: it requires \"raft\" consensus, but the cluster uses \
+         \"{backend}\"; remove the consistency option"
     )]
     Unsupported {
         /// Name of the backend.
@@ -54,14 +55,15 @@ pub enum MembershipError {
         peer: PeerId,
     },
     /// The peer is not a voter, so it cannot lead.
-    #[error("{peer} has no vote and cannot lead the cluster: promote it first")]
+    #[error("cannot make {peer} the leader: it is a non-voting member; promote it first")]
     NotVoter {
         /// The peer.
         peer: PeerId,
     },
     /// The peer was added as a learner, but is too far behind on Raft's log to become a voter.
     #[error(
-        "{peer} is a member now, but without a vote: it did not catch up in time ({}); repeat the call later",
+        "{peer} was added, but as a non-voting member: it did not catch up in time ({}); repeat the request later \
+         to make it a voter",
         missing(*.lag)
     )]
     NotCaughtUp {
@@ -79,7 +81,7 @@ pub enum MembershipError {
         cause: String,
     },
     /// No leader with a majority answered in time. Probably nothing changed.
-    #[error("the cluster did not change its members in time: {cause}; try again")]
+    #[error("the cluster membership change timed out: {cause}; try again")]
     TimedOut {
         /// The step that timed out.
         cause: String,

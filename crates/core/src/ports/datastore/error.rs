@@ -7,14 +7,15 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// No space is left where the store lives.
-    #[error("the disk of {path} is full: free some space, and the peer continues by itself")]
+    #[error("the disk that holds {path} is full: free some space, and the peer will resume automatically")]
     DiskFull {
         /// Folder of the store.
         path: PathBuf,
     },
     /// A file of the store is corrupt.
     #[error(
-        "the store is damaged at {path} ({detail}): restore a backup, or export what can be read, run `state cleanup` and sync from other peers"
+        "the store is damaged at {path} ({detail}): restore a backup. Alternatively, save the readable pins with \
+         `state export`, run `state cleanup`, and restart to sync from other peers"
     )]
     Damaged {
         /// The file, or the folder when the file is not known.
@@ -25,9 +26,10 @@ pub enum StoreError {
     /// The stored Raft data is corrupt. The peer must not vote, because it may have lost log entries that it
     /// acknowledged to the leader. Restoring a backup or salvaging the readable rows would not recover them.
     #[error(
-        "the Raft data of this peer is damaged ({detail}), so it neither starts nor votes; nothing was changed. The other members have everything: \
-         run `cluster-ctl peers rm` with this peer's ID on one of them, then `state cleanup` here, and start with --bootstrap and the address of a \
-         member. Do not restore a backup: it lacks what was acknowledged since"
+        "cannot start: the Raft data of this peer is damaged ({detail}); nothing was changed. To resync from the \
+         cluster, run `cluster-ctl peers rm <damaged peer's ID>` on a healthy member. Then run `state cleanup` on \
+         the damaged peer, and start it with --bootstrap <healthy member's address>. Do not restore a backup: \
+         changes confirmed after the backup could be lost"
     )]
     DamagedRaft {
         /// Which row, and what is wrong with it.
@@ -35,7 +37,8 @@ pub enum StoreError {
     },
     /// The store was written by a later version.
     #[error(
-        "the store at {path} has format {found}, but this version reads up to {supported}: install the newer version"
+        "the store at {path} was written by a newer release (format {found}; highest supported: {supported}): \
+         install the newer version"
     )]
     NewerFormat {
         /// Folder of the store.

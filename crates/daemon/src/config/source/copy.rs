@@ -44,13 +44,19 @@ impl KeptCopy {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
             Err(error) => {
                 let path = self.0.display();
-                tracing::warn!(target: "config", %error, "ignoring the copy of the configuration: cannot read {path}");
+                tracing::warn!(
+                    target: "config", %error,
+                    "ignoring the cached copy of the downloaded configuration: cannot read {path}"
+                );
                 return None;
             }
         };
         // Do not log the parse error: it may quote a secret.
         let Ok(raw) = serde_json::from_slice::<RawCopy>(&bytes) else {
-            tracing::warn!(target: "config", "ignoring the copy of the configuration: {} is damaged", self.0.display());
+            tracing::warn!(
+                target: "config",
+                "ignoring the cached copy of the downloaded configuration: {} is damaged", self.0.display()
+            );
             return None;
         };
         let fetched = UNIX_EPOCH.checked_add(Duration::from_secs(raw.fetched_at))?;

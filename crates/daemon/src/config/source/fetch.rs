@@ -53,7 +53,7 @@ pub enum FetchError {
     #[error("no complete response within {}s", LIMIT.as_secs())]
     TooLate,
     /// The response is too large.
-    #[error("the response is larger than the {} MiB that a configuration may have", LARGEST >> 20)]
+    #[error("the downloaded configuration is larger than the {} MiB limit", LARGEST >> 20)]
     TooLarge,
     /// The response is not text.
     #[error("cannot read the response: {0}")]

@@ -63,7 +63,7 @@ fn settings_come_from_the_url_and_from_the_copy_when_it_is_down() {
     fs::write(base.path().join("service.toml"), format!("source = \"{other}\"\n")).unwrap();
     let error = refused(&base);
     assert!(error.starts_with(&format!("could not fetch configuration from source: {other}: ")), "{error}");
-    assert!(error.contains("with init"), "{error}");
+    assert!(error.contains("run init with another URL"), "{error}");
 }
 
 #[test]
@@ -86,8 +86,8 @@ fn a_served_file_must_be_a_valid_configuration() {
     load(&base).unwrap();
     let good = fs::read(copy_of(&base)).unwrap();
     for (served, expected) in [
-        ("source = \"http://127.0.0.1:1/\"", "only names the URL of another configuration"),
-        ("{\"source\": \"http://127.0.0.1:1/\"}", "only names the URL of another configuration"),
+        ("source = \"http://127.0.0.1:1/\"", "points to yet another URL"),
+        ("{\"source\": \"http://127.0.0.1:1/\"}", "points to yet another URL"),
         ("<html></html>", "is not valid TOML"),
         ("{\"cluster\": ", "is not valid JSON"),
         ("[consensus.crdt]\n[cluster]\npeernam = \"x\"", "cluster.peernam: unknown key"),

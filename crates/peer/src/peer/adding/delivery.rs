@@ -137,7 +137,11 @@ impl Delivery {
     }
 
     fn note_failure(&mut self, peer: &PeerId, cause: impl std::fmt::Display) {
-        tracing::warn!(target: "adder", %peer, %cause, "a peer did not get all blocks; it will fetch them once they are pinned");
+        tracing::warn!(
+            target: "adder", %peer, %cause,
+            "cannot send all blocks of an upload to a peer; its IPFS daemon will fetch the rest when pinning the \
+             content"
+        );
         self.cause = format!("{peer}: {cause}");
     }
 

@@ -30,7 +30,7 @@ impl Peer {
                     if let Err(error) = ClusterApi::unpin(self, key.clone(), Precondition::None, None).await {
                         tracing::warn!(
                             target: "adder", cid = %key, %error,
-                            "an add failed after this CID was pinned, and unpinning it failed too; unpin it yourself"
+                            "cannot remove a pin left behind by a failed upload; remove it with `cluster-ctl pin rm`"
                         );
                     }
                 }

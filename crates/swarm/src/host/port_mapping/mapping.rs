@@ -40,7 +40,7 @@ const DESCRIPTION: &str = "IPFS Cluster";
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MappingError {
     /// Both ways to map a port failed.
-    #[error("PCP and NAT-PMP: {direct}; UPnP: {upnp}")]
+    #[error("port forwarding failed with PCP and NAT-PMP ({direct}) and with UPnP ({upnp})")]
     BothFailed {
         /// The error of PCP and NAT-PMP.
         direct: Box<Self>,
@@ -66,7 +66,7 @@ pub(super) enum MappingError {
     #[error("the router has no usable external IPv4 address")]
     NoExternalAddress,
     /// The router granted a mapping that expires at once.
-    #[error("the router's port mapping is useless: it expires at once (lifetime 0s)")]
+    #[error("the router granted a port mapping that expires immediately (lifetime 0s)")]
     ZeroLifetime,
     /// The attempt took longer than [`LIMIT`].
     #[error("no answer within {}s", LIMIT.as_secs())]

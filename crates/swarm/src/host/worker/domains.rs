@@ -58,12 +58,12 @@ impl Worker {
                         target: "swarm",
                         %domain,
                         %error,
-                        "cannot find peers through this domain; trying again later"
+                        "cannot look up peer addresses in DNS (/dnsaddr); trying again later"
                     );
                 }
             }
             Err(error) => {
-                tracing::debug!(target: "swarm", %domain, %error, "cannot find peers through this domain")
+                tracing::debug!(target: "swarm", %domain, %error, "cannot look up peer addresses in DNS (/dnsaddr)")
             }
         }
         self.pass_to_attempts(&domain, &answer);

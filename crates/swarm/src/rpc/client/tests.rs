@@ -287,8 +287,8 @@ async fn invalid_replies_get_a_specific_error() {
     let another = encoded(&PeerInfo { id: peer_b(), ..info() });
     for (reply, cause) in [
         (vec![], "ended without one"),
-        (header.clone(), "EOF within a value"),
-        (with(&good[..good.len() - 1]), "EOF within a value"),
+        (header.clone(), "unexpected EOF in the middle of an RPC message"),
+        (with(&good[..good.len() - 1]), "unexpected EOF in the middle of an RPC message"),
         (with(&bytes("c1")), "0xc1"),
         (with(&bytes("dbffffffff")), "larger than 8388608 bytes"),
         (with(&bytes("ddffffffff")), "more than 1048576 elements"),

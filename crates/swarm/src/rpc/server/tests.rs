@@ -183,7 +183,7 @@ async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
         ("80", "no cid"),
         ("07", "wanted a map"),
         ("81a164dbffffffff", "larger than 8388608 bytes"),
-        ("81a164", "EOF within a value"),
+        ("81a164", "unexpected EOF in the middle of an RPC message"),
     ] {
         let (error, kind) = error_of(&answer_by(&peer, &call("IPFSConnector.BlockStream", argument)).await);
         assert!(error.contains(text) && kind == 1, "{argument}: {error} {kind}");
