@@ -43,7 +43,7 @@ impl HashFunction {
     /// Copies the content instead of hashing it.
     pub(crate) const IDENTITY: Self = Self(0x00);
     /// The shortest digest that counts as secure, in bytes.
-    pub(crate) const SHORTEST: usize = 20;
+    pub const SHORTEST: usize = 20;
     /// The default, and the only hash function that CIDv0 allows.
     pub const SHA2_256: Self = Self(0x12);
 

@@ -11,8 +11,9 @@ use bytes::Bytes;
 #[derive(Debug)]
 pub struct Chunk(Vec<u8>);
 
-/// Bytes reserved before a chunk for the dag-pb and UnixFS headers.
-pub(crate) const ROOM_BEFORE: usize = 16;
+/// Bytes reserved before a chunk for the dag-pb and UnixFS headers. The headers need only 16. But on AMD Zen
+/// processors, a copy is ten times slower if its destination starts 1 to 31 bytes further into a page than its source.
+pub(crate) const ROOM_BEFORE: usize = 128;
 /// Bytes reserved after a chunk for the trailing UnixFS fields.
 pub(crate) const ROOM_BEHIND: usize = 8;
 

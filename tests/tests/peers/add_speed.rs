@@ -8,18 +8,16 @@ use cluster_tests::{
 };
 use std::{
     fs,
+    io::Write,
+    net::TcpStream,
     path::Path,
+    process::Command,
+    sync::mpsc::{Receiver, RecvTimeoutError, channel},
     thread,
     time::{Duration, Instant},
 };
-use tokio::{
-    io::AsyncWriteExt,
-    net::TcpStream,
-    task::{JoinSet, block_in_place},
-    time::{MissedTickBehavior, interval, sleep},
-};
 
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 
 /// The part of the other's speed that is required.
 const REQUIRED: f64 = 0.9;
@@ -44,6 +42,8 @@ fn remove(path: &Path) {
 }
 
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    // Otherwise the disk would still be busy with the input file and the previous round.
+    assert!(Command::new("sync").status().unwrap().success());
     let began = Instant::now();
     let result = work();
     (result, began.elapsed())
@@ -118,20 +118,30 @@ async fn adding_to_two_peers_is_as_fast_as_importing_a_ready_car() {
     compare("512 MiB to two peers, beside ipfs dag import into both", ours, others);
 }
 
-/// Uploads a file that never ends.
-async fn upload_slowly(port: u16) {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+/// Uploads [`CLIENTS`] files that never end, until the sender of `stop` is dropped. One thread plays all clients, a
+/// tenth of them every 10 ms, because it shares the processor with what is measured.
+fn upload_slowly(port: u16, stop: &Receiver<()>) {
     let head = "POST /add HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\
                 Content-Type: multipart/form-data; boundary=b\r\n\r\n";
     let part = "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\
                 Content-Type: application/octet-stream\r\n\r\n";
-    stream.write_all(format!("{head}{:x}\r\n{part}\r\n", part.len()).as_bytes()).await.unwrap();
+    let connect = |_| {
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        stream.write_all(format!("{head}{:x}\r\n{part}\r\n", part.len()).as_bytes()).unwrap();
+        stream
+    };
+    let streams: Vec<TcpStream> = (0..CLIENTS).map(connect).collect();
     let piece = [format!("{PIECE:x}\r\n").as_bytes(), &[b'x'; PIECE], b"\r\n"].concat();
-    let mut ticks = interval(Duration::from_millis(100));
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        stream.write_all(&piece).await.unwrap();
+    let mut next = Instant::now();
+    for group in streams.chunks(CLIENTS / 10).cycle() {
+        for mut stream in group {
+            stream.write_all(&piece).expect("a slow client was cut off");
+        }
+        next += Duration::from_millis(10);
+        if stop.recv_timeout(next.saturating_duration_since(Instant::now())) != Err(RecvTimeoutError::Timeout)
+        {
+            return;
+        }
     }
 }
 
@@ -148,16 +158,15 @@ async fn slow_clients_do_not_slow_others_down() {
         taken
     };
     let (mut beside, mut alone) = (Duration::ZERO, Duration::ZERO);
-    for _ in 0..ROUNDS {
-        alone += block_in_place(add);
-        let mut slow = JoinSet::new();
-        for _ in 0..CLIENTS {
-            slow.spawn(upload_slowly(port));
-        }
-        sleep(Duration::from_secs(2)).await;
-        beside += block_in_place(add);
-        assert!(slow.try_join_next().is_none(), "a slow client was cut off");
-        slow.shutdown().await;
+    // A round is short, and the difference small, so more rounds are needed than elsewhere.
+    for _ in 0..2 * ROUNDS {
+        alone += add();
+        beside += thread::scope(|scope| {
+            let (_running, stop) = channel();
+            scope.spawn(move || upload_slowly(port, &stop));
+            thread::sleep(Duration::from_secs(2));
+            add()
+        });
     }
     compare(&format!("512 MiB beside {CLIENTS} slow clients, beside without"), beside, alone);
 }

@@ -7,6 +7,7 @@ mod parameters;
 mod part_head;
 pub(crate) mod pieces;
 pub(crate) mod query;
+mod trickle;
 
 use super::{
     cluster::Cluster,

@@ -13,14 +13,16 @@ use super::{
     tls::{Tls, plain_http::refuse_plain_http},
 };
 use http::Request;
-use hyper::{body::Incoming, service::service_fn};
-use hyper_util::{
-    rt::{TokioExecutor, TokioIo, TokioTimer},
-    server::conn::auto::Builder,
+use hyper::{
+    body::Incoming,
+    server::conn::{http1, http2},
+    service::service_fn,
 };
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use reaper::Reaper;
 use std::{
     net::IpAddr,
+    pin::{Pin, pin},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -53,13 +55,16 @@ const STREAM_BUFFER: usize = 64 << 10;
 /// Extra bytes allowed on top of `max_header_bytes`, as in Go IPFS Cluster.
 const HEADER_SLACK: usize = 4096;
 
-/// Smallest buffer that hyper accepts.
-const MIN_BUFFER: usize = 8192;
+/// The buffers of an HTTP/1 connection start small, and grow up to this size while data comes fast. With smaller ones,
+/// an upload spends most of its time on system calls.
+const MAX_BUFFER: usize = 128 << 10;
 
 /// State shared by all connections of a server.
 pub(crate) struct Connections {
     responder: Arc<Responder>,
-    http: Builder<TokioExecutor>,
+    // Not the builder of `hyper_util` for both versions: it can limit a request's head only by a small buffer.
+    http1: http1::Builder,
+    http2: http2::Builder<TokioExecutor>,
     reaper: Reaper,
     max_connections: usize,
 }
@@ -71,18 +76,20 @@ impl Connections {
         head: Option<Duration>,
         max_header_bytes: usize,
     ) -> Self {
-        let buffer = max_header_bytes.saturating_add(HEADER_SLACK).max(MIN_BUFFER);
-        let mut http = Builder::new(TokioExecutor::new());
-        // Disable hyper's header timeout, which would also close idle connections; `Reaper` enforces all timeouts
-        // instead. Disable `writev` because responses are small, so copying headers and body into one buffer is
-        // cheaper.
-        http.http1().header_read_timeout(None).half_close(true).writev(false).max_buf_size(buffer);
+        let max_head = max_header_bytes.saturating_add(HEADER_SLACK);
+        let (mut http1, mut http2) = (http1::Builder::new(), http2::Builder::new(TokioExecutor::new()));
+        // The HTTP library's own time limit for heads is off, because it would also close idle connections. The reaper
+        // enforces all time limits instead. `writev` is off because answers are small: copying head and body into one
+        // buffer is cheaper.
+        http1.header_read_timeout(None).half_close(true).writev(false);
+        http1.max_header_size(max_head).max_buf_size(max_head.max(MAX_BUFFER));
         // Write header names like Go IPFS Cluster (`Content-Type`), because scripts search for that spelling.
-        http.http1().title_case_headers(true);
-        http.http2().timer(TokioTimer::new()).max_header_list_size(u32::try_from(buffer).unwrap_or(u32::MAX));
-        http.http2().max_concurrent_streams(MAX_STREAMS).max_send_buf_size(STREAM_BUFFER);
+        http1.title_case_headers(true);
+        http2.timer(TokioTimer::new()).max_header_list_size(u32::try_from(max_head).unwrap_or(u32::MAX));
+        http2.max_concurrent_streams(MAX_STREAMS).max_send_buf_size(STREAM_BUFFER);
         Self {
-            http,
+            http1,
+            http2,
             reaper: Reaper::new(responder.name(), limits, head),
             responder: Arc::new(responder),
             max_connections: limits.max_connections.clamp(1, Semaphore::MAX_PERMITS),
@@ -207,26 +214,40 @@ impl Connections {
         activity: Arc<Activity>,
         mut stopping: Stopping,
     ) {
-        let io = TokioIo::new(WatchedStream::new(stream, activity.clone()));
+        let mut stream = WatchedStream::new(stream, activity.clone());
+        let is_http2 = tokio::select! {
+            is_http2 = stream.is_http2() => is_http2,
+            () = stopping.begun() => return,
+        };
+        let io = TokioIo::new(stream);
         let service = service_fn(|request: Request<Incoming>| {
             self.responder.clone().answer(remote, activity.clone(), request)
         });
-        let mut connection = std::pin::pin!(self.http.serve_connection(io, service));
-        let finished = tokio::select! {
-            result = connection.as_mut() => Some(result),
-            () = stopping.begun() => None,
-        };
-        let result = match finished {
-            Some(result) => result,
-            None => {
-                connection.as_mut().graceful_shutdown();
-                connection.await
-            }
+        let result = if is_http2 {
+            let connection = pin!(self.http2.serve_connection(io, service));
+            until_closed(connection, stopping, http2::Connection::graceful_shutdown).await
+        } else {
+            let connection = pin!(self.http1.serve_connection(io, service));
+            until_closed(connection, stopping, http1::Connection::graceful_shutdown).await
         };
         if let Err(error) = result {
             api_name::log!(self.responder.name(), debug, %error, "a connection failed");
         }
     }
+}
+
+/// Runs a connection to its end. When the server stops, `shut_down` tells the connection to take no further requests.
+async fn until_closed<C: Future>(
+    mut connection: Pin<&mut C>,
+    mut stopping: Stopping,
+    shut_down: fn(Pin<&mut C>),
+) -> C::Output {
+    tokio::select! {
+        result = connection.as_mut() => return result,
+        () = stopping.begun() => {}
+    }
+    shut_down(connection.as_mut());
+    connection.await
 }
 
 /// Performs the TLS handshake. If the client speaks plain HTTP, answers with an error and returns `None`.

@@ -3,6 +3,7 @@
 use super::{
     multipart::{Multipart, MultipartError, MultipartEvent},
     part_head::{PartHead, PartKind},
+    trickle::Trickle,
 };
 use axum::body::Body;
 use cluster_core::ports::{
@@ -11,7 +12,7 @@ use cluster_core::ports::{
 };
 use futures_util::{StreamExt, stream};
 use http_body_util::BodyExt;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Longest target of a symbolic link, in bytes. Linux has the same limit.
 const TARGET_LIMIT: usize = 4096;
@@ -31,7 +32,8 @@ pub(crate) fn pieces(
     silence: Duration,
     kept: KeptAttributes,
 ) -> BoxStream<'static, Result<AddPiece, AddInputError>> {
-    let reader = Reader { body, form, silence, kept, part: Part::Ignored };
+    let reader =
+        Reader { body, form, silence, kept, part: Part::Ignored, trickle: Trickle::default(), pause: None };
     stream::unfold(Some(reader), |reader| async move {
         let mut reader = reader?;
         match reader.next().await {
@@ -49,6 +51,9 @@ struct Reader {
     silence: Duration,
     kept: KeptAttributes,
     part: Part,
+    trickle: Trickle,
+    /// How long to wait before the next read.
+    pause: Option<Duration>,
 }
 
 enum Part {
@@ -112,12 +117,17 @@ impl Reader {
 
     /// Waits for the next bytes of the body and passes them to the parser.
     async fn read(&mut self) -> Result<(), AddInputError> {
+        if let Some(pause) = self.pause.take() {
+            tokio::time::sleep(pause).await;
+        }
+        let began = Instant::now();
         let frame = tokio::time::timeout(self.silence, self.body.frame()).await.map_err(|_| {
             AddInputError::Broken(format!("the client sent nothing for {} s", self.silence.as_secs_f32()))
         })?;
         match frame {
             Some(Ok(frame)) => {
                 if let Ok(bytes) = frame.into_data() {
+                    self.pause = self.trickle.on_read(bytes.len(), began.elapsed());
                     self.form.push(&bytes);
                 }
                 Ok(())

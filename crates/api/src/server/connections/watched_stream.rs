@@ -7,23 +7,40 @@ use std::{
     sync::Arc,
     task::{Context, Poll},
 };
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+
+/// The first bytes that a client of HTTP/2 sends.
+const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 #[derive(Debug)]
 pub(super) struct WatchedStream<S> {
     inner: S,
     activity: Arc<Activity>,
     insertion: Option<Insertion>,
+    /// Bytes that were read to find out the HTTP version. The next read returns them again.
+    peeked: Vec<u8>,
 }
 
 impl<S> WatchedStream<S> {
     pub(super) fn new(inner: S, activity: Arc<Activity>) -> Self {
-        Self { inner, activity, insertion: None }
+        Self { inner, activity, insertion: None, peeked: Vec::new() }
     }
 
     fn noted(&self, result: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         self.activity.wrote(result.is_pending());
         result
+    }
+}
+
+impl<S: AsyncRead + Unpin> WatchedStream<S> {
+    /// Waits until the first bytes of the client show whether it speaks HTTP/2.
+    pub(super) async fn is_http2(&mut self) -> bool {
+        while self.peeked.len() < HTTP2_PREFACE.len() && HTTP2_PREFACE.starts_with(&self.peeked) {
+            if !matches!(self.inner.read_buf(&mut self.peeked).await, Ok(1..)) {
+                break;
+            }
+        }
+        self.peeked.starts_with(HTTP2_PREFACE)
     }
 }
 
@@ -33,6 +50,11 @@ impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if !self.peeked.is_empty() {
+            let count = self.peeked.len().min(buffer.remaining());
+            buffer.put_slice(self.peeked.drain(..count).as_slice());
+            return Poll::Ready(Ok(()));
+        }
         let before = buffer.filled().len();
         let result = Pin::new(&mut self.inner).poll_read(cx, buffer);
         if buffer.filled().len() > before {

@@ -5,7 +5,7 @@ use bytes::{Buf as _, Bytes};
 use cluster_core::ports::{BoxFuture, cluster_api::ApiError};
 use cluster_runtime::blocking;
 use cluster_unixfs::{Attributes, Block, Chunk, ChunkBuffer, FileTree, Leaf, LeafFormat, Link, Options};
-use futures_util::{StreamExt, stream::FuturesOrdered};
+use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
 use std::{collections::VecDeque, future::ready};
 
 /// Chunks smaller than this are hashed on the reading thread, because handing them to another thread takes as long as
@@ -52,6 +52,8 @@ impl UploadedFile {
         while let Some(chunk) = self.chunks.next_chunk() {
             self.hash(chunk).await?;
         }
+        // Pass hashed chunks on now, so that a slow upload does not keep them in memory.
+        while self.link_next().now_or_never().transpose()? == Some(true) {}
         Ok(())
     }
 
