@@ -20,6 +20,7 @@ mod link_error;
 mod log_pace;
 mod mdns;
 mod memory_gate;
+mod multiplexer;
 mod named_tcp;
 mod names;
 mod own_addresses;

@@ -1,32 +1,35 @@
 //! XSalsa20, the cipher of private libp2p networks (reference/wire-protocol.md#the-cluster-secret).
 //!
-//! The crate `salsa20` computes one block of 64 bytes at a time. Here 16 blocks are computed side by side where the
-//! processor has wide registers, which is four to six times as fast. It matters because all traffic passes through this
-//! cipher on both sides, in addition to the encryption by libp2p.
+//! The crate `salsa20` computes one block of 64 bytes at a time. Here each lane of a SIMD register computes a block of
+//! its own. It matters because all traffic passes through this cipher on both sides, in addition to libp2p's Noise.
 
-use pulp::{Arch, Simd, WithSimd};
-use salsa20::{
-    cipher::{
-        Block, BlockSizeUser, ParBlocks, ParBlocksSizeUser, StreamCipher, StreamCipherBackend,
-        StreamCipherClosure, StreamCipherCore, StreamCipherCoreWrapper,
-        consts::{U10, U16, U64},
-    },
-    hsalsa,
+use pulp::{
+    Arch, Simd, WithSimd,
+    bytemuck::{cast_slice, cast_slice_mut},
 };
-use std::array::from_fn;
+use salsa20::{cipher::consts::U10, hsalsa};
 
 /// Length of the key in bytes.
 pub const KEY_SIZE: usize = 32;
 /// Length of the nonce in bytes.
 pub const NONCE_SIZE: usize = 24;
 
-const PARALLEL: usize = 16;
+/// Number of blocks of key stream that are computed at a time. Every SIMD width divides it.
+const BLOCKS: usize = 16;
+const BUFFER_SIZE: usize = BLOCKS * 64;
 const ROUNDS: usize = 20;
 
 const CONSTANT: &[u8; 16] = b"expand 32-byte k";
 
 /// The cipher at some position of a stream.
-pub struct XSalsa20(StreamCipherCoreWrapper<Core>);
+pub struct XSalsa20 {
+    /// The input of each block. Words 8 and 9 are replaced by the block's number.
+    words: [u32; 16],
+    next_block: u64,
+    key_stream: Box<[[u32; 16]; BLOCKS]>,
+    /// How many bytes of `key_stream` are used up.
+    used: usize,
+}
 
 impl XSalsa20 {
     /// Starts at the beginning of a stream. `nonce` must be new for each stream with the same key.
@@ -49,156 +52,98 @@ impl XSalsa20 {
         for (word, bytes) in words.iter_mut().zip(parts.concat().chunks_exact(4)) {
             *word = bytes.iter().rev().fold(0, |word, byte| word << 8 | u32::from(*byte));
         }
-        Self(StreamCipherCoreWrapper::from_core(Core { words, position: 0 }))
+        Self { words, next_block: 0, key_stream: Box::default(), used: BUFFER_SIZE }
     }
 
     /// Encrypts or decrypts the next bytes of the stream.
     pub fn apply(&mut self, bytes: &mut [u8]) {
-        self.0.apply_keystream(bytes);
+        Arch::new().dispatch(Apply(self, bytes));
     }
-}
 
-struct Core {
-    /// The input of each block. Words 8 and 9 are replaced by its position.
-    words: [u32; 16],
-    position: u64,
-}
-
-impl Core {
-    /// Computes the next `N` blocks.
+    /// Computes the next [`BLOCKS`] blocks of key stream.
     #[inline(always)]
-    fn blocks<const N: usize>(&mut self) -> [[u32; N]; 16] {
-        let mut input = self.words.map(|word| [word; N]);
-        let position = |block| self.position.wrapping_add(block as u64);
-        input[8] = from_fn(|block| position(block) as u32);
-        input[9] = from_fn(|block| (position(block) >> 32) as u32);
-        self.position = self.position.wrapping_add(N as u64);
-        let mut output = input;
-        for _ in 0..ROUNDS / 2 {
-            quarter_round::<N, 0, 4, 8, 12>(&mut output);
-            quarter_round::<N, 5, 9, 13, 1>(&mut output);
-            quarter_round::<N, 10, 14, 2, 6>(&mut output);
-            quarter_round::<N, 15, 3, 7, 11>(&mut output);
-            quarter_round::<N, 0, 1, 2, 3>(&mut output);
-            quarter_round::<N, 5, 6, 7, 4>(&mut output);
-            quarter_round::<N, 10, 11, 8, 9>(&mut output);
-            quarter_round::<N, 15, 12, 13, 14>(&mut output);
-        }
-        for (output, input) in output.iter_mut().zip(input) {
+    fn refill<S: Simd>(&mut self, simd: S) {
+        let lanes = S::U32_LANES;
+        for blocks in self.key_stream.chunks_exact_mut(lanes) {
+            let mut input = [simd.splat_u32s(0); 16];
+            for (register, word) in input.iter_mut().zip(self.words) {
+                *register = simd.splat_u32s(word);
+            }
+            let (low, high) = cast_slice_mut::<_, u32>(&mut input[8..10]).split_at_mut(lanes);
+            for (low, high) in low.iter_mut().zip(high) {
+                (*low, *high) = (self.next_block as u32, (self.next_block >> 32) as u32);
+                self.next_block += 1;
+            }
+            let mut output = input;
+            for _ in 0..ROUNDS / 2 {
+                round(simd, &mut output, [[0, 4, 8, 12], [5, 9, 13, 1], [10, 14, 2, 6], [15, 3, 7, 11]]);
+                round(simd, &mut output, [[0, 1, 2, 3], [5, 6, 7, 4], [10, 11, 8, 9], [15, 12, 13, 14]]);
+            }
             for (output, input) in output.iter_mut().zip(input) {
-                *output = output.wrapping_add(input);
+                *output = simd.add_u32s(*output, input);
+            }
+            let output: &[u32] = cast_slice(&output);
+            for (lane, block) in blocks.iter_mut().enumerate() {
+                for (number, word) in block.iter_mut().enumerate() {
+                    *word = output[number * lanes + lane].to_le();
+                }
             }
         }
-        output
+        self.used = 0;
     }
 }
 
-/// Mixes four words of each block.
+/// Runs Salsa20's quarter round on four groups of words. The groups take turns, so that the processor can overlap them.
 #[inline(always)]
-fn quarter_round<const N: usize, const A: usize, const B: usize, const C: usize, const D: usize>(
-    words: &mut [[u32; N]; 16],
+fn round<S: Simd>(simd: S, words: &mut [S::u32s; 16], groups: [[usize; 4]; 4]) {
+    step::<S, 1, 7>(simd, words, groups);
+    step::<S, 2, 9>(simd, words, groups);
+    step::<S, 3, 13>(simd, words, groups);
+    step::<S, 0, 18>(simd, words, groups);
+}
+
+/// Changes word `AT` of each group by the rotated sum of the two words before it.
+#[inline(always)]
+fn step<S: Simd, const AT: usize, const BITS: u32>(
+    simd: S,
+    words: &mut [S::u32s; 16],
+    groups: [[usize; 4]; 4],
 ) {
-    words[B] = mix(words[B], words[A], words[D], 7);
-    words[C] = mix(words[C], words[B], words[A], 9);
-    words[D] = mix(words[D], words[C], words[B], 13);
-    words[A] = mix(words[A], words[D], words[C], 18);
-}
-
-#[inline(always)]
-fn mix<const N: usize>(mut word: [u32; N], one: [u32; N], other: [u32; N], turn: u32) -> [u32; N] {
-    // With iterators, the compiler makes slower code.
-    for block in 0..N {
-        word[block] ^= one[block].wrapping_add(other[block]).rotate_left(turn);
-    }
-    word
-}
-
-#[inline(always)]
-fn write<const N: usize>(words: &[[u32; N]; 16], block: usize, to: &mut [u8]) {
-    for (word, bytes) in words.iter().zip(to.chunks_exact_mut(4)) {
-        bytes.copy_from_slice(&word[block].to_le_bytes());
+    for group in &groups {
+        let sum = simd.add_u32s(words[group[(AT + 3) % 4]], words[group[(AT + 2) % 4]]);
+        let left = simd.wrapping_dyn_shl_u32s(sum, simd.splat_u32s(BITS));
+        let right = simd.wrapping_dyn_shr_u32s(sum, simd.splat_u32s(32 - BITS));
+        words[group[AT]] = simd.xor_u32s(words[group[AT]], simd.or_u32s(left, right));
     }
 }
 
-impl BlockSizeUser for Core {
-    type BlockSize = U64;
-}
+/// The work of [`XSalsa20::apply`], which is compiled once for each instruction set.
+struct Apply<'a>(&'a mut XSalsa20, &'a mut [u8]);
 
-impl StreamCipherCore for Core {
-    fn remaining_blocks(&self) -> Option<usize> {
-        // 2^64 blocks are more than any connection carries.
-        None
-    }
-
-    fn process_with_backend(&mut self, work: impl StreamCipherClosure<BlockSize = U64>) {
-        Arch::new().dispatch(Run { core: self, work });
-    }
-}
-
-/// Work to be compiled once for each kind of processor.
-struct Run<'a, W> {
-    core: &'a mut Core,
-    work: W,
-}
-
-impl<W: StreamCipherClosure<BlockSize = U64>> WithSimd for Run<'_, W> {
+impl WithSimd for Apply<'_> {
     type Output = ();
 
     #[inline(always)]
-    fn with_simd<S: Simd>(self, _: S) {
-        // Without wide registers, one block at a time is faster.
-        if size_of::<S::u32s>() > size_of::<u32>() {
-            self.work.call(&mut Wide(self.core));
-        } else {
-            self.work.call(&mut Narrow(self.core));
+    fn with_simd<S: Simd>(self, simd: S) {
+        let Self(cipher, mut bytes) = self;
+        while !bytes.is_empty() {
+            if cipher.used == BUFFER_SIZE {
+                cipher.refill(simd);
+            }
+            let key_stream: &[u8] = &cast_slice(cipher.key_stream.as_flattened())[cipher.used..];
+            let (now, later) = bytes.split_at_mut(bytes.len().min(key_stream.len()));
+            for (byte, key) in now.iter_mut().zip(key_stream) {
+                *byte ^= key;
+            }
+            cipher.used += now.len();
+            bytes = later;
         }
-    }
-}
-
-struct Wide<'a>(&'a mut Core);
-struct Narrow<'a>(&'a mut Core);
-
-impl BlockSizeUser for Wide<'_> {
-    type BlockSize = U64;
-}
-
-impl ParBlocksSizeUser for Wide<'_> {
-    type ParBlocksSize = U16;
-}
-
-impl StreamCipherBackend for Wide<'_> {
-    #[inline(always)]
-    fn gen_ks_block(&mut self, block: &mut Block<Self>) {
-        write(&self.0.blocks::<1>(), 0, block);
-    }
-
-    #[inline(always)]
-    fn gen_par_ks_blocks(&mut self, blocks: &mut ParBlocks<Self>) {
-        let words = self.0.blocks::<PARALLEL>();
-        for (number, block) in blocks.iter_mut().enumerate() {
-            write(&words, number, block);
-        }
-    }
-}
-
-impl BlockSizeUser for Narrow<'_> {
-    type BlockSize = U64;
-}
-
-impl ParBlocksSizeUser for Narrow<'_> {
-    type ParBlocksSize = salsa20::cipher::consts::U1;
-}
-
-impl StreamCipherBackend for Narrow<'_> {
-    #[inline(always)]
-    fn gen_ks_block(&mut self, block: &mut Block<Self>) {
-        write(&self.0.blocks::<1>(), 0, block);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{KEY_SIZE, NONCE_SIZE, XSalsa20};
+    use super::{Apply, KEY_SIZE, NONCE_SIZE, XSalsa20};
     use salsa20::cipher::{KeyIvInit, StreamCipher};
 
     #[test]
@@ -208,7 +153,9 @@ mod tests {
             (XSalsa20::new(&key, &nonce), salsa20::XSalsa20::new(&key.into(), &nonce.into()));
         for length in [1, 63, 64, 65, 1023, 1024, 1025, 70_000, 3] {
             let (mut one, mut other) = (vec![1; length], vec![1; length]);
-            ours.apply(&mut one);
+            let (first, second) = one.split_at_mut(length / 2);
+            ours.apply(first);
+            pulp::Simd::vectorize(pulp::Scalar::new(), Apply(&mut ours, second));
             theirs.apply_keystream(&mut other);
             assert!(one == other, "{length} bytes");
         }

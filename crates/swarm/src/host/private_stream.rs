@@ -6,12 +6,19 @@ use cluster_xsalsa20::{NONCE_SIZE, XSalsa20};
 use futures_util::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use std::{
     io,
+    ops::Range,
     pin::Pin,
     task::{Context, Poll, ready},
 };
 
 /// Limit on the bytes that are encrypted ahead of the socket.
-const MAX_WAITING: usize = 64 << 10;
+const MAX_WAITING: usize = 128 << 10;
+
+/// The most that Noise, the layer above, reads at a time.
+const LARGE_READ: usize = 8 << 10;
+
+/// How many bytes are read from the socket at once on a connection that has had a [`LARGE_READ`].
+const READ_AHEAD: usize = 64 << 10;
 
 /// A stream that encrypts what is written, and decrypts what is read.
 pub(super) struct PrivateStream<S> {
@@ -21,6 +28,10 @@ pub(super) struct PrivateStream<S> {
     /// Encrypted bytes for the socket, of which `sent` are written.
     waiting: Vec<u8>,
     sent: usize,
+    /// Room for reading ahead. It is empty until the first large read, so quiet connections need none.
+    ahead: Vec<u8>,
+    /// The part of `ahead` with decrypted bytes that the caller has not read yet.
+    unread: Range<usize>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
@@ -36,7 +47,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
         socket.read_exact(&mut other).await?;
         let key = secret.expose();
         let (reading, writing) = (XSalsa20::new(key, &other), XSalsa20::new(key, &own));
-        Ok(Self { socket, reading, writing, waiting: Vec::new(), sent: 0 })
+        Ok(Self { socket, reading, writing, waiting: Vec::new(), sent: 0, ahead: Vec::new(), unread: 0..0 })
     }
 
     /// Writes all waiting bytes to the socket.
@@ -59,9 +70,26 @@ impl<S: AsyncRead + Unpin> AsyncRead for PrivateStream<S> {
         cx: &mut Context<'_>,
         buffer: &mut [u8],
     ) -> Poll<io::Result<usize>> {
-        let read = ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
-        self.reading.apply(&mut buffer[..read]);
-        Poll::Ready(Ok(read))
+        let Self { socket, reading, ahead, unread, .. } = &mut *self;
+        let mut read_into = |buffer: &mut [u8]| -> Poll<io::Result<usize>> {
+            let read = ready!(Pin::new(&mut *socket).poll_read(cx, buffer))?;
+            reading.apply(&mut buffer[..read]);
+            Poll::Ready(Ok(read))
+        };
+        if ahead.is_empty() {
+            let read = ready!(read_into(buffer))?;
+            if read >= LARGE_READ {
+                ahead.resize(READ_AHEAD, 0);
+            }
+            return Poll::Ready(Ok(read));
+        }
+        if unread.start == unread.end {
+            *unread = 0..ready!(read_into(ahead))?;
+        }
+        let count = unread.len().min(buffer.len());
+        buffer[..count].copy_from_slice(&ahead[unread.start..][..count]);
+        unread.start += count;
+        Poll::Ready(Ok(count))
     }
 }
 

@@ -4,6 +4,7 @@ use super::{
     counters::SwarmCounters,
     error::SwarmError,
     link_error::{HANDSHAKE_TIMEOUT, LinkError},
+    multiplexer::Multiplexer,
     named_tcp::NamedTcp,
     private_stream::PrivateStream,
 };
@@ -103,7 +104,7 @@ where
         .map_err(Layered::into_inner)
         .upgrade(Version::V1)
         .authenticate(security)
-        .multiplex(muxer)
+        .multiplex(Multiplexer(muxer))
         .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,

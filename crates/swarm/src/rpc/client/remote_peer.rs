@@ -179,8 +179,8 @@ impl RemotePeer {
         let (stream, answer) = timeout(limit, exchange)
             .await
             .map_err(|_| CallError::Timeout { method: method.full_name(), after: limit })??;
-        // We have the whole reply, so a graceful close is best effort.
-        let _ = timeout(CLOSE_LIMIT, stream.finish()).await;
+        // The reply is complete. Closing the stream in order is only polite, so the caller does not wait for it.
+        tokio::spawn(timeout(CLOSE_LIMIT, stream.finish()));
         Ok(answer)
     }
 
