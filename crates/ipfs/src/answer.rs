@@ -23,22 +23,12 @@ pub(crate) struct PinAddLine {
     pub(crate) message: Option<String>,
 }
 
-/// One line of `dag/import?stats=true`: `{"Root":{"Cid":{"/":"<cid>"},"PinErrorMsg":""}}` for each root that should be
-/// pinned, then `{"Stats":{"BlockCount":12,"BlockBytesCount":3456}}`.
+/// One line of `dag/import?stats=true`: `{"Stats":{"BlockCount":12,"BlockBytesCount":3456}}`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub(crate) struct ImportLine {
-    pub(crate) root: Option<ImportedRoot>,
     pub(crate) stats: Option<ImportStats>,
     pub(crate) message: Option<String>,
-}
-
-/// A root in [`ImportLine`].
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "PascalCase")]
-pub(crate) struct ImportedRoot {
-    /// Empty if the root was pinned.
-    pub(crate) pin_error_msg: String,
 }
 
 /// Totals in [`ImportLine`].
@@ -46,6 +36,13 @@ pub(crate) struct ImportedRoot {
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct ImportStats {
     pub(crate) block_count: u64,
+}
+
+/// The answer to `block/put`: `{"Key":"<cid>","Size":12}`.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct BlockPutAnswer {
+    pub(crate) key: String,
 }
 
 /// The answer to `pin/rm`: `{"Pins":["<cid>"]}`.

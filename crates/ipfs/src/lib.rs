@@ -11,6 +11,7 @@ mod lines;
 mod metrics;
 mod rpc;
 mod throttle;
+mod transport;
 
 pub use api_secret::{ApiSecret, NotAnApiSecret};
 pub use config::{KuboConfig, KuboConfigError};

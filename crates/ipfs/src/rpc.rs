@@ -3,16 +3,17 @@
 use crate::{
     answer::ErrorAnswer,
     config::{KuboConfig, KuboConfigError},
-    endpoint::Route,
     lines::{Lines, MAX_LINE},
     metrics::KuboMetrics,
     throttle::Throttle,
+    transport::{Transport, cause_of},
 };
 use bytes::{Bytes, BytesMut};
-use cluster_core::{ErrorChain, ports::ipfs_connector::IpfsError};
+use cluster_core::ports::ipfs_connector::IpfsError;
+use futures_util::stream;
 use http::{
-    HeaderMap, HeaderValue, Method, StatusCode,
-    header::{AUTHORIZATION, CONTENT_TYPE, TE},
+    HeaderMap, HeaderValue, StatusCode,
+    header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, TE},
 };
 use http_body_util::BodyExt;
 use opentelemetry::{
@@ -20,8 +21,8 @@ use opentelemetry::{
     trace::{SpanKind, Status, TraceContextExt, Tracer},
 };
 use opentelemetry_http::HeaderInjector;
-use reqwest::Url;
-use std::time::Duration;
+use reqwest::Body;
+use std::{convert::Infallible, time::Duration};
 use tokio::time::Instant;
 
 /// Maximum number of bytes read from the body of an error response.
@@ -29,9 +30,6 @@ pub(crate) const MAX_ERROR_BODY: usize = 4 * 1024;
 
 /// The largest body of an ordinary call that returns one object, in bytes.
 pub(crate) const MAX_BODY: usize = 1024 * 1024;
-
-/// The longest time for a TCP handshake; a daemon that listens answers far sooner.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The HTTP trailer in which Kubo reports an error that occurs mid-response.
 const STREAM_ERROR: &str = "x-stream-error";
@@ -71,9 +69,8 @@ fn later(after: Duration) -> Instant {
 /// The HTTP side of the connector.
 #[derive(Debug)]
 pub(crate) struct Rpc {
-    client: reqwest::Client,
-    /// The base URL, ending in `/api/v0/`. Parsed once, because parsing a full URL costs as much as sending a request.
-    base: Url,
+    transport: Transport,
+    authorization: Option<HeaderValue>,
     node: String,
     throttle: Throttle,
     metrics: Option<KuboMetrics>,
@@ -82,29 +79,9 @@ pub(crate) struct Rpc {
 impl Rpc {
     /// Sets up the client; opens no connection.
     pub(crate) fn new(config: &KuboConfig) -> Result<Self, KuboConfigError> {
-        let endpoint = config.endpoint()?;
-        // Kubo always sends trailers; other servers do so only on request.
-        let mut headers = HeaderMap::from_iter([(TE, HeaderValue::from_static("trailers"))]);
-        headers.extend(config.api_secret.iter().map(|secret| (AUTHORIZATION, secret.header())));
-        cluster_runtime::choose_tls_cryptography();
-        let mut client = reqwest::Client::builder()
-            .http1_only()
-            .default_headers(headers)
-            .redirect(reqwest::redirect::Policy::none())
-            .connect_timeout(CONNECT_TIMEOUT.min(config.ipfs_request_timeout))
-            .pool_max_idle_per_host(config.max_connections);
-        if !endpoint.is_tls() {
-            // Without TLS, do not read the system's certificates: that takes time, and fails on systems that have none.
-            client = client.tls_certs_only([]);
-        }
-        client = match endpoint.route {
-            Route::Remote => client,
-            Route::Direct => client.no_proxy(),
-            Route::Socket(path) => client.no_proxy().unix_socket(path),
-        };
         Ok(Self {
-            client: client.build()?,
-            base: endpoint.base,
+            transport: Transport::new(config)?,
+            authorization: config.api_secret.as_ref().map(|secret| secret.header()),
             node: config.node.to_string(),
             throttle: Throttle::new(),
             metrics: None,
@@ -123,36 +100,48 @@ impl Rpc {
         path: &'a str,
         deadline: Deadline,
     ) -> Result<Answer<'a>, IpfsError> {
-        self.execute(path, deadline, reqwest::Request::new(Method::POST, self.url(path))).await
+        self.execute(path, deadline, HeaderMap::new(), Body::default()).await
     }
 
-    /// Like [`Rpc::open`], but with a request body. The response may begin before the body is fully sent.
-    pub(crate) async fn send<'a>(
+    /// Like [`Rpc::open`], but uploads a file that consists of `pieces`. Calls `on_sent` as each piece goes out.
+    pub(crate) async fn upload<'a>(
         &'a self,
         path: &'a str,
         deadline: Deadline,
-        content_type: &str,
-        body: reqwest::Body,
+        mut pieces: Vec<Bytes>,
+        on_sent: impl Fn() + Send + 'static,
     ) -> Result<Answer<'a>, IpfsError> {
-        let mut request = reqwest::Request::new(Method::POST, self.url(path));
-        let content_type =
-            HeaderValue::from_str(content_type).map_err(|error| self.unreachable(path, error.to_string()))?;
-        request.headers_mut().insert(CONTENT_TYPE, content_type);
-        *request.body_mut() = Some(body);
-        self.execute(path, deadline, request).await
+        let boundary = format!("{:032x}", rand::random::<u128>());
+        let head = format!(
+            "--{boundary}\r\nContent-Disposition: form-data; name=\"file\"; filename=\"file\"\r\n\
+             Content-Type: application/octet-stream\r\n\r\n"
+        );
+        pieces.insert(0, head.into());
+        pieces.push(format!("\r\n--{boundary}--\r\n").into());
+        let content_type = HeaderValue::try_from(format!("multipart/form-data; boundary={boundary}"))
+            .map_err(|error| self.unreachable(path, error.to_string()))?;
+        // A known length spares the daemon the decoding of a chunked body.
+        let length: usize = pieces.iter().map(Bytes::len).sum();
+        let headers = HeaderMap::from_iter([(CONTENT_TYPE, content_type), (CONTENT_LENGTH, length.into())]);
+        let pieces = pieces.into_iter().inspect(move |_| on_sent()).map(Ok::<_, Infallible>);
+        self.execute(path, deadline, headers, Body::wrap_stream(stream::iter(pieces))).await
     }
 
     async fn execute<'a>(
         &'a self,
         path: &'a str,
         deadline: Deadline,
-        mut request: reqwest::Request,
+        mut headers: HeaderMap,
+        body: Body,
     ) -> Result<Answer<'a>, IpfsError> {
-        let span = traced(path, request.headers_mut());
+        // Kubo always sends trailers; other servers do so only on request.
+        headers.insert(TE, HeaderValue::from_static("trailers"));
+        headers.extend(self.authorization.clone().map(|secret| (AUTHORIZATION, secret)));
+        let span = traced(path, &mut headers);
         let request = async {
             self.throttle.pass().await;
             let began = Instant::now();
-            let response = self.client.execute(request).await;
+            let response = self.transport.post(path, headers, body).await;
             if let Some(metrics) = &self.metrics {
                 let status = response.as_ref().ok().map(|response| response.status().as_u16());
                 metrics.answered(status, began.elapsed());
@@ -166,8 +155,7 @@ impl Rpc {
                 Some(cause) => return Err(self.unreachable(path, cause)),
                 None => return Err(self.too_late(path, deadline)),
             },
-            Ok(Err(error)) => {
-                let cause = cause_of(error);
+            Ok(Err(cause)) => {
                 self.throttle.failed(&cause);
                 span.span().set_status(Status::error(cause.clone()));
                 return Err(self.unreachable(path, cause));
@@ -178,18 +166,10 @@ impl Rpc {
             }
         };
         let status = response.status();
-        let body = http::Response::<reqwest::Body>::from(response).into_body();
+        let body = response.into_body();
         span.span().set_attribute(KeyValue::new("http.response.status_code", i64::from(status.as_u16())));
         let mut answer = Answer { rpc: self, path, body, lines: Lines::default(), _span: span };
         if status == StatusCode::OK { Ok(answer) } else { Err(answer.refusal(status, deadline).await) }
-    }
-
-    fn url(&self, path: &str) -> Url {
-        let (name, query) = path.split_once('?').map_or((path, None), |(name, query)| (name, Some(query)));
-        let mut url = self.base.clone();
-        url.set_path(&format!("{}{name}", self.base.path()));
-        url.set_query(query);
-        url
     }
 
     /// Makes the error for a call that missed its deadline.
@@ -227,17 +207,12 @@ fn traced(path: &str, headers: &mut HeaderMap) -> Context {
     context
 }
 
-/// Describes an error of the transport, without the URL, which the caller adds.
-fn cause_of(error: reqwest::Error) -> String {
-    ErrorChain(&error.without_url()).to_string()
-}
-
 /// An answer whose status is 200. Dropping it before its end closes the connection.
 #[derive(Debug)]
 pub(crate) struct Answer<'a> {
     rpc: &'a Rpc,
     path: &'a str,
-    body: reqwest::Body,
+    body: Body,
     lines: Lines,
     /// Held here so that the trace span ends with the answer.
     _span: Context,

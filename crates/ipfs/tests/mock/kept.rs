@@ -52,11 +52,16 @@ async fn a_batch_waits_for_a_garbage_collection_and_not_for_a_daemon_that_hangs(
     let mock = MockKubo::start().await.unwrap();
     let second = Duration::from_secs(1);
     let kubo = Kubo::new(KuboConfig { ipfs_request_timeout: second, ..config(&mock) }).unwrap();
-    mock.script(Endpoint::DagImport, Script::after(3 * second));
+    let folder = tempfile::tempdir().unwrap();
+    let kubo = kubo.keeping_blocks(folder.path().join("kept"));
+    mock.script(Endpoint::BlockPut, Script::after(3 * second));
     kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap();
-    // The daemon already has these blocks from the first call, so the connector treats the hang as a stalled import
-    // rather than a wait for garbage collection.
-    mock.script(Endpoint::DagImport, Script::ending(End::Hang));
-    let error = kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
-    assert!(matches!(error, IpfsError::Timeout { .. }), "{error}");
+    mock.script(Endpoint::BlockPut, Script::default());
+    for hanging in [&[Endpoint::DagImport][..], &[Endpoint::BlockPut, Endpoint::BlockStat]] {
+        for endpoint in hanging {
+            mock.script(*endpoint, Script::ending(End::Hang));
+        }
+        let error = kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
+        assert!(matches!(error, IpfsError::Timeout { .. }), "{error}");
+    }
 }

@@ -98,3 +98,19 @@ async fn a_slow_sender_is_waited_for_but_a_slow_daemon_is_not() {
     assert!(matches!(error, IpfsError::Timeout { .. }), "{error}");
     assert!(error.to_string().contains("did not answer dag/import?"), "{error}");
 }
+
+#[tokio::test]
+async fn the_guard_of_a_refused_batch_does_not_disturb_the_daemon() {
+    let (daemon, folder) = (daemon(), tempfile::tempdir().unwrap());
+    let kubo = connector(&daemon, |_| ()).keeping_blocks(folder.path().join("kept"));
+    let before = daemon.pins("recursive").unwrap().len();
+    let weak = [(0xd5, 16), (0x12, 4)].map(|(code, length)| ContentBlock {
+        cid: Cid::new_v1(0x55, Multihash::wrap(code, &vec![0; length]).unwrap()),
+        data: vec![1].into(),
+    });
+    put(&kubo, [&weak[..], &[numbered(1, 100)]].concat()).await.unwrap_err();
+    assert_eq!(daemon.pins("recursive").unwrap().len(), before + 1);
+    daemon.ipfs(&["repo", "gc"]).unwrap();
+    daemon.ipfs(&["pin", "ls"]).unwrap();
+    assert_eq!(daemon.ipfs(&["pin", "verify"]).unwrap(), "");
+}

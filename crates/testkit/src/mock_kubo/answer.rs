@@ -1,6 +1,12 @@
 //! The mock's default responses, which imitate Kubo's.
 
-use super::{Endpoint, PinnedAs, import::import, pins::Page, request::Call, shared::State};
+use super::{
+    Endpoint, PinnedAs,
+    import::{import, put_block},
+    pins::Page,
+    request::Call,
+    shared::State,
+};
 use std::fmt::Write;
 
 /// Maximum number of pins per chunk of a `pin/ls` response.
@@ -82,7 +88,8 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
             Some(size) => format!("{{\"Key\":\"{arg}\",\"Size\":{size}}}\n"),
             None => return Err("block was not found locally (offline)".to_owned()),
         },
-        Endpoint::DagImport => import(&call.body, arg == "true", state)?,
+        Endpoint::DagImport => import(&call.body, state)?,
+        Endpoint::BlockPut => put_block(&call.body, state)?,
         Endpoint::Resolve => match state.paths.get(arg) {
             Some(target) => format!("{{\"Path\":\"{target}\"}}\n"),
             None => return Err(format!("no link for {arg}")),

@@ -19,7 +19,9 @@ pub enum Endpoint {
     PinLsAll,
     /// `block/stat`.
     BlockStat,
-    /// `dag/import`. The mock treats the `pin-roots` option as the call's argument.
+    /// `block/put` of a dag-cbor block, with `pin=true`.
+    BlockPut,
+    /// `dag/import`, with `pin-roots=false`.
     DagImport,
     /// `resolve`.
     Resolve,
@@ -51,6 +53,7 @@ impl Endpoint {
             "pin/ls" if has_arg => Self::PinLs,
             "pin/ls" => Self::PinLsAll,
             "block/stat" => Self::BlockStat,
+            "block/put" => Self::BlockPut,
             "dag/import" => Self::DagImport,
             "resolve" => Self::Resolve,
             "repo/stat" => Self::RepoStat,

@@ -31,7 +31,6 @@ impl Call {
                     });
                 }
                 "recursive" => recursive = value != "false",
-                "pin-roots" => arg = Some(value.to_owned()),
                 "unpin" => unpin = value != "false",
                 "type" if value == "recursive" => kind = Some(PinnedAs::Recursive),
                 "type" if value == "direct" => kind = Some(PinnedAs::Direct),

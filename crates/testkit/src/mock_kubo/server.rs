@@ -56,7 +56,7 @@ async fn handle(request: Request<Incoming>, shared: Arc<Shared>) -> Result<Respo
     if !script.delay.is_zero() {
         tokio::time::sleep(script.delay).await;
     }
-    if call.endpoint == Endpoint::DagImport {
+    if matches!(call.endpoint, Endpoint::BlockPut | Endpoint::DagImport) {
         // Treat a truncated request body as empty, which makes the import fail.
         call.body = request.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     }

@@ -1,55 +1,76 @@
-//! Sends one batch to the daemon, by `dag/import`.
+//! Sends one batch to the daemon: first its guard block, then its content.
 
 use super::batch::Batch;
 use crate::{
-    answer::ImportLine,
+    answer::{BlockPutAnswer, ImportLine},
     kubo::Kubo,
     lanes::Lane,
     rpc::{Deadline, MAX_BODY},
 };
-use bytes::Bytes;
 use cid::Cid;
 use cluster_core::ports::ipfs_connector::IpfsError;
-use futures_util::{StreamExt, stream};
+use cluster_unixfs::Block;
 use std::{
-    convert::Infallible,
     pin::pin,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
     time::Duration,
 };
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 /// How long the daemon may take to say whether it has a block.
 const HAS_BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
+const PIN_GUARD: &str = "block/put?allow-big-block=true&cid-codec=dag-cbor&mhtype=sha2-256&pin=true";
+const IMPORT: &str = "dag/import?allow-big-block=true&pin-roots=false&stats=true";
+
 impl Kubo {
-    /// Imports a batch into the daemon, and pins the guard block that protects it from garbage collection.
-    pub(super) async fn import(&self, batch: Batch) -> Result<(), IpfsError> {
-        let path = format!("dag/import?allow-big-block=true&pin-roots={}&stats=true", batch.is_guarded());
-        // The imports holding the permits may be blocked by a garbage collection, so wait up to `repogc_timeout`.
-        let _turn = self.enter(Lane::Blocks, &path, Deadline::within(self.repogc_timeout)).await?;
-        let (first, (blocks, bytes)) = (batch.guard(), batch.size());
-        let sent = Arc::new(AtomicU64::new(0));
-        let mut import = pin!(self.send_batch(&path, batch, sent.clone()));
-        let give_up = Instant::now() + self.repogc_timeout;
+    /// Stores and pins the guard block of a batch ([`Batch::guard`]).
+    ///
+    /// Unlike other ways to pin, `block/put` does not read the linked blocks, so they can be imported afterwards. A
+    /// garbage collection keeps them without reading them either, because they are linked as raw blocks.
+    pub(super) async fn pin_guard(&self, guard: Block) -> Result<(), IpfsError> {
+        // The daemon pins nothing while it collects garbage.
+        let deadline = Deadline::within(self.repogc_timeout);
+        let _turn = self.enter(Lane::Blocks, PIN_GUARD, deadline).await?;
+        let mut put = pin!(async {
+            let answer = self.rpc.upload(PIN_GUARD, deadline, vec![guard.data], || ()).await?;
+            let body = answer.whole(deadline, MAX_BODY).await?;
+            let stored = serde_json::from_slice::<BlockPutAnswer>(&body).ok();
+            if stored.and_then(|stored| stored.key.parse().ok()) == Some(guard.cid) {
+                Ok(())
+            } else {
+                Err(self.rpc.bad_answer(PIN_GUARD, "it does not name the block that was sent"))
+            }
+        });
         let mut has_begun = false;
         loop {
-            let before = sent.load(Ordering::Relaxed);
-            if let Ok(result) = timeout(self.request_timeout, &mut import).await {
-                result?;
-                break;
+            if let Ok(result) = timeout(self.request_timeout, &mut put).await {
+                return result;
             }
-            if sent.load(Ordering::Relaxed) > before {
-                continue;
+            // A daemon that answers but lacks the guard may be collecting garbage, so keep waiting. Once it has the
+            // guard, allow just one more timeout period.
+            match self.holds_block(guard.cid).await {
+                Ok(begun) if !has_begun => has_begun = begun,
+                _ => return Err(self.rpc.too_late(PIN_GUARD, Deadline::within(self.request_timeout))),
             }
-            // The import made no progress. If the daemon lacks even the first block, a garbage collection may be
-            // blocking it, so keep waiting. Otherwise allow just one more timeout period.
-            match self.holds_block(first).await {
-                Ok(begun) if !has_begun && Instant::now() < give_up => has_begun = begun,
-                _ => return Err(self.rpc.too_late(&path, Deadline::within(self.request_timeout))),
+        }
+    }
+
+    /// Imports a batch into the daemon. Fails if the daemon makes no progress for `ipfs_request_timeout`.
+    pub(super) async fn import(&self, batch: Batch) -> Result<(), IpfsError> {
+        // The calls holding the permits may be blocked by a garbage collection, so wait up to `repogc_timeout`.
+        let _turn = self.enter(Lane::Blocks, IMPORT, Deadline::within(self.repogc_timeout)).await?;
+        let (blocks, bytes) = batch.size();
+        let has_sent = Arc::new(AtomicBool::new(false));
+        let mut import = pin!(self.send_batch(batch, has_sent.clone()));
+        loop {
+            match timeout(self.request_timeout, &mut import).await {
+                Ok(result) => break result?,
+                Err(_) if has_sent.swap(false, Ordering::Relaxed) => {}
+                Err(_) => return Err(self.rpc.too_late(IMPORT, Deadline::within(self.request_timeout))),
             }
         }
         if let Some(metrics) = &self.metrics {
@@ -59,42 +80,24 @@ impl Kubo {
         Ok(())
     }
 
-    async fn send_batch(&self, path: &str, batch: Batch, sent: Arc<AtomicU64>) -> Result<(), IpfsError> {
-        let is_guarded = batch.is_guarded();
-        let count = batch.size().0 + u64::from(is_guarded);
-        let boundary = format!("{:032x}", rand::random::<u128>());
-        let head = format!(
-            "--{boundary}\r\nContent-Disposition: form-data; name=\"file\"; filename=\"blocks.car\"\r\nContent-Type: application/octet-stream\r\n\r\n"
-        );
-        let end = format!("\r\n--{boundary}--\r\n");
-        let pieces = std::iter::once(Bytes::from(head)).chain(batch.into_car()?).chain([Bytes::from(end)]);
-        let pieces = stream::iter(pieces).map(move |piece| {
-            sent.fetch_add(1, Ordering::Relaxed);
-            Ok::<_, Infallible>(piece)
-        });
+    async fn send_batch(&self, batch: Batch, has_sent: Arc<AtomicBool>) -> Result<(), IpfsError> {
+        let count = batch.size().0;
         // No deadline here: the caller aborts the import if it stalls.
         let unlimited = Deadline::within(Duration::MAX);
-        let content_type = format!("multipart/form-data; boundary={boundary}");
-        let body = reqwest::Body::wrap_stream(pieces);
-        let mut answer = self.rpc.send(path, unlimited, &content_type, body).await?;
-        let (mut stored, mut pinned) = (None, !is_guarded);
+        let on_sent = move || has_sent.store(true, Ordering::Relaxed);
+        let mut answer = self.rpc.upload(IMPORT, unlimited, batch.into_car()?, on_sent).await?;
+        let mut stored = 0;
         while let Some(line) = answer.next_line(unlimited).await? {
             let line: ImportLine = serde_json::from_slice(&line).map_err(|e| answer.bad(e.to_string()))?;
             if let Some(message) = line.message {
                 return Err(answer.api(message));
             }
-            if let Some(root) = line.root {
-                if !root.pin_error_msg.is_empty() {
-                    return Err(answer.api(root.pin_error_msg));
-                }
-                pinned = true;
-            }
-            stored = line.stats.map(|stats| stats.block_count).or(stored);
+            stored = line.stats.map_or(stored, |stats| stats.block_count);
         }
-        match stored {
-            Some(stored) if stored == count && pinned => Ok(()),
-            Some(stored) if stored == count => Err(answer.bad("it does not say that the blocks are pinned")),
-            stored => Err(answer.bad(format!("it stored {} of {count} blocks", stored.unwrap_or(0)))),
+        if stored == count {
+            Ok(())
+        } else {
+            Err(answer.bad(format!("it stored {stored} of {count} blocks")))
         }
     }
 

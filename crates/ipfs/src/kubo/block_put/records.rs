@@ -1,5 +1,5 @@
 //! An on-disk record of the *guards* pinned on the daemon: blocks that protect an upload from garbage collection (see
-//! `Batch::guarded`). Each guard is recorded before it is sent, so cleanup after a crash finds every guard and never
+//! `Batch::guard`). Each guard is recorded before it is sent, so cleanup after a crash finds every guard and never
 //! removes an unrelated pin.
 
 use cid::Cid;
@@ -14,7 +14,10 @@ use std::{
     io::{self, Write},
     os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::UNIX_EPOCH,
 };
 
@@ -38,7 +41,7 @@ impl Records {
     pub(super) fn begin(&self) -> Record {
         let id = format!("{:032x}", rand::random::<u128>());
         self.lock().insert(id.clone());
-        Record { records: self.clone(), id, is_new: true }
+        Record { records: self.clone(), id, exists: AtomicBool::new(false) }
     }
 
     /// Lists the streams that ended.
@@ -82,19 +85,21 @@ impl Records {
 pub(super) struct Record {
     records: Records,
     id: String,
-    is_new: bool,
+    /// Whether the file and its name are on disk.
+    exists: AtomicBool,
 }
 
 impl Record {
     /// Appends a guard block's CID to the record file, and syncs it to disk.
-    pub(super) async fn note(&mut self, guard: Cid) -> Result<(), IpfsError> {
-        let is_new = std::mem::replace(&mut self.is_new, false);
-        self.append(format!("{guard}\n"), is_new).await
+    pub(super) async fn note(&self, guard: Cid) -> Result<(), IpfsError> {
+        self.append(format!("{guard}\n"), !self.exists.load(Ordering::Acquire)).await?;
+        self.exists.store(true, Ordering::Release);
+        Ok(())
     }
 
     /// Records that the stream has ended, and its last block.
-    pub(super) async fn end(self, last: Option<Cid>) -> Result<(), IpfsError> {
-        if self.is_new {
+    pub(super) async fn end(&self, last: Option<Cid>) -> Result<(), IpfsError> {
+        if !self.exists.load(Ordering::Acquire) {
             return Ok(());
         }
         let last = last.map(|cid| cid.to_string()).unwrap_or_default();
@@ -123,7 +128,7 @@ impl Drop for Record {
 }
 
 fn open(path: &Path, is_new: bool) -> io::Result<File> {
-    OpenOptions::new().append(true).create_new(is_new).mode(PRIVATE).open(path)
+    OpenOptions::new().append(true).create(is_new).mode(PRIVATE).open(path)
 }
 
 /// Reads an upload's end time from its record file, falling back to the file's modification time.

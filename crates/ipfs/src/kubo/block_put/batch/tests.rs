@@ -16,14 +16,10 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
     let mut stream = stream::iter(blocks.clone().into_iter().chain([inlined.clone()]));
     let (mut last, mut found) = (None, Vec::new());
     while let Some(batch) = next_batch(&mut stream, &mut last).await {
-        let batch = batch.guarded().unwrap();
-        let guard = batch.guard();
+        let guard = batch.guard().unwrap();
         let mut car = CarReader::new(8 << 20);
-        batch.into_car().unwrap().for_each(|piece| car.push(&piece));
-        let first = car.next_block().unwrap().unwrap();
-        assert_eq!(first.cid, guard);
-        assert_eq!(car.roots().unwrap(), [cid_format::lengthen(&guard)]);
-        let (_, _, links): (String, String, Vec<Cid>) = serde_ipld_dagcbor::from_slice(&first.data).unwrap();
+        batch.into_car().unwrap().iter().for_each(|piece| car.push(piece));
+        let (_, _, links): (String, String, Vec<Cid>) = serde_ipld_dagcbor::from_slice(&guard.data).unwrap();
         let mut linked = Vec::new();
         while let Some(Block { cid, data }) = car.next_block().unwrap() {
             linked.push(cid);
@@ -36,4 +32,13 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
     assert_eq!(last, Some(inlined.cid));
     let sent: Vec<_> = blocks.into_iter().map(|block| (*block.cid.hash(), block.data)).collect();
     assert!(found == sent, "a block is missing, or at another place");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_upload_is_sent_in_small_batches() {
+    let mut blocks = Box::pin(stream::iter(0..100).then(async |number| {
+        tokio::time::sleep(MAX_AGE / 2).await;
+        block(vec![number], RAW)
+    }));
+    assert_eq!(next_batch(&mut blocks, &mut None).await.unwrap().size(), (2, 2));
 }
