@@ -14,9 +14,14 @@ use serde_json::ser::{CompactFormatter, PrettyFormatter, Serializer};
 /// # Errors
 /// When the type has no JSON form (a map whose keys are not strings); `out` then holds a part of the text.
 pub fn to_line<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> serde_json::Result<()> {
-    value.serialize(&mut Serializer::with_formatter(&mut *out, GoFormatter(CompactFormatter)))?;
+    to_compact(value, out)?;
     out.push(b'\n');
     Ok(())
+}
+
+/// Appends `value` without any white space.
+pub(crate) fn to_compact<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> serde_json::Result<()> {
+    value.serialize(&mut Serializer::with_formatter(out, GoFormatter(CompactFormatter)))
 }
 
 /// Appends `value` indented by four spaces, and a newline (reference/cluster-ctl.md#json-output).

@@ -443,3 +443,30 @@ fn a_change_out_of_the_log_is_applied_as_it_was_submitted() {
     assert_eq!(stored, Some((applied.pin.clone(), applied.etag)));
     assert_eq!(fixture.store.unflushed_commits(), 1);
 }
+
+#[test]
+fn pins_of_a_common_state_are_listed_once_wherever_they_lie() {
+    let patterns: [fn(u8) -> bool; 4] =
+        [|_| true, |n| n % 2 == 0, |n| n >= 120, |n| n / 40 % 2 == 0 || n % 9 == 0];
+    for is_pinned in patterns {
+        let mut f = Fixture::new();
+        let mut keys: Vec<PinKey> = (0..200).map(|n| f.submit(add(pin(n))).unwrap().pin.key()).collect();
+        keys.sort();
+        let mut wanted = Vec::new();
+        for key in (0..200).filter(|n| is_pinned(*n)).map(|n| &keys[usize::from(n)]) {
+            let revision = read::tracker_row(&*f.store.snapshot().unwrap(), key).unwrap().unwrap().revision;
+            f.transition(TrackerInput::Pinned { key: key.clone(), revision, size: 0 });
+            wanted.push(key.clone());
+        }
+        let more = [keys[3].clone(), keys[61].clone(), keys[199].clone()];
+        let mut expected = keys[11..].to_vec();
+        expected.retain(|key| wanted.contains(key) || more.contains(key));
+        for limit in [1, 7, 64, 1000] {
+            let mut cursor =
+                read::TrackedCursor::of(&[TrackedState::Pinned], more.clone().into()).after(&keys[10]);
+            let pages = std::iter::repeat_with(|| cursor.next_page(&*f.store, limit).unwrap());
+            let listed = pages.take_while(|page| !page.is_empty()).flatten();
+            assert_eq!(listed.map(|tracked| tracked.pin.unwrap().key()).collect::<Vec<_>>(), expected);
+        }
+    }
+}

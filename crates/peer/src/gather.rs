@@ -41,9 +41,10 @@ pub(crate) struct Source {
 /// that refuses the call is left out. Answers that are not in key order are sorted first. If an answer is too large for
 /// memory, it is sorted in files in the folder `scratch`.
 pub(crate) fn merge(
-    sources: Vec<Source>,
+    mut sources: Vec<Source>,
     scratch: PathBuf,
 ) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
+    sources.sort_by_cached_key(|source| source.template.peer.to_base58());
     let (sender, mut pages) = mpsc::channel(AHEAD);
     // This task ends once the receiver is dropped: sending fails, and the members' streams are dropped as well.
     tokio::spawn(async move {
@@ -83,7 +84,7 @@ impl Merging {
     }
 
     async fn next_page(&mut self, limit: usize) -> Vec<GlobalPinStatus> {
-        let mut page = Vec::new();
+        let mut page = Vec::with_capacity(limit);
         while page.len() < limit {
             for input in &mut self.inputs {
                 input.fill().await;
@@ -109,7 +110,6 @@ impl Merging {
                 peers.push(failed(&input.template, error));
             }
         }
-        peers.sort_by_cached_key(|status| status.peer.to_base58());
         let (pin, created) = pin.unwrap_or_else(|| (crate::status::bare(key), cluster_runtime::now()));
         GlobalPinStatus { pin, created, peers }
     }

@@ -3,8 +3,7 @@
 use super::{
     cluster::Cluster,
     errors::{bad_request, of_api},
-    ndjson::{self, push_line},
-    pages,
+    ndjson, pages,
     request::{
         paging::Paging,
         path::{parse_cid, pin_key},
@@ -14,7 +13,7 @@ use super::{
 };
 use crate::server::reply::{Reply, object};
 use axum::extract::{Request, State};
-use cluster_api_types::{GlobalPinInfo, TextCache};
+use cluster_api_types::{GlobalPinInfo, StatusLines};
 use cluster_core::{
     PinKey, PinKindFilter, StatusFilter,
     ports::cluster_api::{ApiError, GlobalPinStatus},
@@ -95,6 +94,6 @@ fn one(status: Result<GlobalPinStatus, ApiError>) -> Reply {
 
 /// Returns a closure that appends a status to a buffer as one line of JSON.
 fn writer() -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
-    let mut cache = TextCache::default();
-    move |status, lines| push_line(&GlobalPinInfo::from_core(status, &mut cache), lines)
+    let mut writer = StatusLines::default();
+    move |status, lines| writer.push(status, lines)
 }

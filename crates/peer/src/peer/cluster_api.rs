@@ -65,6 +65,8 @@ impl Peer {
             }
         }
         peers.sort_by_cached_key(|status| status.peer.to_base58());
+        // A pin that another peer wrote may name an allocation twice.
+        peers.dedup_by_key(|status| status.peer);
         let created = pin.timestamp.map_or_else(now, |t| t.millis());
         Ok(GlobalPinStatus { pin, created, peers })
     }
@@ -184,8 +186,10 @@ impl ClusterApi for Peer {
         scope: Scope,
     ) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
         match scope {
-            Scope::Local => all_alone(self.local_statuses(filter, None)),
-            Scope::Cluster => self.gather(|calls| calls.status_all(filter)),
+            Scope::Cluster if self.peers_to_call() != [self.config().id] => {
+                self.gather(|calls| calls.status_all(filter))
+            }
+            Scope::Local | Scope::Cluster => all_alone(self.local_statuses(filter, None)),
         }
     }
 

@@ -92,8 +92,10 @@ impl Peer {
             if page.is_empty() {
                 return Ok(None);
             }
-            let statuses = page.into_iter().map(|tracked| of_tracked(&template, tracked, &running));
-            let statuses: Vec<_> = statuses.filter(|s| filter.matches(s.on_peer.status)).collect();
+            // Statuses are large: filter them in place, so that the vector need not grow and copy them.
+            let mut statuses: Vec<_> =
+                page.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect();
+            statuses.retain(|status| filter.matches(status.on_peer.status));
             limit = next_limit(&statuses);
             Ok(Some(statuses))
         })

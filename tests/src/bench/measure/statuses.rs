@@ -19,8 +19,11 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     daemon.check_alive()?;
     let idle = procfs::rss_mib(daemon.id())?;
     let mut peak: f64 = 0.0;
-    for (path, recorded) in [("/pins?local=true", true), ("/pins", false)] {
+    for (path, recorded) in
+        [("/pins?local=true", true), ("/pins?local=true&filter=pinned", false), ("/pins", false)]
+    {
         let (mut firsts, mut totals) = (Vec::new(), Vec::new());
+        let cpu = procfs::cpu_seconds(daemon.id())?;
         for _ in 0..REPEATS {
             procfs::reset_peak(daemon.id())?;
             let timing = lines(large.peer.api(), path, LIMIT, |_| ()).await?;
@@ -31,6 +34,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
             totals.push(timing.total.as_secs_f64());
             peak = peak.max(procfs::peak_mib(daemon.id())? - idle);
         }
+        let cpu = (procfs::cpu_seconds(daemon.id())? - cpu) / (REPEATS as u64 * large.count) as f64;
+        results.note(side, &format!("GET {path}: {:.2} µs of the daemon's CPU time a pin", cpu * 1e6));
         let first = median(&firsts).context("no samples were taken")?;
         let total = median(&totals).context("no samples were taken")?;
         if recorded {
@@ -40,7 +45,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         } else {
             results.note(
                 side,
-                &format!("GET {path} (all peers): first byte {first:.1} ms, total {total:.2} s, peak {peak:.0} MiB over idle {idle:.0} MiB"),
+                &format!("GET {path}: first byte {first:.1} ms, total {total:.2} s, peak {peak:.0} MiB over idle {idle:.0} MiB"),
             );
         }
     }

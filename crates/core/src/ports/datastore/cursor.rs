@@ -41,11 +41,6 @@ impl Cursor {
         self.done
     }
 
-    /// Marks the cursor as done, for a caller that knows that no more rows follow.
-    pub fn finish(&mut self) {
-        self.done = true;
-    }
-
     /// Reads the next page from a fresh snapshot; empty at the end.
     ///
     /// # Errors

@@ -1,0 +1,203 @@
+//! Reads pins together with their state on this peer: all of them, or those in some states.
+
+use super::{pin, tracker_row};
+use crate::{
+    Pin, PinKey,
+    pinset::{
+        TrackedState, TrackerRow,
+        counters::{Counter, Counters},
+        stored_pin,
+    },
+    ports::datastore::{Cursor, Datastore, MAX_PAGE, Snapshot, StoreError, Tree},
+};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    ops::Bound,
+};
+
+/// Number of keys that a [`StateRange`] reads at a time.
+const AHEAD: usize = 1024;
+
+/// Looking up one pin by its key costs about as much as reading this many in a row.
+const LOOK_UP_COST: usize = 4;
+
+/// A pin with its state on this peer.
+#[derive(Debug, Clone)]
+pub struct Tracked {
+    /// Key of the pin.
+    pub key: PinKey,
+    /// The pin; `None` when it was removed from the pinset and is still being unpinned here.
+    pub pin: Option<Pin>,
+    /// The state of the pin on this peer.
+    pub row: TrackerRow,
+}
+
+/// Reads tracked pins page by page, in key order.
+///
+/// There are two ways to find the pins in some states. Where few pins match, their keys come from the index
+/// `by-status`, and each pin is looked up. Where many match, it is cheaper to read all pins and drop the others.
+#[derive(Debug)]
+pub struct TrackedCursor {
+    /// The last key that was read or skipped.
+    last: Option<PinKey>,
+    /// `None` if all pins are wanted.
+    wanted: Option<Wanted>,
+}
+
+impl TrackedCursor {
+    /// Reads all tracked pins.
+    pub fn all() -> Self {
+        Self { last: None, wanted: None }
+    }
+
+    /// Reads the pins in any of `states`, and those with a key in `more`.
+    pub fn of(states: &[TrackedState], more: BTreeSet<PinKey>) -> Self {
+        let range =
+            |state: &TrackedState| StateRange { state: *state, ahead: VecDeque::new(), is_done: false };
+        let ranges = states.iter().map(range).collect();
+        Self { last: None, wanted: Some(Wanted { ranges, more, are_many: None, were_few: false }) }
+    }
+
+    /// Skips everything up to and including `key`.
+    #[must_use]
+    pub fn after(self, key: &PinKey) -> Self {
+        Self { last: Some(key.clone()), ..self }
+    }
+
+    /// Reads up to `limit` rows from a fresh snapshot; empty at the end.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn next_page(&mut self, store: &dyn Datastore, limit: usize) -> Result<Vec<Tracked>, StoreError> {
+        let snapshot = &*store.snapshot()?;
+        let limit = limit.clamp(1, MAX_PAGE);
+        let Some(wanted) = &mut self.wanted else { return scan(snapshot, &mut self.last, limit) };
+        if !std::mem::take(&mut wanted.were_few) && wanted.are_many(snapshot)? {
+            let mut page = scan(snapshot, &mut self.last, limit)?;
+            page.retain(|tracked| wanted.matches(tracked));
+            wanted.were_few = page.len() * LOOK_UP_COST < limit;
+            if !page.is_empty() {
+                return Ok(page);
+            }
+        }
+        wanted.look_up(snapshot, &mut self.last, limit)
+    }
+}
+
+/// Reads the next pins after `last`, whatever their state. The trees `tracker` and `pins` have the same key order, and
+/// are read side by side.
+fn scan(
+    snapshot: &dyn Snapshot,
+    last: &mut Option<PinKey>,
+    limit: usize,
+) -> Result<Vec<Tracked>, StoreError> {
+    let from = last.as_ref().map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
+    let rows = snapshot.page(Tree::Tracker, from, Bound::Unbounded, limit)?;
+    let Some((end, _)) = rows.last() else { return Ok(Vec::new()) };
+    // One page is enough, because every pin has a row in `tracker`.
+    let mut pins = snapshot.page(Tree::Pins, from, Bound::Included(end), MAX_PAGE)?.into_iter().peekable();
+    let mut page = Vec::with_capacity(rows.len());
+    for (bytes, row) in rows {
+        while pins.next_if(|(other, _)| *other < bytes).is_some() {}
+        let (Ok(key), Some(row)) = (PinKey::from_bytes(&bytes), TrackerRow::decode(&row)) else { continue };
+        let pin = pins.next_if(|(other, _)| *other == bytes).map(|(_, row)| stored_pin::pin(&key, &row));
+        page.push(Tracked { key, pin, row });
+    }
+    if let Some(tracked) = page.last() {
+        *last = Some(tracked.key.clone());
+    }
+    Ok(page)
+}
+
+/// Which pins a cursor returns.
+#[derive(Debug)]
+struct Wanted {
+    ranges: Vec<StateRange>,
+    /// Keys of further pins, whatever their state.
+    more: BTreeSet<PinKey>,
+    /// Whether a large share of all pins is wanted; `None` before the first read.
+    are_many: Option<bool>,
+    /// Whether the last scan found few wanted pins. Then the index is used for the next page, because a long stretch of
+    /// keys may have none.
+    were_few: bool,
+}
+
+impl Wanted {
+    fn has_state(&self, state: TrackedState) -> bool {
+        self.ranges.iter().any(|range| range.state == state)
+    }
+
+    fn matches(&self, tracked: &Tracked) -> bool {
+        self.has_state(tracked.row.state) || self.more.contains(&tracked.key)
+    }
+
+    fn are_many(&mut self, snapshot: &dyn Snapshot) -> Result<bool, StoreError> {
+        if let Some(known) = self.are_many {
+            return Ok(known);
+        }
+        let (mut wanted, mut all) = (0, 0);
+        for state in TrackedState::ALL {
+            let count = Counters::read(snapshot, Counter::State(state))?;
+            all += count;
+            wanted += if self.has_state(state) { count } else { 0 };
+        }
+        Ok(*self.are_many.insert(wanted * LOOK_UP_COST as u64 > all))
+    }
+
+    /// Takes the next keys after `last` from the index, and looks up their pins.
+    fn look_up(
+        &mut self,
+        snapshot: &dyn Snapshot,
+        last: &mut Option<PinKey>,
+        limit: usize,
+    ) -> Result<Vec<Tracked>, StoreError> {
+        let mut page = Vec::new();
+        while page.len() < limit {
+            for range in &mut self.ranges {
+                range.advance(snapshot, last.as_ref())?;
+            }
+            let from = last.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
+            let of_more = self.more.range::<PinKey, _>((from, Bound::Unbounded)).next();
+            let next = self.ranges.iter().filter_map(|range| range.ahead.front()).chain(of_more).min();
+            let Some(key) = next.cloned() else { break };
+            *last = Some(key.clone());
+            // The row may have left the state since its key was read ahead. The caller filters by the row's present state.
+            if let Some(row) = tracker_row(snapshot, &key)? {
+                let pin = pin(snapshot, &key)?.map(|(pin, _)| pin);
+                page.push(Tracked { key, pin, row });
+            }
+        }
+        Ok(page)
+    }
+}
+
+/// Reads the keys of all pins in one state, some at a time, from the index `by-status`.
+#[derive(Debug)]
+struct StateRange {
+    state: TrackedState,
+    ahead: VecDeque<PinKey>,
+    /// Whether the index has no keys after those in `ahead`.
+    is_done: bool,
+}
+
+impl StateRange {
+    /// Makes the first key after `last` the front of `ahead`.
+    fn advance(&mut self, snapshot: &dyn Snapshot, last: Option<&PinKey>) -> Result<(), StoreError> {
+        while self.ahead.pop_front_if(|key| Some(&*key) <= last).is_some() {}
+        if self.is_done || !self.ahead.is_empty() {
+            return Ok(());
+        }
+        let mut cursor = Cursor::prefix(Tree::ByStatus, &[self.state.number()]);
+        if let Some(last) = last {
+            cursor = cursor.after(TrackerRow::status_key(self.state, last));
+        }
+        // Request no more rows than there are: to find out that no other follows, the engine would step over the
+        // remains of all deleted rows. There are many if many pins left this state lately.
+        let total = Counters::read(snapshot, Counter::State(self.state))?;
+        let limit = usize::try_from(total).unwrap_or(AHEAD).min(AHEAD);
+        let rows = if limit == 0 { Vec::new() } else { cursor.next_page_of(snapshot, limit)? };
+        self.is_done = rows.len() < AHEAD;
+        self.ahead.extend(rows.iter().filter_map(|(key, _)| PinKey::from_bytes(key.get(1..)?).ok()));
+        Ok(())
+    }
+}
