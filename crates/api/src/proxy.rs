@@ -137,7 +137,7 @@ impl ProxyApi {
         let copied = self.copied.read(&self.service.daemon, &head.headers).await;
         let answered = Box::pin(self.service.clone().answer(call, head, body)).await;
         let mut reply = answered.unwrap_or_else(|error| error.reply());
-        // Apply `copied` (the `extract_headers_extra` headers) last, so that it overrides `from_daemon`.
+        // Order matters: headers copied for the setting `extract_headers_extra` override all others.
         for headers in [from_daemon, copied] {
             reply.headers_mut().extend(headers);
         }

@@ -252,8 +252,8 @@ impl CrdtWorker {
                         let (lost, holes) = (lost.len(), holes.len());
                         tracing::warn!(
                             target: "crdt", lost, holes,
-                            "blocks of the pinset's history are missing from the store; fetching them from other \
-                             peers (`lost`: previously stored, `holes`: never received)"
+                            "blocks of the pinset's history are missing from the store ({lost} were lost, {holes} never \
+                             arrived); fetching them from other peers"
                         );
                     }
                     if input == CrdtInput::ClearMark {

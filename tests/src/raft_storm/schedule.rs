@@ -26,7 +26,7 @@ struct Pins {
     next: usize,
     /// The present pin of each slot.
     current: BTreeMap<u64, usize>,
-    /// The usage record of each pin.
+    /// For each pin: how many requests it got, how many had an unknown outcome, and its last known name and ETag.
     used: BTreeMap<usize, Used>,
 }
 

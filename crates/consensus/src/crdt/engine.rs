@@ -80,8 +80,8 @@ pub enum EngineInput {
     FetchFailed(BlockId),
     /// The writer committed a batch durably. These are the outputs of its backend.
     Committed(Vec<CrdtOutput>),
-    /// A commit failed, or its outputs never reached the worker. The blocks handed to the pinset's writer may or may
-    /// not have been stored.
+    /// The pinset's writer failed to commit a batch, or its report of the commit was lost. So the engine cannot tell
+    /// whether the blocks that it handed over were stored.
     CommitFailed,
     /// The [`deadline`](CrdtEngine::deadline) has come.
     Tick {

@@ -24,8 +24,8 @@ pub(super) const APPLIED: &[u8] = b"applied";
 /// installation completes.
 pub(super) const INSTALLING: &[u8] = b"installing";
 
-/// The end of the log: the index after its last entry. Each append and truncation writes this row in the same batch, so
-/// the next start notices when entries are lost. Purging does not change it.
+/// Key of the row that holds the index after the last entry of Raft's log. It is written atomically with every append
+/// or truncation, so a log that ends earlier at startup has lost entries. Purging old entries does not change it.
 pub(super) const END: &[u8] = b"end";
 
 /// The cluster that this peer belongs to. Written when the peer joins a cluster, and by a recovery.

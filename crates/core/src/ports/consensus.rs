@@ -109,7 +109,7 @@ impl Operation {
     }
 }
 
-/// Where an applied change is durable.
+/// Which disks are guaranteed to hold a change once it has been applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppliedOn {
     /// On this peer's disk.

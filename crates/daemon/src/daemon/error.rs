@@ -17,7 +17,7 @@ pub enum DaemonError {
     /// The stored state cannot be used.
     #[error("opening the store: {0}")]
     State(#[from] StateError),
-    /// The store failed while it was closed.
+    /// The store failed while it was being closed.
     #[error("closing the store: {0}")]
     Store(#[from] StoreError),
     /// Raft does not start.

@@ -25,7 +25,7 @@ pub(super) struct SwarmEvents {
     pub(super) trust: Arc<TrustSet>,
     /// Connected peers of other implementations, such as Go IPFS Cluster.
     pub(super) foreign: ForeignPeers,
-    /// Queue of newly connected peers of other implementations. If it is full, the peer is not queued.
+    /// Queue of newly connected peers of other implementations. While it is full, new arrivals are skipped.
     pub(super) foreign_arrivals: mpsc::Sender<PeerId>,
     /// Untrusted peers that announce heads.
     pub(super) untrusted: UntrustedPeers,

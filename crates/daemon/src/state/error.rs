@@ -100,10 +100,12 @@ pub enum StateError {
     },
     /// This peer's store is empty, but the base folder contains a Go peer's state.
     #[error(
-        "cannot start: {folder} holds the state of a Go peer (Go IPFS Cluster), which has not been imported. To \
-         get the pinset from other running peers, start with `cluster-service daemon --join-empty`{bootstrap}. If \
-         no other peer is running, run Go's `ipfs-cluster-service state export -f pins.json`, then \
-         `cluster-service state import pins.json`. To start without pins, move the folder away"
+        "cannot start: {folder} holds the state of a Go peer (Go IPFS Cluster), which has not been imported. \
+         Choose one:\n\
+         - fetch the pinset from running peers: `cluster-service daemon --join-empty`{bootstrap}\n\
+         - if no other peer is running, import the pinset: run Go's `ipfs-cluster-service state export -f pins.json`, \
+         then `cluster-service state import pins.json`\n\
+         - start without pins: move the folder away"
     )]
     GoState {
         /// Go IPFS Cluster's folder.

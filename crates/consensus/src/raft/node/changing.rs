@@ -56,7 +56,7 @@ impl RaftNode {
             if logged.elapsed() >= LOG_INTERVAL {
                 logged = Instant::now();
                 tracing::info!(
-                    target: "raft", %peer, lag = ?last,
+                    target: "raft", %peer, entries_behind = last,
                     "a new member is catching up: sending it the pinset and the Raft log"
                 );
             }
