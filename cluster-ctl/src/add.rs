@@ -1,4 +1,4 @@
-//! Turns the paths on the command line into the pieces of an upload.
+//! Reads the files, folders and URLs given to `add`, and turns them into a stream of `AddPiece`s to upload.
 
 mod disk_reader;
 mod download;

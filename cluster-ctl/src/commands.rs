@@ -71,7 +71,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
     }
 }
 
-/// Prints the output of commands that need no peer.
+/// Prints the output of a command that runs without contacting a peer, such as `completions`.
 fn print(text: io::Result<String>, mut output: Output) -> ExitCode {
     let text = text.map_err(|error| Failure::client("making manuals", error));
     let printed = text.and_then(|text| Ok(output.bytes(text.as_bytes()).and_then(|()| output.flush())?));

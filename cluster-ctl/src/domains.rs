@@ -1,4 +1,4 @@
-//! Looks up the peers that a domain lists (`/dnsaddr/<domain>`).
+//! Resolves `/dnsaddr/<domain>` to the peers listed in the domain's DNS records.
 
 use crate::failure::Failure;
 use cluster_client::{Multiaddr, PeerId};

@@ -1,4 +1,4 @@
-//! Writes the connection graph in the DOT language, with the same bytes as Go IPFS Cluster
+//! Writes the connection graph in Graphviz's DOT language. The output is byte-identical to Go IPFS Cluster's
 //! (reference/cluster-ctl.md#the-connection-graph).
 
 use cluster_client::api_types::{ConnectGraph, PeerText};
@@ -20,7 +20,7 @@ const UNTRUSTED: Style = Style { color: "darkorange3", shape: "box3d", double: f
 const IPFS: Style = Style { color: "turquoise3", shape: "cylinder", double: false };
 const NO_IPFS: Style = Style { color: "firebrick1", shape: "cylinder", double: false };
 
-/// The graph with the names of its nodes.
+/// A connection graph, plus the DOT node name assigned to each cluster peer and IPFS daemon.
 struct Drawing<'a> {
     graph: &'a ConnectGraph,
     members: BTreeMap<&'a PeerText, String>,

@@ -20,7 +20,7 @@ pub(crate) enum Failure {
     /// A timeout expired. The message matches Go IPFS Cluster's.
     #[error("error {doing}: context deadline exceeded")]
     Deadline {
-        /// What the program was doing.
+        /// The action that timed out, for the error message.
         doing: &'static str,
     },
     #[error("error writing output: {0}")]
@@ -62,7 +62,7 @@ impl Failure {
         exit.into()
     }
 
-    /// Prints a failure that happened before the output was set up.
+    /// Prints the failure to standard error as plain text. For failures that occur before an `Output` exists.
     pub(crate) fn report_as_text(self) -> ExitCode {
         eprint_line(&self);
         self.exit().into()

@@ -20,7 +20,7 @@ const OPEN_LIMIT: Duration = Duration::from_secs(15);
 /// Used in place of an infinite timeout, since timers need a finite duration.
 const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// Reaches libp2p hosts over libp2p, and all others with reqwest.
+/// A connector that uses libp2p for `Host::Libp2p` addresses and reqwest for all other hosts.
 pub(crate) struct AnyConnector {
     tcp: ReqwestConnector,
     libp2p: HttpHost,

@@ -4,7 +4,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-/// How long a command must run before the line appears. Most commands are faster.
+/// How long a command must run before the progress line appears. Most commands finish sooner.
 const SHOW_AFTER: Duration = Duration::from_secs(1);
 
 const DRAW_EVERY: Duration = Duration::from_millis(200);
@@ -19,7 +19,7 @@ const SENT: &str = "{spinner} all {decimal_bytes} sent, waiting for the peers to
 #[derive(Debug)]
 pub(crate) struct Progress {
     bar: ProgressBar,
-    /// The task that shows the line after [`SHOW_AFTER`].
+    /// The task that makes the progress line visible after [`SHOW_AFTER`].
     shows: Option<JoinHandle<()>>,
 }
 
@@ -32,7 +32,7 @@ impl Progress {
         Self { bar, shows: None }
     }
 
-    /// Called when a command starts: shows the line if the command is still running after [`SHOW_AFTER`].
+    /// Starts a timer that shows the progress line if the command is still running after [`SHOW_AFTER`].
     pub(crate) fn begin(&mut self) {
         let bar = self.bar.clone();
         self.shows = Some(tokio::spawn(async move {
@@ -75,7 +75,7 @@ impl Progress {
         }
     }
 
-    /// Hides the line while `print` writes to the terminal.
+    /// Hides the progress line while `print` writes to the terminal.
     pub(crate) fn suspend<T>(&self, print: impl FnOnce() -> T) -> T {
         self.bar.suspend(print)
     }
@@ -96,7 +96,7 @@ impl Drop for Progress {
 }
 
 fn style(template: &str) -> ProgressStyle {
-    // This cannot fail: a test parses all templates.
+    // The fallback is never used: a unit test checks that every template is valid.
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_spinner())
 }
 

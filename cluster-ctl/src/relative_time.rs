@@ -8,7 +8,7 @@ const MONTH: i64 = 30 * DAY;
 const YEAR: i64 = 12 * MONTH;
 const LONG: i64 = 37 * YEAR;
 
-/// Formats the distance from `now` to `then`, both in seconds.
+/// Formats `then` relative to `now`, such as "2 hours ago". Both are Unix times in seconds.
 pub(crate) fn relative(then: i64, now: i64) -> String {
     let suffix = if then <= now { "ago" } else { "from now" };
     let distance = then.abs_diff(now).try_into().unwrap_or(i64::MAX);

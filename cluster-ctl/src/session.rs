@@ -1,4 +1,4 @@
-//! The client and the output, which every command uses.
+//! The context passed to every command: the REST API client and the output writer.
 
 #[cfg(feature = "libp2p")]
 use crate::{cli::HiddenText, libp2p::AnyConnector};

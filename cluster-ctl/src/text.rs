@@ -10,7 +10,7 @@ mod status;
 
 use std::io::{self, Write};
 
-/// An object that can be printed as one or more complete lines.
+/// An API object that has a human-readable form, written as one or more newline-terminated lines.
 pub(crate) trait Text {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()>;
 }

@@ -15,8 +15,8 @@ use tasks::TaskError;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Log levels, unless the environment sets others. The access log (`restapilog`) shows only errors, because its many
-/// lines would hide the rest.
+/// The default log levels, which the environment can override. The access log (`restapilog`) is limited to errors so
+/// that it does not drown out other messages.
 const LEVELS: &str = "info,restapilog:error";
 
 fn main() -> ExitCode {

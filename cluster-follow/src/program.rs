@@ -1,4 +1,4 @@
-//! Turns the arguments of the process into a task.
+//! Parses the command line into a `Task`.
 
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
@@ -10,7 +10,7 @@ use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 pub(crate) struct Parsed {
     /// Name of the program, for messages.
     pub(crate) program: &'static str,
-    /// Folder for all followers.
+    /// The base folder, which has one subfolder per followed cluster.
     pub(crate) folder: PathBuf,
     pub(crate) task: Task,
 }
@@ -36,7 +36,7 @@ pub(crate) enum Task {
 /// The names this binary can be invoked as: its own, and the name of the Go binary it replaces.
 const NAMES: [&str; 2] = ["cluster-follow", GO_NAME];
 
-/// The name of Go IPFS Cluster's program.
+/// The name of the equivalent executable in Go IPFS Cluster.
 pub(crate) const GO_NAME: &str = "ipfs-cluster-follow";
 
 const DESCRIPTION: &str = "Follows clusters that others publish: the IPFS daemon of this machine pins what they pin.\n\

@@ -25,7 +25,7 @@ pub(crate) enum RunningError {
     /// The configuration, which has the address of the follower's API, cannot be read.
     #[error(transparent)]
     Follow(#[from] FollowError),
-    /// A client cannot use the configured address of the follower's API.
+    /// The API address in the follower's configuration is not one that the client supports.
     #[error("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS: {0}")]
     Host(#[from] HostError),
     #[error("{0}")]

@@ -1,4 +1,4 @@
-//! Performs the tasks, and prints their results.
+//! Runs the commands of `cluster-follow` and prints their results.
 
 use crate::{
     arguments::{Gateway, InitArguments, RemoveArguments, RunArguments, Verb},
@@ -29,7 +29,7 @@ pub(crate) enum TaskError {
     Runtime(#[source] io::Error),
 }
 
-/// Performs the task that the arguments request.
+/// Runs the task given on the command line.
 pub(crate) fn perform(parsed: Parsed, environment: &Environment) -> Result<(), TaskError> {
     let Parsed { program, folder, task } = parsed;
     let named = |name: &str| Follower::new(program, &folder, name);

@@ -1,4 +1,4 @@
-//! Turns the arguments of the process into a command.
+//! Parses the command line into the command to run.
 
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
@@ -10,7 +10,7 @@ use std::{ffi::OsString, process::ExitCode};
 pub(crate) enum Parsed {
     /// Print the version and nothing else.
     Version,
-    /// Run a command, and log at these levels.
+    /// Run `command`, with logging configured by `levels` and `debug`.
     Run {
         command: Command,
         /// What to log: the value of `--loglevel`.
@@ -23,7 +23,7 @@ pub(crate) enum Parsed {
 /// The names this binary can be invoked as: its own, and the name of the Go binary it replaces.
 const NAMES: [&str; 2] = ["cluster-service", GO_NAME];
 
-/// The name of Go IPFS Cluster's program.
+/// The name of the equivalent executable in Go IPFS Cluster.
 const GO_NAME: &str = "ipfs-cluster-service";
 
 const DESCRIPTION: &str = "\

@@ -11,7 +11,8 @@ use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Output};
 const SECRET: &str = "5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5";
 const PEER: &str = "12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW";
 const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster-service");
-/// Opens the API to other machines, as the compose files of Go IPFS Cluster do, but on a free port.
+/// An environment variable that makes the REST API listen on all interfaces, as Go IPFS Cluster's Docker Compose files
+/// do. Port 0 picks a free port.
 const OPEN_API: (&str, &str) = ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "/ip4/0.0.0.0/tcp/0");
 
 fn run(base: &Path, arguments: &[&str], variables: &[(&str, &str)], input: &str) -> Output {
@@ -32,7 +33,7 @@ fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
 }
 
-/// Returns a folder that does not exist yet; `init` makes it.
+/// Returns a temporary directory, and a path inside it for `init` to create.
 fn new_base() -> (tempfile::TempDir, std::path::PathBuf) {
     let parent = tempfile::tempdir().unwrap();
     let base = parent.path().join("deeper/peer");
@@ -314,7 +315,7 @@ fn a_new_consensus_or_datastore_starts_empty_and_the_state_so_far_is_kept() {
     start_and_stop(&base, &["daemon"], &[("CLUSTER_MDNSINTERVAL", "0")]);
     assert!(init(&["--datastore", "sled"]).contains(&place(0).display().to_string()));
     assert_eq!(pins(), 0);
-    // `store.old.1` is the oldest store, which has the pin.
+    // Restore the original store, which contains the pin. The last two `init` runs rotated it to `store.old.1`.
     fs::remove_dir_all(base.join("store")).unwrap();
     fs::rename(place(1), base.join("store")).unwrap();
     init(&[]);

@@ -17,7 +17,7 @@ const SECOND: &str = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52z
 const PEER: &str = "12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW";
 const OTHER: &str = "12D3KooWJMSrRBPSvp3CMhfoCnYKV9TcSEoRN4qbd6Jb4vzFnmqq";
 
-/// A base folder made by `init`.
+/// A peer's configuration and data folder, created by `init`.
 struct Base {
     folder: tempfile::TempDir,
 }
@@ -60,7 +60,7 @@ impl Base {
     }
 }
 
-/// A pin as an old script may write it: only five keys, on several lines.
+/// Returns a pin's JSON as an old script might write it: only five keys, spread over several lines.
 fn minimal(cid: &str) -> String {
     format!(
         "{{\n  \"cid\": \"{cid}\",\n  \"name\": \"fixture\",\n  \"allocations\": [\"{PEER}\"],\n  \
@@ -88,7 +88,7 @@ fn a_fixture_of_five_keys_is_imported() {
         ("allocations", vec![PEER].into()),
         ("replication_factor_min", 1.into()),
         ("replication_factor_max", 2.into()),
-        // Missing keys get zero values.
+        // Keys missing from the imported JSON default to Go's zero values.
         ("type", "bad-type".into()),
         ("max_depth", 0.into()),
         ("mode", "direct".into()),

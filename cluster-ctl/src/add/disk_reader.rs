@@ -19,7 +19,7 @@ const PIECE: usize = 256 << 10;
 /// Maximum number of pieces buffered for upload (8 MiB in total). Reading pauses while the buffer is full.
 const PIECES_AHEAD: usize = 32;
 
-/// Which attributes of files and folders are sent with their content.
+/// Which file attributes (permissions, modification time) to include in the upload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct SentAttributes {
     pub(crate) mode: bool,
@@ -58,9 +58,9 @@ struct DiskReader {
     sent: SentAttributes,
 }
 
-/// Why reading ends early.
+/// The reason the reader stopped before it had read all files.
 enum Stop {
-    /// The receiver of the pieces was dropped.
+    /// The receiving end of the channel was dropped, so nobody needs the remaining data.
     Gone,
     Failed(io::Error),
 }

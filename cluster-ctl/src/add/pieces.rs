@@ -1,4 +1,4 @@
-//! The stream of all pieces of an upload.
+//! Combines local files, standard input and downloads into a single stream to upload.
 
 use super::{
     Selection, Source,
@@ -22,7 +22,7 @@ pub(crate) struct Pieces {
     pub(crate) failure: Arc<OnceLock<String>>,
 }
 
-/// Reads the sources in their order. `on_bytes` is called with the size of each piece of content that is sent.
+/// Streams the contents of `sources` in order. Calls `on_bytes` with the length of each chunk of file data.
 pub(crate) fn pieces(
     sources: Vec<Source>,
     selection: &Selection,

@@ -1,11 +1,11 @@
-//! Selects the entries of a folder that are added.
+//! Decides which files and subfolders `add` uploads from a folder.
 
 use crate::{cli::SelectionArgs, failure::Failure};
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use std::path::Path;
 use walkdir::{DirEntry, WalkDir};
 
-/// Which entries of folders are added.
+/// A filter that decides which files and subfolders are uploaded.
 #[derive(Debug, Clone)]
 pub(crate) struct Selection {
     rules: Gitignore,

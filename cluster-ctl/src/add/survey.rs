@@ -41,7 +41,7 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option
     }
 }
 
-/// Checks one entry. Returns the size of a file, and 0 for folders and symbolic links.
+/// Checks that `entry` can be uploaded. Returns its size if it is a file, and 0 for a folder or symbolic link.
 fn look_at(entry: &DirEntry, selection: &Selection) -> Result<u64, String> {
     let (path, kind) = (entry.path().display(), entry.file_type());
     if kind.is_dir() {

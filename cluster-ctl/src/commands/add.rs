@@ -1,4 +1,4 @@
-//! `add` (reference/cluster-ctl.md#adding-files).
+//! The `add` command, which uploads files to the cluster (reference/cluster-ctl.md#adding-files).
 
 use super::{
     parse::parse_duration,
@@ -39,7 +39,7 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     let sent = session.output.progress().measure(total);
     let Pieces { stream, failure } =
         pieces(sources, &selection, (options.preserve_mode, options.preserve_mtime), sent);
-    // If this program could not read a file, show that error. The peer only reports that the upload was interrupted.
+    // Prefer a local read error to the request's error: the peer can only report that the upload was interrupted.
     let explained = |error: ClientError| match failure.get() {
         Some(text) => Failure::client("reading what to add", text),
         None => error.into(),
@@ -80,7 +80,7 @@ async fn wait(
     wait_for(session, wanted, factor.into(), bound).await.map(drop)
 }
 
-/// Prints the added entries in the form that the flags request.
+/// Prints the added files and folders, honouring output flags such as `--quiet`.
 struct Printer<'a> {
     args: &'a AddArgs,
     /// Entries held back until the upload has finished.

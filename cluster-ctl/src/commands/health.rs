@@ -1,4 +1,4 @@
-//! `health` and `ipfs`.
+//! The `health` and `ipfs` commands.
 
 use crate::{cli::HealthCommand, dot, failure::Failure, session::Session};
 use cluster_client::{Scope, api_types::json};

@@ -1,4 +1,4 @@
-//! `id`, `version` and `peers`.
+//! The `id`, `version` and `peers` commands.
 
 use crate::{cli::PeersCommand, domains::peers_at, failure::Failure, session::Session};
 use cluster_client::{Multiaddr, PeerAddress, PeerId, parse_peer_id};
@@ -41,7 +41,7 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
     }
 }
 
-/// Parses a peer ID. If the text is an address, the error shows the peer ID that it contains.
+/// Parses a peer ID. If given a multiaddress instead, fails with a message that points out the peer ID in it.
 fn parse_peer(text: &str) -> Result<PeerId, Failure> {
     if text.starts_with('/') {
         let end = text.parse::<PeerAddress>().ok().and_then(|address| address.peer());
@@ -55,7 +55,8 @@ fn parse_peer(text: &str) -> Result<PeerId, Failure> {
     parse_peer_id(text).map_err(|e| Failure::client("parsing peer ID", e))
 }
 
-/// Parses the arguments of `peers add`: a peer ID or an address that ends in one, and further addresses.
+/// Parses the arguments of `peers add`. `text` is a peer ID or a multiaddress ending in `/p2p/<peer ID>`; `more` holds
+/// additional addresses of the same peer.
 fn parse_new_peer(text: &str, more: &[String]) -> Result<(PeerId, Vec<Multiaddr>), Failure> {
     const DOING: &str = "parsing address";
     let address = |text: &str| text.parse::<PeerAddress>().map_err(|e| Failure::client(DOING, e));

@@ -21,7 +21,7 @@ use std::{
 /// Number of pins per request. Larger batches are no faster, and would update the progress line less often.
 const AT_ONCE: usize = 1000;
 
-/// Pins everything that a file lists.
+/// Pins every CID listed in the file `from`.
 pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddArgs) -> Result<(), Failure> {
     let reading = |error: io::Error| Failure::client("reading pins", format!("{}: {error}", from.display()));
     let options = add_options(args)?;
@@ -96,7 +96,7 @@ struct Failures {
     count: u64,
 }
 
-/// A line of the file with failed pins.
+/// One failed pin, as written to the `--failed` file.
 #[derive(Serialize)]
 struct Failed<'a> {
     #[serde(flatten)]
@@ -136,7 +136,7 @@ impl Failures {
         Ok(())
     }
 
-    /// Finishes the file. If any pin failed, returns an error that names the file.
+    /// Flushes the file of failed pins. If any pin failed, returns an error containing the file's path.
     fn finish(mut self) -> Result<(), Failure> {
         let Some(file) = &mut self.file else { return Ok(()) };
         file.flush().map_err(|error| unwritten(&self.path, &error))?;

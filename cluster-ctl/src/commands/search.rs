@@ -1,4 +1,4 @@
-//! Turns the flags that filter and sort a list into a search.
+//! Builds a `Search` from the filter and sort flags, such as `--name` and `--order`.
 
 use super::pin_options::parse_metadata;
 use crate::{

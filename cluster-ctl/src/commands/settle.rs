@@ -29,7 +29,7 @@ pub(super) struct Afterwards {
 }
 
 impl Afterwards {
-    /// Parses the flags. `target` is the status that the peers reach after the command.
+    /// Parses `--wait` and related flags. `target` is the pin status to wait for.
     pub(super) fn parse(args: &WaitArgs, target: TrackerStatus) -> Result<Self, Failure> {
         let bound = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
         Ok(Self { target, no_status: args.no_status, wait: args.wait, limit: args.wait_limit, bound })

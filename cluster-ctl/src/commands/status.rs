@@ -1,4 +1,4 @@
-//! `status` and `recover`.
+//! The `status` and `recover` commands.
 
 use super::{parse::parse_cid, search};
 use crate::{cli::SearchArgs, failure::Failure, session::Session};

@@ -1,4 +1,4 @@
-//! `watch` (reference/cluster-ctl.md#commands).
+//! The `watch` command, which prints pinset and status changes as they happen (reference/cluster-ctl.md#commands).
 
 use crate::{failure::Failure, session::Session};
 use cluster_client::{Client, ClientError, Host, Lines, api_types::Event};

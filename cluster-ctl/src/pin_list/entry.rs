@@ -3,13 +3,13 @@
 use cluster_client::api_types::BulkChange;
 use std::io;
 
-/// Why a file is not a list of pins.
+/// An error detecting the format of a pin list file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum NotInList {
     /// The format is unknown.
     #[error("cannot read the list of pins: line {line} is not a CID, JSON or a table header")]
     Line {
-        /// Number of the line, from 1.
+        /// The 1-based line number.
         line: u64,
     },
     /// The table's CID column could not be identified from either the header or the first row.

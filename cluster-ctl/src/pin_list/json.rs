@@ -21,7 +21,7 @@ enum Object {
         #[serde(flatten)]
         kind: Kind,
     },
-    /// A pin of a cluster.
+    /// A pin in IPFS Cluster's own JSON format.
     Pin(Box<BulkChange>),
     /// An array of any of the other variants.
     Array(Vec<Object>),

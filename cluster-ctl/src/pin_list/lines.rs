@@ -4,7 +4,7 @@ use super::entry::{Entries, is_comment, pin};
 use cluster_client::{PinMode, api_types::BulkChange, parse_cid};
 use std::io::BufRead;
 
-/// The content of a line.
+/// A parsed line of a pin list.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Line {
     Pin(Box<BulkChange>),
@@ -34,7 +34,7 @@ pub(super) fn parse(line: &str) -> Option<Line> {
         "indirect" => return Some(Line::Indirect),
         "direct" => change.options.mode = PinMode::Direct,
         "recursive" | "" => {}
-        // The format is unknown. Do not use the text after the CID as a name, because it may be something else.
+        // The second column is not a pin type from `ipfs pin ls`, so the rest of the line may not be a name.
         _ => change.options.name.clear(),
     }
     Some(Line::Pin(Box::new(change)))

@@ -27,7 +27,7 @@ pub(super) fn entries(input: impl Read + Send + 'static, separator: u8) -> io::R
         ReaderBuilder::new().delimiter(separator).flexible(true).trim(Trim::All).from_reader(input);
     let header = reader.headers()?.clone();
     let mut rows = reader.into_records().peekable();
-    // If no column has a known name, use the column that has a CID in the first row.
+    // Fallback for when the header does not identify the CID column: look for a CID in the first data row.
     let shown = || match rows.peek() {
         Some(Ok(row)) => row.iter().position(|field| parse_cid(field).is_ok()),
         _ => None,

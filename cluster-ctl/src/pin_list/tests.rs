@@ -9,7 +9,8 @@ fn read(text: &[u8]) -> Result<Vec<BulkChange>, String> {
     found.map_err(|error: io::Error| error.to_string())
 }
 
-/// Reads a list in several encodings. Formats each pin as its CID, its name, and `d` if it is direct.
+/// Parses `text` as a pin list and formats each pin as `<CID> <name>`, plus ` d` for direct pins. Also asserts that a
+/// byte-order mark or UTF-16 encoding makes no difference.
 fn shown(text: &str) -> Vec<String> {
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let found = read(text.as_bytes()).unwrap();

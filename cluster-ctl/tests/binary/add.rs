@@ -1,4 +1,4 @@
-//! `add`: the request, the output, and the checks before anything is sent.
+//! Tests of `add`: the request it sends, its output, and how it validates files before uploading.
 
 use super::{
     CID, PEER,

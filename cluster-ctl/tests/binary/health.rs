@@ -11,7 +11,8 @@ const IPFS_A: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 const IPFS_B: &str = "QmPFKAGZbUjdzt8BBx8VTWCe9UeUQVcoqHFehSPzN5LSsq";
 const OUTSIDER: &str = "QmbFgm5zan8P6eWWmeyfncR5feYEMPbht5b1FW1C37aQ7y";
 
-/// A graph of three members. One is not trusted and has no IPFS daemon. Some have links to peers outside the cluster.
+/// Returns the JSON of a connection graph with three cluster peers. One peer is untrusted and has no IPFS daemon; some
+/// are connected to peers outside the cluster.
 fn graph() -> String {
     format!(
         "{{\"cluster_id\":\"{PEER}\",\"id_to_peername\":{{\"{SECOND}\":\"a<b>&c\",\"{PEER}\":\"beta\"}},\
@@ -22,7 +23,7 @@ fn graph() -> String {
     )
 }
 
-/// The DOT text of [`graph`].
+/// The expected DOT output for [`graph`].
 const DRAWN: &str = include_str!("graph.dot");
 
 async fn server(graph: String) -> FakeServer {

@@ -1,4 +1,4 @@
-//! `peers`.
+//! Tests of the `peers` subcommands.
 
 use super::{
     PEER, SECOND,

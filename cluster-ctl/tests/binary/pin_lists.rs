@@ -1,4 +1,4 @@
-//! Pinning everything in a list.
+//! Tests of `pin add --from`, which pins every CID listed in a file.
 
 use super::{
     CID,

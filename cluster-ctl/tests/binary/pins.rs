@@ -79,7 +79,7 @@ fn three(steps: &[[&str; 3]]) -> Vec<String> {
     steps.iter().map(of).collect()
 }
 
-/// Returns how often the status was requested.
+/// Returns the number of status polls (`GET` requests) that `server` has received.
 fn polls(server: &FakeServer) -> usize {
     server.requests().iter().filter(|line| line.starts_with("GET ")).count()
 }

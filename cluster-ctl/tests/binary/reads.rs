@@ -1,4 +1,4 @@
-//! Commands that change nothing, and the output of errors.
+//! Tests of read-only commands, and of how errors are printed.
 
 use super::{
     CID, PEER,

@@ -7,7 +7,7 @@ use super::{
 };
 use tokio::process::Command;
 
-/// A pin without a name.
+/// The CID of a pin that has no name.
 const NAMELESS: &str = "bafkreiacmobjtcnw7wku64v2v4x4ms6c4lyb22jnjxtstbxkqchw5gmbh4";
 
 fn peer(id: &str, name: &str) -> String {
@@ -40,7 +40,7 @@ async fn common_pipelines_find_peers_pins_and_statuses() {
         ("pin ls | cut -f2 -d'|' | awk '{$1=$1};1' | sort | tail -n 1", "website.example"),
         ("pin ls | awk '{print $1}' | tail -n 1", NAMELESS),
         ("status | grep -c ': PINNED |'", "4"),
-        // Repair scripts of Go IPFS Cluster's users search for lines that have only a CID.
+        // Existing repair scripts for Go IPFS Cluster look for lines consisting of just a CID and a colon.
         ("status | awk '/^[Qb][A-Za-z0-9_.-]+:$/ { sub(/:$/, \"\"); print }'", NAMELESS),
     ] {
         let line = format!("\"$CTL\" --host {} {script}", server.host);

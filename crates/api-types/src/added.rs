@@ -6,13 +6,13 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// An added file or folder, or the progress of a file.
+/// One line of the response to `POST /add`: an added file or folder, or a progress update.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AddedOutput {
-    /// Its path; empty for the folder that `wrap-with-directory` puts around all entries.
+    /// The entry's path; empty for the wrapper folder created by `wrap-with-directory`.
     pub name: String,
-    /// The CID of its root block; `null` in lines about progress.
+    /// The entry's root CID; `null` in progress updates.
     pub cid: CidText,
     /// Bytes read so far; omitted when 0.
     #[serde(skip_serializing_if = "is_zero")]

@@ -1,4 +1,4 @@
-//! Many changes in one request. Not in Go IPFS Cluster.
+//! Types for bulk requests, which pin or unpin many CIDs at once. Go IPFS Cluster has no such requests.
 
 use crate::{CidText, PinOptions, json};
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ pub struct BulkChange {
     /// Pin options. Not allowed when unpinning.
     #[serde(flatten)]
     pub options: PinOptions,
-    /// How long the pin lives from now on, in the format of the parameter `expire-in`.
+    /// The time until the pin expires, in the same format as the `expire-in` query parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expire_in: Option<String>,
     /// Make the change only if the pin still has this `ETag`, written without quotation marks.
@@ -71,7 +71,7 @@ pub enum BulkLineError {
     /// An unpin line contains a pin option.
     #[error("\"{key}\" is not allowed with \"op\":\"unpin\"")]
     OptionOfRemoval {
-        /// The key of the option.
+        /// The JSON key of the offending option.
         key: String,
     },
 }
@@ -117,7 +117,7 @@ impl BulkChange {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BulkOutcome {
-    /// Number of the line, from 1; empty lines count.
+    /// The 1-based line number in the request body, counting empty lines.
     pub line: u64,
     /// The CID as written in the line.
     pub cid: CidText,
@@ -126,7 +126,7 @@ pub struct BulkOutcome {
     /// What went wrong; omitted on success.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
-    /// The tag of the new pin, as in the header `ETag`.
+    /// The new pin's entity tag, as in the `ETag` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub etag: Option<String>,
 }

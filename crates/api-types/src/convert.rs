@@ -7,7 +7,7 @@ mod pin;
 mod repo;
 mod status;
 
-/// A field of a JSON struct cannot be converted to a type of `core`.
+/// An error converting a field of a JSON struct to its `cluster_core` type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {problem}")]
 pub struct ConvertError {
@@ -15,7 +15,7 @@ pub struct ConvertError {
     problem: ConvertProblem,
 }
 
-/// What is wrong with a field.
+/// The reason a field could not be converted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConvertProblem {
     /// The field is missing.

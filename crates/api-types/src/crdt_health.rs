@@ -1,4 +1,4 @@
-//! State of a Merkle-CRDT. Not in Go IPFS Cluster.
+//! The response to `GET /health/crdt`, an endpoint that Go IPFS Cluster does not have.
 
 use crate::CidText;
 use cluster_core::ports::consensus::CrdtHealth as CoreCrdtHealth;
@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CrdtHealth {
-    /// The heads, sorted.
+    /// The CIDs of the DAG's current heads, sorted.
     pub heads: Vec<CidText>,
     /// The number of blocks on the longest path from a head to the oldest blocks.
     pub height: u64,
     /// The sum of `blocks_merged` and `blocks_missing`.
     pub blocks_known: u64,
-    /// Merged blocks.
+    /// Number of blocks that have been merged into this peer's state.
     pub blocks_merged: u64,
     /// Number of blocks that are linked to or were announced, but have not been fetched. Older blocks reachable only
     /// through them are still unknown and not counted.
     pub blocks_missing: u64,
-    /// Unfinished walks. A walk follows the links from a head to older blocks, and fetches those that are missing.
+    /// Number of unfinished DAG traversals. Each starts at a head and fetches that head's missing ancestors.
     pub open_walks: u64,
     /// Whether `open_walks` is nonzero, meaning that the pinset is still incomplete.
     pub dirty: bool,
     /// Number of live (not tombstoned) CRDT elements. Adding or replacing a pin creates one element.
     pub elements: u64,
-    /// Tombstones.
+    /// Number of tombstones, which mark CRDT elements as removed.
     pub tombstones: u64,
     /// Number of pinset changes that were accepted but not yet batched into a CRDT delta.
     pub pending_operations: u64,

@@ -1,4 +1,4 @@
-//! The stream of changes. Not in Go IPFS Cluster.
+//! The events streamed by `GET /events`, an endpoint that Go IPFS Cluster does not have.
 
 use crate::{CidText, Timestamp};
 use cluster_core::{
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub struct Event {
     /// The position after this event, to resume the stream from.
     pub cursor: String,
-    /// When the event was stored; the zero time if the type is `quiet`.
+    /// When the event was stored. `quiet` events are only keep-alives and carry Go's zero time.
     pub time: Timestamp,
     /// `pinned` (added or replaced), `unpinned` (removed), `status` (new status on this peer), `forgotten` (this peer
     /// has finished unpinning a removed pin), or `quiet` (nothing happened for a while).

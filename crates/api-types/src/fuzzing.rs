@@ -24,7 +24,7 @@ pub fn import(bytes: &[u8]) {
     );
 }
 
-/// Reads the bytes as a line of each kind of stream, as a client does.
+/// Parses `bytes` as each of the object types that a client reads from streamed responses.
 pub fn lines(bytes: &[u8]) {
     settles::<GlobalPinInfo>(bytes);
     settles::<Id>(bytes);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ConnectGraph {
-    /// The peer that answers.
+    /// The ID of the peer that produced this graph.
     pub cluster_id: PeerText,
     /// The display name of each cluster peer.
     pub id_to_peername: Option<BTreeMap<PeerText, String>>,

@@ -11,19 +11,19 @@ pub struct Id {
     pub id: PeerText,
     /// Its addresses, each ending in `/p2p/<id>`.
     pub addresses: Option<Vec<AddrText>>,
-    /// Members of the cluster, itself included.
+    /// The members of the cluster, including this peer.
     pub cluster_peers: Option<Vec<PeerText>>,
     /// Known addresses of the other members.
     pub cluster_peers_addresses: Option<Vec<AddrText>>,
-    /// Version of its software.
+    /// The peer's software version.
     pub version: String,
     /// Always empty.
     pub commit: String,
-    /// Version of its RPC protocol.
+    /// The version of the RPC protocol that the peer speaks.
     pub rpc_protocol_version: String,
     /// The error from contacting the peer; empty on success.
     pub error: String,
-    /// Its IPFS daemon.
+    /// The peer's IPFS daemon.
     pub ipfs: IpfsId,
     /// Its display name.
     pub peername: String,

@@ -51,9 +51,9 @@ pub struct KeyedPin {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub struct AddEvent {
-    /// Its path; empty for the folder that `wrap-with-directory` puts around all entries.
+    /// The entry's path; empty for the wrapper folder created by `wrap-with-directory`.
     pub name: String,
-    /// Its CID.
+    /// The CID of the added file or folder.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub hash: String,
     /// Bytes read so far.
@@ -74,7 +74,7 @@ pub struct RepoStat {
     pub storage_max: u64,
     /// Number of blocks.
     pub num_objects: u64,
-    /// Its path in the file system.
+    /// The repository's path in the file system.
     pub repo_path: String,
     /// Version of the repository's format.
     pub version: String,
@@ -119,7 +119,7 @@ pub struct PutObject {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Imported {
-    /// The root.
+    /// One root of the imported CAR file.
     pub root: ImportedRoot,
 }
 

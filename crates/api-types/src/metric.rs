@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 pub struct Metric {
     /// Its name, such as `freespace` or `ping`.
     pub name: String,
-    /// The peer that it describes.
+    /// The peer that the metric describes.
     pub peer: PeerText,
     /// The measured value, as text.
     pub value: String,
-    /// When it expires, in Unix nanoseconds.
+    /// When the metric expires, in Unix nanoseconds.
     pub expire: i64,
     /// Whether the peer could measure the value.
     pub valid: bool,
@@ -21,7 +21,7 @@ pub struct Metric {
     pub weight: i64,
     /// Whether the allocator groups peers by this metric's value and spreads each pin's replicas across the groups.
     pub partitionable: bool,
-    /// When it arrived, in Unix nanoseconds.
+    /// When the metric was received, in Unix nanoseconds.
     pub received_at: i64,
 }
 

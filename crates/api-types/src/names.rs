@@ -1,4 +1,4 @@
-//! JSON names of the enums of `core`. As in Go IPFS Cluster, an unknown name is never an error.
+//! Serializes `cluster_core` enums by name. As in Go IPFS Cluster, an unknown name deserializes to a default value.
 
 /// Pin types by name. An unknown or missing name is read as `bad-type`.
 pub(crate) mod kind {

@@ -1,4 +1,4 @@
-//! Addresses of peers as users write them.
+//! Parses peer multiaddresses entered by users.
 
 use crate::PeerText;
 use cluster_core::{Multiaddr, PeerId};
@@ -23,14 +23,14 @@ pub enum PeerAddressError {
         /// Why the text cannot be parsed.
         cause: String,
     },
-    /// The address ends in the ID of another peer.
+    /// The address ends in a different peer ID than expected.
     #[error("\"{address}\" is an address of peer {found}, not of {wanted}")]
     OtherPeer {
         /// The address without the peer ID.
         address: Multiaddr,
         /// The peer ID in the address.
         found: PeerText,
-        /// The intended peer.
+        /// The expected peer ID.
         wanted: PeerText,
     },
     /// The text has only a peer ID, and no address before it.
@@ -65,7 +65,7 @@ impl PeerAddress {
         self.peer
     }
 
-    /// Returns whether there is an address before the peer ID.
+    /// Returns whether the multiaddress has a transport part, rather than being just `/p2p/<peer ID>`.
     pub fn has_place(&self) -> bool {
         !self.place.is_empty()
     }

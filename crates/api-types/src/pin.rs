@@ -25,7 +25,7 @@ pub struct Pin {
     /// Only for sharded content: a `meta-pin` refers to its `clusterdag-pin`, and a `shard-pin` to the previous shard.
     #[serde(default)]
     pub reference: Option<CidText>,
-    /// When it was submitted.
+    /// When the pin was submitted to the cluster.
     #[serde(default)]
     pub timestamp: Timestamp,
 }

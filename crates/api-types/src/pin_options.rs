@@ -5,13 +5,13 @@ use cluster_core::PinMode;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Options of a pin. Their keys come first in every JSON object that includes them, as in Go IPFS Cluster.
+/// The options of a pin. When flattened into another JSON object, these fields come first, as in Go IPFS Cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PinOptions {
-    /// How many peers must hold the pin at least: −1 means all, 0 the cluster's default.
+    /// The minimum number of peers that must hold the pin. −1 means all peers, and 0 the cluster's default.
     pub replication_factor_min: i32,
-    /// How many peers should hold the pin at most: −1 means all, 0 the cluster's default.
+    /// The maximum number of peers to allocate the pin to. −1 means all peers, and 0 the cluster's default.
     pub replication_factor_max: i32,
     /// Display name.
     pub name: String,
@@ -22,7 +22,7 @@ pub struct PinOptions {
     pub shard_size: u64,
     /// Peers that the user prefers for the allocation. They are not stored, so responses have `null` here.
     pub user_allocations: Option<Vec<PeerText>>,
-    /// When the pin expires; the zero time means never.
+    /// When the pin expires. Go's zero time (year 1) means never.
     pub expire_at: Timestamp,
     /// Arbitrary key-value pairs; `null` when there are none.
     pub metadata: Option<BTreeMap<String, String>>,

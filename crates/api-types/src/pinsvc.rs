@@ -30,7 +30,7 @@ pub enum Status {
     Queued,
     /// Its content is being fetched.
     Pinning,
-    /// It is pinned.
+    /// The content is pinned.
     Pinned,
     /// The last attempt failed.
     Failed,
@@ -78,9 +78,9 @@ pub struct Failure {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FailureCause {
-    /// The kind of failure, for programs, such as `NOT_FOUND`.
+    /// A machine-readable error code, such as `NOT_FOUND`.
     pub reason: String,
-    /// What went wrong, for people.
+    /// A human-readable description of the error.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub details: String,
 }

@@ -1,4 +1,4 @@
-//! State of Raft. Not in Go IPFS Cluster.
+//! The response to `GET /health/raft`, an endpoint that Go IPFS Cluster does not have.
 
 use crate::PeerText;
 use cluster_core::ports::consensus::{RaftHealth as CoreRaftHealth, RaftRole};
@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RaftHealth {
-    /// `leader`, `follower`, `candidate`, `learner`, `waiting` (to become a member), `removed`, `failed` (the store
-    /// fails) or `stopped`.
+    /// The Raft node's state: `leader`, `follower`, `candidate`, `learner`, `waiting` (not yet a member), `removed`,
+    /// `failed` (after a storage error) or `stopped`.
     pub state: String,
     /// The leader, if the peer knows it.
     pub leader: Option<PeerText>,
@@ -18,7 +18,7 @@ pub struct RaftHealth {
     /// Whether the peer serves reads. After a restart, this is false until the pinset again includes every change that
     /// the peer had acknowledged or shown to clients.
     pub ready: bool,
-    /// The number of the last entry of Raft's log.
+    /// The index of the last entry in the Raft log.
     pub last_index: Option<u64>,
     /// The last entry that is known to be committed.
     pub committed_index: Option<u64>,

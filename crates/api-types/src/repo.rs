@@ -15,7 +15,7 @@ pub struct IpfsRepoGc {
     pub error: String,
 }
 
-/// Garbage collection on one peer.
+/// The result of garbage collection on one peer's IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RepoGc {
@@ -23,14 +23,14 @@ pub struct RepoGc {
     pub peer: PeerText,
     /// Its display name.
     pub peername: String,
-    /// The removed blocks, and the errors.
+    /// One entry per block that was removed or could not be removed.
     pub keys: Option<Vec<IpfsRepoGc>>,
     /// Why garbage collection failed on this peer; omitted when it did not.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub error: String,
 }
 
-/// Garbage collection on all contacted peers.
+/// The garbage collection results of all contacted peers.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct GlobalRepoGc {

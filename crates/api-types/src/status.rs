@@ -26,7 +26,7 @@ pub struct PinInfoShort {
     /// The last error; empty when there is none.
     #[serde(default)]
     pub error: String,
-    /// How many attempts were made so far.
+    /// How many times the peer has tried to pin or unpin the content.
     #[serde(default)]
     pub attempt_count: u32,
     /// Whether the pin has priority in the pinning queue.

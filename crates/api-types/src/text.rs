@@ -93,7 +93,7 @@ text!(
 );
 
 impl CidText {
-    /// Returns whether there is a CID at all.
+    /// Returns `false` if the text is empty, which represents an undefined CID.
     pub fn is_defined(&self) -> bool {
         !self.0.is_empty()
     }

@@ -4,7 +4,8 @@ use crate::text::{AddrText, PeerText};
 use cluster_core::{Multiaddr, PeerId};
 use std::collections::HashMap;
 
-/// How many peers, and how many addresses, are cached. Most clusters have far fewer of both. A full cache is cleared.
+/// Maximum number of entries in each cache (peer IDs and addresses). A cache is cleared when it fills up, which is
+/// rare.
 const CAPACITY: usize = 4096;
 
 /// Caches the string forms of peer IDs and addresses, which recur throughout a listing. Formatting one takes about as
@@ -16,7 +17,7 @@ pub struct TextCache {
 }
 
 impl TextCache {
-    /// Returns the text of `peer`.
+    /// Formats `peer`, reusing the cached string if there is one.
     pub fn peer(&mut self, peer: &PeerId) -> PeerText {
         if let Some(text) = self.peers.get(peer) {
             return text.clone();
@@ -29,7 +30,7 @@ impl TextCache {
         text
     }
 
-    /// Returns the text of `address`.
+    /// Formats `address`, reusing the cached string if there is one.
     pub fn address(&mut self, address: &Multiaddr) -> AddrText {
         if let Some(text) = self.addresses.get(address) {
             return text.clone();
@@ -42,12 +43,12 @@ impl TextCache {
         text
     }
 
-    /// Returns the texts of `peers`, in their order.
+    /// Formats each of `peers` using the cache, preserving their order.
     pub fn peers(&mut self, peers: &[PeerId]) -> Vec<PeerText> {
         peers.iter().map(|p| self.peer(p)).collect()
     }
 
-    /// Returns the texts of `addresses`, in their order.
+    /// Formats each of `addresses` using the cache, preserving their order.
     pub fn addresses(&mut self, addresses: &[Multiaddr]) -> Vec<AddrText> {
         addresses.iter().map(|a| self.address(a)).collect()
     }

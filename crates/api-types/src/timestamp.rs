@@ -32,7 +32,7 @@ impl Timestamp {
         Self { seconds, nanos: nanos.min(999_999_999), offset_minutes: 0 }
     }
 
-    /// Returns whether it is the zero time.
+    /// Returns whether this is Go's zero time (the start of year 1), which means "not set".
     pub fn is_zero(self) -> bool {
         self.seconds == ZERO_SECONDS && self.nanos == 0
     }
@@ -53,7 +53,8 @@ impl Timestamp {
         u64::try_from(self.seconds).ok().filter(|s| *s != 0).map(UnixSeconds)
     }
 
-    /// Formats the time as `YYYY-MM-DD HH:MM:SS` in the sender's zone (reference/cluster-ctl.md#text-output).
+    /// Formats the time as `YYYY-MM-DD HH:MM:SS`, using the timestamp's own UTC offset
+    /// (reference/cluster-ctl.md#text-output).
     pub fn date_and_time(self) -> String {
         let c = self.civil();
         format!("{:04}-{:02}-{:02} {:02}:{:02}:{:02}", c.year, c.month, c.day, c.hour, c.minute, c.second)

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Totals {
-    /// All entries of the pinset.
+    /// The total number of pins in the pinset.
     pub pins: u64,
-    /// Entries of each type.
+    /// The number of pins of each pin type.
     pub types: BTreeMap<String, u64>,
-    /// Pins in each status, on the answering peer.
+    /// The number of pins in each status on the responding peer.
     pub statuses: BTreeMap<String, u64>,
-    /// Pins allocated to each peer. Pins that every peer holds have no allocations and are not counted.
+    /// The number of pins allocated to each peer. Excludes pins replicated everywhere, which have no allocations.
     pub allocations: BTreeMap<String, u64>,
 }
 

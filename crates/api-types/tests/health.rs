@@ -117,7 +117,7 @@ fn peer_ids_have_two_forms() {
     assert_eq!(parse_peer_id(IPFS).unwrap(), peer(IPFS));
     for id in [A, IPFS] {
         let mut hash = peer(id).to_bytes();
-        // The start of the CID: version 1, codec libp2p-key.
+        // Turn the multihash into a CID by prepending the version (1) and the `libp2p-key` codec.
         hash.splice(0..0, [1, 0x72]);
         let cid = cluster_core::Cid::try_from(hash).unwrap().to_string();
         assert_eq!(parse_peer_id(&cid).unwrap(), peer(id), "{cid}");

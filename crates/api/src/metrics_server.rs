@@ -16,7 +16,7 @@ const MAX_CONNECTIONS: usize = 16;
 /// Timeout for reading request headers, which also serves as the idle timeout.
 const HEAD_LIMIT: Duration = Duration::from_secs(10);
 
-/// A server that is bound to its port.
+/// An HTTP server for Prometheus metrics, already bound to its listen address.
 #[derive(Debug)]
 pub struct MetricsServer {
     listener: Listener,

@@ -34,7 +34,7 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 use stopping::Stopping;
 use tls::Tls;
 
-/// A server that is bound to its ports.
+/// An HTTP server for the API `A`, already bound to its listen addresses.
 pub struct HttpServer<A> {
     api: A,
     read_header_timeout: Option<Duration>,

@@ -62,7 +62,7 @@ fn each_request_is_one_line_in_the_common_format() {
         assert!(lines[1].contains("\"HEAD /nothing HTTP/1.1\" 404 "), "{text}");
     });
     drop(scope);
-    // At the level `warn` the server writes no lines.
+    // Requests are not logged when the log level is `warn`.
     runtime.block_on(
         async {
             let server = TestServer::start().await;

@@ -1,8 +1,8 @@
-//! Formats help texts with the same sections as Go IPFS Cluster's programs, because people and scripts know these.
+//! Formats `--help` output with the same sections as Go IPFS Cluster, which existing users and scripts expect.
 
 use clap::Command;
 
-/// Widest line of any help text.
+/// The maximum width of help output, in columns.
 const WIDTH: usize = 100;
 
 /// Sets the help template of a command and all its subcommands. `path` is the full name of the command, such as

@@ -8,7 +8,7 @@ use crate::{
 use clap::{ArgMatches, Command, error::ErrorKind};
 use std::{ffi::OsString, io, process::ExitCode};
 
-/// The commands of a program, and the name under which it was started.
+/// A program's command-line definition, together with the executable name it was invoked as.
 #[derive(Debug)]
 pub struct Program {
     name: &'static str,
@@ -33,7 +33,7 @@ impl Program {
         if file.starts_with(other) { other } else { own }
     }
 
-    /// Returns the name that [`Program::new`] chose.
+    /// Returns the program name used in help and error messages, as determined by [`Program::new`].
     pub fn name(&self) -> &'static str {
         self.name
     }

@@ -19,7 +19,7 @@ pub(super) struct Rewritten {
     pub(super) unknown: Option<String>,
 }
 
-/// Rewrites `args`, the words after the program's name.
+/// Rewrites Go-style command-line arguments into a form that clap accepts. `args` excludes the program name.
 pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
     let mut rest = VecDeque::from(args);
     let mut done = Rewritten::default();
@@ -84,7 +84,7 @@ fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
     })
 }
 
-/// Writes a flag in its long form. The value is joined by `=`, so that it may begin with a dash.
+/// Appends a flag to `words` in its long form. Uses `--flag=value`, so that the value may begin with a dash.
 fn push_flag(arg: &Arg, value: Option<&str>, rest: &mut VecDeque<OsString>, words: &mut Vec<OsString>) {
     let Some(long) = arg.get_long() else { return };
     let mut flag = OsString::from(format!("--{long}"));

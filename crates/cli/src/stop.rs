@@ -1,4 +1,4 @@
-//! Texts that are printed instead of running a command.
+//! Early exits from argument parsing, such as `--help` and usage errors.
 
 use std::{
     io::{self, Write},
@@ -8,12 +8,12 @@ use std::{
 /// Exit code for a command that does not exist.
 const UNKNOWN_COMMAND: u8 = 3;
 
-/// Why no command runs, with the text to print instead.
+/// The reason the program exits without running a command, along with the message to print.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stop {
     /// Version or help output. Also used when a command group such as `pin` is given without a subcommand.
     Show(String),
-    /// The command line has no command. The text is the help of the program.
+    /// No subcommand was given. Contains the program's help text.
     NoCommand(String),
     /// A usage error. Holds the error message followed by the command's help.
     Usage(String),
@@ -44,7 +44,7 @@ impl Stop {
 
 /// Prints a text, and returns the given exit code.
 pub(crate) fn print(mut out: impl Write, text: &str, code: ExitCode) -> ExitCode {
-    // Ignore errors: a closed pipe is not a failure, and other errors could not be printed either.
+    // Ignore write errors: a closed pipe is not a failure, and there is nowhere to report any other error.
     let _ = out.write_all(text.as_bytes());
     code
 }

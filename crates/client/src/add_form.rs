@@ -12,7 +12,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-/// Turns a stream of pieces into the bytes of a multipart form, piece by piece.
+/// Incrementally encodes a stream of `AddPiece`s as a multipart request body.
 pub(crate) struct AddForm<S> {
     /// `None` once the stream has ended or failed.
     pieces: Option<Pin<Box<S>>>,
@@ -32,7 +32,7 @@ impl<S> AddForm<S> {
         format!("multipart/form-data; boundary={}", self.boundary)
     }
 
-    /// Writes the boundary and headers that precede the content of a part.
+    /// Returns the boundary and headers that precede the content of a part.
     fn head(&mut self, path: &[u8], kind: &str, attributes: EntryAttributes) -> String {
         let mut head = String::with_capacity(256);
         let line_end = if self.is_begun { "\r\n" } else { "" };

@@ -21,7 +21,7 @@ pub enum BuildError {
     /// No host was given.
     #[error("no host to connect to")]
     NoHost,
-    /// None of the given names resolves to an address.
+    /// None of the hosts' DNS names could be resolved.
     #[error(transparent)]
     Host(#[from] HostError),
     /// The HTTP client cannot be made.

@@ -139,7 +139,7 @@ impl Client {
         let mut request = http::Request::builder()
             .method(call.method.clone())
             .uri(target)
-            // Without this header an HTTP/1 server omits the trailer that reports an error of a stream.
+            // Without `TE: trailers`, an HTTP/1 server omits the trailer that reports an error in a streamed response.
             .header(header::TE, HeaderValue::from_static("trailers"));
         if let Some(credentials) = &self.credentials {
             request = request.header(header::AUTHORIZATION, credentials.header());

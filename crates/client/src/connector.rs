@@ -12,7 +12,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// The frames of a response's body: data, then trailers if there are any.
 pub type BodyFrames = Pin<Box<dyn Stream<Item = Result<Frame<Bytes>, TransportError>> + Send>>;
 
-/// A body that is produced while it is sent; an error aborts the request.
+/// A streaming request body. If the stream yields an error, the request is aborted.
 pub type UploadBody = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
 /// The host could not be reached, or the connection failed before the response was complete.
@@ -21,7 +21,7 @@ pub type UploadBody = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 pub struct TransportError(#[source] Box<dyn Error + Send + Sync>);
 
 impl TransportError {
-    /// Wraps the cause.
+    /// Creates a transport error from the underlying error.
     pub fn new(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
         Self(cause.into())
     }
@@ -31,7 +31,7 @@ impl TransportError {
         TlsProblem::find(&*self.0)
     }
 
-    /// Returns why no connection was made; `None` if something else failed or the reason is not known.
+    /// Returns the reason connecting failed, or `None` if this is not a recognized connection error.
     pub fn contact_problem(&self) -> Option<ContactProblem> {
         ContactProblem::find(&*self.0)
     }

@@ -16,7 +16,7 @@ pub enum ContactProblem {
 }
 
 impl ContactProblem {
-    /// Looks for a failure to connect among the causes of an error.
+    /// Searches the source chain of `error` for a recognized connection failure.
     pub(crate) fn find(error: &(dyn Error + 'static)) -> Option<Self> {
         let mut next = Some(error);
         while let Some(error) = next {

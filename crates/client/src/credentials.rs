@@ -11,7 +11,7 @@ impl Credentials {
     /// Creates credentials from user and password.
     pub fn basic(user: &str, password: &str) -> Self {
         let text = format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}")));
-        // Base64 text is always a valid header value. If it were not, the server would refuse the empty header.
+        // The empty fallback is unreachable, because Base64 text is always a valid header value.
         let mut value = HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static(""));
         value.set_sensitive(true);
         Self(value)

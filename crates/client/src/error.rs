@@ -14,7 +14,7 @@ pub enum ClientError {
     Transport {
         /// The host that was tried last.
         host: Host,
-        /// Why it did not answer.
+        /// The error from the attempt to reach `host`.
         source: TransportError,
     },
     /// The response is malformed or unexpected.
@@ -27,7 +27,7 @@ pub enum ClientError {
         /// What is wrong with the response.
         problem: AnswerProblem,
     },
-    /// The request cannot be written as HTTP.
+    /// The HTTP request could not be built.
     #[error("the request cannot be sent: {0}")]
     Request(#[from] http::Error),
 }
@@ -35,7 +35,7 @@ pub enum ClientError {
 /// What is wrong with a response.
 #[derive(Debug, thiserror::Error)]
 pub enum AnswerProblem {
-    /// The status is neither the expected success nor an error.
+    /// The response has an unexpected HTTP status that is not an error status.
     #[error("the HTTP status is {0}")]
     Status(http::StatusCode),
     /// The body is not the expected JSON.
@@ -66,7 +66,7 @@ impl ClientError {
         }
     }
 
-    /// Returns why no connection was made; `None` if something else failed or the reason is not known.
+    /// Returns the reason connecting failed, or `None` if this is not a recognized connection error.
     pub fn contact_problem(&self) -> Option<ContactProblem> {
         match self {
             Self::Transport { source, .. } => source.contact_problem(),

@@ -1,4 +1,4 @@
-//! Where a REST API listens.
+//! Parsing and resolution of REST API addresses.
 
 use cluster_api_types::core::{PeerId, is_reached_directly};
 use multiaddr::Multiaddr;
@@ -8,7 +8,7 @@ use std::{
     path::PathBuf,
 };
 
-/// Where a REST API listens. Parsed from the multiaddress forms of the command line
+/// The address of a peer's REST API, parsed from a multiaddress as given to `cluster-ctl --host`
 /// (reference/cluster-ctl.md#global-flags).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Host {
@@ -20,7 +20,7 @@ pub enum Host {
         name: String,
         /// The TCP port.
         port: u16,
-        /// Which of the name's addresses to use.
+        /// Whether to use the name's IPv4 addresses, IPv6 addresses, or both.
         family: Family,
     },
     /// A Unix socket.

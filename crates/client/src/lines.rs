@@ -16,7 +16,8 @@ use std::{
 /// of peers.
 const MAX_PIECE: usize = 16 << 20;
 
-/// The trailer in which a stream reports that it ended early (reference/rest-api.md#answers-and-errors).
+/// The HTTP trailer in which the server reports an error that cut a streamed response short
+/// (reference/rest-api.md#answers-and-errors).
 const STREAM_ERROR: &str = "x-stream-error";
 
 /// A stream of objects, decoded as they arrive. It ends after the first error. Use [`Lines::next`] or the [`Stream`]
@@ -36,7 +37,7 @@ impl<T: DeserializeOwned> Lines<T> {
         Self { body: Some(body), buffer: BytesMut::new(), searched: 0, host, request, item: PhantomData }
     }
 
-    /// Returns the host that answers.
+    /// Returns the host that is sending this response.
     pub fn host(&self) -> &Host {
         &self.host
     }
@@ -52,7 +53,7 @@ impl<T: DeserializeOwned> Lines<T> {
         std::future::poll_fn(|cx| Pin::new(&mut *self).poll_next(cx)).await
     }
 
-    /// Removes the next line from the buffer, skipping empty ones. At the end of the body the rest counts as a line.
+    /// Takes the next non-empty line from the buffer. Once the body has ended, the last line needs no trailing newline.
     fn take_line(&mut self) -> Option<BytesMut> {
         loop {
             let line = match self.buffer.iter().skip(self.searched).position(|b| *b == b'\n') {

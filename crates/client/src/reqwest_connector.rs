@@ -15,8 +15,8 @@ use std::{
 /// How long connecting may take. The time of the request itself is limited only by the caller's timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reaches hosts through reqwest. Uses the proxies that environment variables name, except for loopback and link-local
-/// addresses.
+/// A connector based on reqwest. Honours proxy environment variables such as `HTTP_PROXY`, except for loopback and
+/// link-local addresses.
 #[derive(Debug)]
 pub struct ReqwestConnector {
     direct: Option<reqwest::Client>,
@@ -157,7 +157,7 @@ fn authority(host: &Host) -> String {
     }
 }
 
-/// The frames of a body. Reqwest's own byte stream would drop the trailers.
+/// Adapts a response body to a stream of HTTP frames. Unlike reqwest's `bytes_stream`, this preserves trailers.
 struct Frames(reqwest::Body);
 
 impl Stream for Frames {

@@ -44,13 +44,13 @@ pub enum TlsProblem {
         "the host does not speak HTTPS on this port: use plain HTTP, or set ssl_cert_file and ssl_key_file on the host"
     )]
     PlainHttp,
-    /// Anything else.
+    /// Any other TLS failure.
     #[error("the TLS handshake with the host failed")]
     Other,
 }
 
 impl TlsProblem {
-    /// Looks for a failure of TLS among the causes of an error.
+    /// Searches the source chain of `error` for a TLS failure.
     pub(crate) fn find(error: &(dyn Error + 'static)) -> Option<Self> {
         let mut next = Some(error);
         while let Some(error) = next {

@@ -1,4 +1,4 @@
-//! Waiting until a pin has a status.
+//! Polls a pin until it reaches a target status, such as `pinned`.
 
 use crate::{Cid, Client, ClientError, Scope, TrackerStatus};
 use cluster_api_types::{GlobalPinInfo, PeerText};
@@ -25,7 +25,7 @@ const POLL_EVERY: Duration = Duration::from_secs(1);
 pub struct WaitFor {
     /// The pin whose status is polled.
     pub cid: Cid,
-    /// Whether all peers count, or only the contacted one.
+    /// Whether to check the pin's status on all peers or only on the contacted peer.
     pub scope: Scope,
     /// The wanted status.
     pub target: TrackerStatus,
@@ -35,7 +35,7 @@ pub struct WaitFor {
     pub patience: Duration,
 }
 
-/// The result of one poll.
+/// The progress of a wait, as of one poll of the pin's status.
 #[derive(Debug)]
 pub struct Look<'a> {
     /// The status on all peers.
@@ -46,20 +46,20 @@ pub struct Look<'a> {
     pub needed: usize,
 }
 
-/// Failure of waiting.
+/// An error returned by [`Client::wait`].
 #[derive(Debug, thiserror::Error)]
 pub enum WaitError {
     /// The request for the status failed.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// A peer stayed in an error status.
+    /// A peer reported an error status for the pin for longer than [`WaitFor::patience`].
     #[error("error has occurred while attempting to reach status: {target} ({peer}: {status}{})", colon(.error))]
     Failed {
         /// The wanted status.
         target: TrackerStatus,
         /// Name or ID of the peer.
         peer: String,
-        /// Its status.
+        /// The pin's status on that peer.
         status: TrackerStatus,
         /// The error that the peer reports; may be empty.
         error: String,
@@ -76,8 +76,8 @@ impl WaitFor {
         Self { cid, scope: Scope::Cluster, target, limit: 0, patience: Duration::from_secs(10) }
     }
 
-    /// Counts the peers that can reach the target. Peers in status `remote` do not count if the target is `pinned`,
-    /// because they never pin (reference/rest-api.md#clients).
+    /// Counts the peers on which the pin can reach the target status. When waiting for `pinned`, excludes peers that
+    /// report `remote`, since the pin is not allocated to them (reference/rest-api.md#clients).
     fn candidates(&self, info: &GlobalPinInfo) -> usize {
         let stays_out = |s| self.target == TrackerStatus::Pinned && s == TrackerStatus::Remote;
         info.peers().filter(|(_, p)| !stays_out(p.status)).count()

@@ -108,8 +108,8 @@ fn addresses(texts: Option<Vec<AddrText>>, field: &'static str) -> Result<Vec<Mu
     texts.iter().flatten().map(|t| t.parse(field)).collect()
 }
 
-/// Converts a time for storage. The zero time and the Unix epoch mean "none". Other times before the epoch are errors,
-/// because they cannot be stored.
+/// Converts a timestamp to the form stored in a pin. Go's zero time and the Unix epoch both become `None`. Any other
+/// time before the epoch cannot be stored and is an error.
 fn stored(time: Timestamp, field: &'static str) -> Result<Option<UnixSeconds>, ConvertError> {
     if time.unix_seconds() < 0 && !time.is_zero() {
         return Err(ConvertError::new(field, ConvertProblem::BeforeEpoch(time)));

@@ -3,7 +3,7 @@
 use serde_json::ser::Formatter;
 use std::io;
 
-/// Escapes the characters that Go escapes although JSON does not require it. `F` decides the layout.
+/// Wraps the formatter `F` (compact or pretty) to also escape the characters that Go escapes, such as `<` and `&`.
 pub(super) struct GoFormatter<F>(pub(super) F);
 
 impl<F: Formatter> Formatter for GoFormatter<F> {

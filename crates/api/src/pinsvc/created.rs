@@ -37,7 +37,7 @@ impl Created {
         (self.seconds, self.nanos / 1_000_000) == (other.seconds, other.nanos / 1_000_000)
     }
 
-    /// Returns the time without its fraction.
+    /// Returns the creation time rounded down to a whole second.
     pub(super) fn second(self) -> UnixMillis {
         UnixSeconds(u64::try_from(self.seconds).unwrap_or_default()).millis()
     }
@@ -79,7 +79,7 @@ mod tests {
             let pin = Pin { timestamp: Some(UnixSeconds(1_769_854_830)), ..Pin::new(cid.parse().unwrap()) };
             Timestamp::from(Created::of(&pin)).to_string()
         };
-        // This value must never change: peers and versions have to agree on it.
+        // The fraction of a second is derived from the CID. All peers must derive the same value, in every release.
         assert_eq!(made("bafkqaaa"), "2026-01-31T10:20:30.765583328Z");
         assert_ne!(made("bafkqaalb"), made("bafkqaaa"));
     }

@@ -11,7 +11,7 @@ const MAX_DELEGATES: usize = 20;
 /// Addresses of the IPFS daemon of each peer, from the metric `ping`.
 pub(super) struct Delegates(BTreeMap<PeerId, Vec<AddrText>>);
 
-/// The part of a ping's value that is used here (reference/behaviour.md#metrics-of-peers).
+/// The fields needed from the JSON value of a peer's `ping` metric (reference/behaviour.md#metrics-of-peers).
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Ping {

@@ -1,4 +1,4 @@
-//! Errors in the form of the Pinning Service API (reference/pinning-service-api.md#errors).
+//! Error responses of the Pinning Service API (reference/pinning-service-api.md#errors).
 
 use super::{list_query::ListQueryError, requested::RequestedError};
 use crate::server::{

@@ -30,7 +30,7 @@ pub(super) enum ListQueryError {
 /// The filters and page size of a `GET /pins` request.
 #[derive(Debug)]
 pub(super) struct ListQuery {
-    /// Only these pins; all if empty.
+    /// Restricts the listing to these CIDs, unless the set is empty.
     pub(super) cids: BTreeSet<PinKey>,
     /// Only pins with one of these statuses; all if empty.
     statuses: BTreeSet<Status>,
@@ -38,7 +38,7 @@ pub(super) struct ListQuery {
     pub(super) before: Option<Created>,
     after: Option<Created>,
     metadata: BTreeMap<String, String>,
-    /// How many pins the page has at most.
+    /// The maximum number of pins to return.
     pub(super) limit: usize,
 }
 
@@ -172,7 +172,7 @@ impl ListQuery {
     }
 }
 
-/// Returns a search for all ordinary pins, the only type that clients of this API can make.
+/// Returns a search that matches every `PinKind::Data` pin, the only kind that this API creates.
 pub(super) fn all_data() -> PinSearch {
     let (kinds, _) = PinKindFilter::parse(PinKind::Data.name());
     PinSearch { kinds, ..PinSearch::default() }

@@ -17,7 +17,7 @@ use std::{
 /// Maximum number of cached counts; each paginating client needs one. The oldest is evicted first.
 const CAPACITY: usize = 64;
 
-/// How many pins are read at once.
+/// The number of pins to fetch per pinset query.
 const PAGE: usize = 1000;
 
 #[derive(Default)]

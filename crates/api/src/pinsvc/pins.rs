@@ -64,14 +64,14 @@ pub(super) async fn delete_pin(State(service): Shared, uri: Uri) -> Answer {
     Ok(empty(StatusCode::ACCEPTED))
 }
 
-/// Submits a pin and answers that it is queued, even if the IPFS daemons already have the content.
+/// Submits `pin` to the cluster. The response always has status `queued`, even if the content is already pinned.
 async fn request(api: &dyn ClusterApi, pin: Pin) -> Answer {
     let wish = PinWish { pin, expires_in: None, precondition: Precondition::None, request_id: None };
     let (pin, _) = api.pin(wish).await?;
     Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
 }
 
-/// Parses the request ID in a path, which is the CID of a pin.
+/// Parses the request ID from `/pins/{requestid}`. This server uses a pin's CID as its request ID.
 fn request_id(uri: &Uri) -> Result<PinKey, PinningError> {
     let text = uri.path().split('/').nth(2).unwrap_or_default();
     Ok(PinKey::from_cid(&parse_cid(text).map_err(PinningError::RequestId)?))

@@ -29,10 +29,10 @@ use std::{
     time::Duration,
 };
 
-/// How many pins are read at once.
+/// The number of pins to fetch per pinset query.
 const PAGE: usize = 1000;
 
-/// How many single pins are looked up concurrently.
+/// The maximum number of concurrent lookups of individual pins.
 pub(super) const LOOKUPS: usize = 32;
 
 /// Number of extra pins to fetch beyond the page size when filtering by status. They replace pins whose status no
@@ -52,9 +52,9 @@ pub(super) struct Selection<'a> {
     hidden_in_time: u64,
     /// The newest matching pins.
     newest: BTreeMap<(Created, PinKey), Pin>,
-    /// How many pins `newest` has at most.
+    /// The maximum number of pins to keep in `newest`.
     keep: usize,
-    /// The number of all matching pins.
+    /// The total number of matching pins, including those not kept in `newest`.
     count: u64,
 }
 
@@ -114,7 +114,7 @@ impl<'a> Selection<'a> {
         self.newest.len() == self.keep && oldest.is_some_and(|oldest| whole_seconds(pin) < oldest)
     }
 
-    /// Adds all matching pins that a search finds.
+    /// Runs `search` page by page, and adds each result that matches the query to the selection.
     async fn scan(&mut self, search: PinSearch) -> Result<(), ApiError> {
         let mut after = None;
         loop {
@@ -143,7 +143,7 @@ impl<'a> Selection<'a> {
             order: SearchOrder::Newest,
             ..all_data()
         };
-        // The first read is usually enough. More are needed only if many pins have the same second.
+        // Start with a small page, which is usually enough unless many pins were created in the same second.
         let (mut after, mut limit) = (None, self.keep.min(PAGE));
         loop {
             let found = self.service.cluster.search_pins(search.clone(), after, limit).await?;
@@ -235,7 +235,7 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// Looks up pins by their keys, and adds those that exist and match.
+    /// Looks up the pin for each key, and adds it to the selection if it matches the query. Skips missing pins.
     async fn look_up(&mut self, keys: Vec<PinKey>) -> Result<(), ApiError> {
         let pins = keys.into_iter().map(|key| {
             let api = self.service.cluster.clone();

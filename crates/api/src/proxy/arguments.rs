@@ -39,7 +39,7 @@ impl Arguments {
         self.find(names).filter(|value| !value.is_empty())
     }
 
-    /// Returns the value of a boolean option; `None` if it is missing or not a boolean. Without a value it is true.
+    /// Returns a boolean option, or `None` if it is missing or invalid. An option given without a value is `true`.
     pub(super) fn switch(&self, names: &[&str]) -> Option<bool> {
         match self.find(names)? {
             "" | "1" | "t" | "T" | "true" | "True" | "TRUE" => Some(true),

@@ -49,7 +49,7 @@ pub(super) async fn check(daemon: &IpfsDaemon, client: &HeaderMap) -> Result<Hea
         .collect())
 }
 
-/// Returns whether a request may come from a web page, by the same headers that the daemon checks.
+/// Returns whether a request appears to come from a browser, judging by the same headers as the IPFS daemon.
 fn is_browser(client: &HeaderMap) -> bool {
     let agent = client.get(USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
     client.contains_key(ORIGIN) || client.contains_key(REFERER) || agent.starts_with(b"Mozilla")

@@ -11,7 +11,7 @@ pub(super) enum Call {
     PinUpdate,
     PinList,
     Add,
-    /// Content that the IPFS daemon stores and the cluster pins.
+    /// A call that stores content in the IPFS daemon, after which the cluster pins that content.
     Put(Put),
     Import,
     RepoStat,
@@ -25,7 +25,7 @@ pub(super) enum Put {
     Block,
     /// `dag/put` with `pin=true`.
     Object,
-    /// `add` with a parameter in `FOR_THE_DAEMON`.
+    /// `add` with a parameter that only the IPFS daemon implements (see `FOR_THE_DAEMON`).
     Files,
 }
 

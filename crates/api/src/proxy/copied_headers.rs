@@ -10,7 +10,7 @@ use std::{
 /// Timeout for refreshing the headers from the daemon. If it expires, the stale headers are used.
 const LIMIT: Duration = Duration::from_secs(2);
 
-/// How long to wait after a failure before asking the daemon again.
+/// How long to wait before retrying after a failed attempt to fetch the IPFS daemon's headers.
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// The headers to copy, cached from the daemon's last response.
@@ -18,7 +18,7 @@ pub(super) struct CopiedHeaders {
     path: PathAndQuery,
     names: Vec<HeaderName>,
     ttl: Duration,
-    /// `None` before the first call to the daemon.
+    /// The cached headers; `None` until they are first requested from the IPFS daemon.
     known: Mutex<Option<Known>>,
 }
 
@@ -54,7 +54,8 @@ impl CopiedHeaders {
         Self { path, names, ttl, known: Mutex::default() }
     }
 
-    /// Returns the headers. If the cached ones have expired, gets new ones from the daemon.
+    /// Returns the IPFS daemon's headers to copy into the proxy's own responses, refreshing the cache if it has
+    /// expired.
     pub(super) async fn read(&self, daemon: &IpfsDaemon, client: &HeaderMap) -> HeaderMap {
         if self.names.is_empty() {
             return HeaderMap::new();

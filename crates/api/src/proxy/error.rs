@@ -1,4 +1,4 @@
-//! Errors in the form of Kubo's RPC (reference/ipfs-proxy.md#errors).
+//! Error responses in Kubo's RPC format (reference/ipfs-proxy.md#errors).
 
 use super::ipfs_daemon::ForwardError;
 use crate::{

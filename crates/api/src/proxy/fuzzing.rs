@@ -5,7 +5,7 @@ use crate::rest::{add::query::AddQuery, request::query::Query};
 use cluster_runtime::now;
 use http::Request;
 
-/// Reads path and query of a call.
+/// Parses `bytes` as the path and query of a Kubo RPC request.
 pub(crate) fn call(bytes: &[u8]) {
     let Ok(request) = Request::post(bytes).body(()) else { return };
     let (head, ()) = request.into_parts();

@@ -19,7 +19,7 @@ use rustls_platform_verifier::ConfigVerifierExt;
 use std::{path::Path, time::Duration};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// How long connecting may take. A running daemon needs far less.
+/// The timeout for connecting to the IPFS daemon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long an unused connection is kept.
@@ -64,7 +64,7 @@ impl IpfsDaemon {
         let mut parts = node.iter();
         let host = match parts.next() {
             Some(Protocol::Unix(path)) => {
-                // The multiaddress has the path without its first slash.
+                // A `/unix` multiaddress stores the socket path without its leading slash.
                 let connector = SocketConnector::new(Path::new("/").join(&*path));
                 let route = Route::Socket(builder().build(connector));
                 let authority = Authority::from_static("localhost");

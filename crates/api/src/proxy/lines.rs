@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use http::HeaderMap;
 use http_body_util::BodyExt;
 
-/// Longest line, in bytes. A longer one ends the reading with an error.
+/// The maximum line length, in bytes. Reading fails on a longer line.
 const LINE_LIMIT: usize = 1 << 20;
 
 pub(super) struct Lines {

@@ -52,7 +52,7 @@ pub(super) async fn list(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, Pr
     Ok(streamed(whole.boxed()).await)
 }
 
-/// Lists the pins in the arguments. Fails if one of them is not pinned.
+/// Handles `pin/ls` with explicit `paths`. Fails if any of them is not pinned.
 async fn listed(
     api: &dyn ClusterApi,
     paths: Vec<String>,

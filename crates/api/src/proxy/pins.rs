@@ -24,7 +24,7 @@ const MAX_CONCURRENT: usize = 64;
 
 pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
     let (mut wish, arguments) = (wish(head)?, Arguments::of(&head.uri));
-    // `recursive=false` is Kubo's parameter, `type=direct` that of Go IPFS Cluster.
+    // Kubo requests a direct pin with `recursive=false`, Go IPFS Cluster with `type=direct`. Accept both.
     if arguments.switch(&["recursive", "r"]) == Some(false) || arguments.text(&["type"]) == Some("direct") {
         wish.pin.depth = PinDepth::DIRECT;
     }

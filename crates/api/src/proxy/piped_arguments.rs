@@ -1,4 +1,4 @@
-//! Reads arguments from the standard input of a command. `ipfs pin add < list` sends them as a multipart form.
+//! Reads arguments that were piped to the `ipfs` CLI, as in `ipfs pin add < list`. They arrive as a multipart body.
 
 use super::error::ProxyError;
 use crate::{

@@ -120,7 +120,7 @@ fn without_pin(uri: &Uri) -> Uri {
     let kept = options.filter(|option| !PIN_OPTIONS.contains(&option.split('=').next().unwrap_or_default()));
     let query = kept.chain(["pin=false"]).collect::<Vec<_>>().join("&");
     let path: Result<PathAndQuery, _> = format!("{}?{query}", uri.path()).parse();
-    // Removing options from a valid URI leaves a valid one.
+    // The fallback is unreachable: a valid URI stays valid when query parameters are removed.
     path.map_or_else(|_| uri.clone(), Uri::from)
 }
 

@@ -27,7 +27,8 @@ use query::AddQuery;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// How many uploads may run at once. Each needs a few hundred kilobytes of memory. Further ones are answered with 429.
+/// The maximum number of concurrent uploads, each of which needs a few hundred kilobytes of memory. Uploads beyond the
+/// limit are rejected with 429.
 const MAX_UPLOADS: usize = 1024;
 
 /// Minimum idle timeout for uploads; the configuration can raise it. It is generous because the content may be piped

@@ -1,4 +1,4 @@
-//! The parameter `consistency` of reads (reference/rest-api.md#consistency).
+//! Handles the `consistency` query parameter of requests that read the pinset (reference/rest-api.md#consistency).
 
 use super::{
     errors::{bad_request, of_api},

@@ -1,4 +1,4 @@
-//! Errors in the form of the REST API (reference/rest-api.md#answers-and-errors).
+//! Error responses of the REST API (reference/rest-api.md#answers-and-errors).
 
 use crate::server::{
     api_name::ApiName,

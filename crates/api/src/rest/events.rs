@@ -77,8 +77,8 @@ fn wants_server_sent_events(headers: &HeaderMap) -> bool {
     types.any(|name| name.trim().eq_ignore_ascii_case(SERVER_SENT_EVENTS))
 }
 
-/// Writes an event in the format of Server-Sent Events. An event without data updates the browser's position, but is
-/// not delivered to the page.
+/// Appends `event` in Server-Sent Events format. A keep-alive event (one without a CID) gets only an `id` field, so the
+/// browser updates its `Last-Event-ID` without dispatching an event to the page.
 fn push_server_sent_event(event: &Event, lines: &mut Vec<u8>) {
     let mut data = Vec::new();
     push_line(event, &mut data);

@@ -17,7 +17,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 
 const NOW: UnixMillis = UnixMillis(1_700_000_000_000);
 
-/// Reads a request: path and query on the first line, a header on each further one.
+/// Parses `bytes` as a request. The first line is the path and query, and each following line is a header.
 pub(crate) fn query(bytes: &[u8]) {
     let mut lines = bytes.split(|byte| *byte == b'\n');
     let Ok(uri) = Uri::try_from(lines.next().unwrap_or_default()) else { return };

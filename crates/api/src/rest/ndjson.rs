@@ -18,7 +18,8 @@ use std::{
     task::{Context, Poll},
 };
 
-/// How many bytes to collect before they are sent as one frame. One frame per line would cost three times as much.
+/// How many bytes to buffer before sending a body frame. Sending each line as its own frame is three times as
+/// expensive.
 const FRAME: usize = 48 * 1024;
 
 /// Maximum number of errors reported per response. The stream ends when the limit is reached.
@@ -97,7 +98,7 @@ struct Lines<T, S, W> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// There may be more pages.
+    /// Still reading pages of items from the source stream.
     Pages,
     /// All lines are sent or in the buffer. The trailer is next.
     Trailer,
@@ -109,7 +110,7 @@ where
     S: Stream<Item = Result<Vec<T>, ApiError>> + Unpin,
     W: FnMut(&T, &mut Vec<u8>),
 {
-    /// Writes lines into the buffer until it has enough for a frame, no further item is ready, or the pages end.
+    /// Serializes items into the buffer until it holds a full frame, or the source stream is pending or exhausted.
     fn fill(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         loop {
             for item in self.page.by_ref() {

@@ -1,4 +1,4 @@
-//! This peer and the other members of the cluster (reference/rest-api.md#peers).
+//! Handlers for the endpoints about this peer and cluster membership (reference/rest-api.md#peers).
 
 use super::{
     cluster::Cluster,

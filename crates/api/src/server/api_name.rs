@@ -30,7 +30,7 @@ impl ApiName {
         }
     }
 
-    /// Returns the configuration key of its listen addresses.
+    /// Returns the configuration key for this API's listen addresses.
     pub(crate) fn listen_setting(self) -> &'static str {
         match self {
             Self::Rest => "api.restapi.http_listen_multiaddress",
@@ -39,7 +39,7 @@ impl ApiName {
         }
     }
 
-    /// Returns the configuration key of its access log file.
+    /// Returns the configuration key for this API's access log file.
     pub(crate) fn log_file_setting(self) -> &'static str {
         match self {
             Self::Rest => "api.restapi.http_log_file",
@@ -48,7 +48,7 @@ impl ApiName {
         }
     }
 
-    /// Returns whether the log level lets requests to this API appear in the peer's log.
+    /// Returns whether this API's access log is enabled at the current log level.
     pub(crate) fn logs_requests(self) -> bool {
         match self {
             Self::Rest => tracing::enabled!(target: "restapilog", tracing::Level::INFO),

@@ -33,7 +33,7 @@ pub enum BindError {
         /// The configured address.
         address: Multiaddr,
     },
-    /// Another kind of file exists at the path of a Unix socket.
+    /// The socket path is occupied by a file that is not a socket.
     #[error(
         "cannot listen on {}: the file exists and is not a socket; move it away, or choose another path",
         path.display()
@@ -51,7 +51,7 @@ pub enum BindError {
         /// The path of the socket.
         path: PathBuf,
     },
-    /// The system reports an error.
+    /// Binding failed with another I/O error.
     #[error("cannot listen on {address}: {source}")]
     Io {
         /// The configured address.
@@ -73,7 +73,7 @@ pub enum BindError {
         /// The system's error.
         source: io::Error,
     },
-    /// The files for HTTPS cannot be used.
+    /// The TLS certificate or private key could not be loaded.
     #[error("cannot set up TLS for {section}: {source}")]
     Tls {
         /// The section of the configuration that names the files.

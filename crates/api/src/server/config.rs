@@ -11,12 +11,12 @@ pub struct CorsRules {
     pub allowed_origins: Vec<String>,
     /// Allowed methods.
     pub allowed_methods: Vec<String>,
-    /// Headers that a page may send. `*` means all; an empty list means `Accept`, `Content-Type` and
+    /// Headers allowed in cross-origin requests. `*` allows all; an empty list allows `Accept`, `Content-Type` and
     /// `X-Requested-With`.
     pub allowed_headers: Vec<String>,
-    /// Headers that a page may read.
+    /// Response headers that cross-origin scripts may read.
     pub exposed_headers: Vec<String>,
-    /// Whether pages may send cookies and passwords.
+    /// Whether cross-origin requests may include credentials, such as cookies and passwords.
     pub allow_credentials: bool,
     /// How long a browser may cache the response to a preflight. Zero leaves that to the browser.
     pub max_age: Duration,
@@ -58,7 +58,7 @@ pub struct ServerConfig {
     pub cors: CorsRules,
 }
 
-/// Limits of connections.
+/// Timeouts and limits that apply to client connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionLimits {
     /// Timeout for reading a request body; `None` means 30 seconds.

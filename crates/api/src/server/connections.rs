@@ -78,8 +78,8 @@ impl Connections {
     ) -> Self {
         let max_head = max_header_bytes.saturating_add(HEADER_SLACK);
         let (mut http1, mut http2) = (http1::Builder::new(), http2::Builder::new(TokioExecutor::new()));
-        // The HTTP library's own time limit for heads is off, because it would also close idle connections. The reaper
-        // enforces all time limits instead. `writev` is off because answers are small: copying head and body into one
+        // Disable hyper's header read timeout, which would also close idle connections; the `Reaper` task enforces all
+        // timeouts instead. Disable `writev` because responses are small, so copying the headers and body into one
         // buffer is cheaper.
         http1.header_read_timeout(None).half_close(true).writev(false);
         http1.max_header_size(max_head).max_buf_size(max_head.max(MAX_BUFFER));
@@ -146,7 +146,7 @@ impl Connections {
         mut stopping: Stopping,
         alive: mpsc::Sender<()>,
     ) {
-        // Each listener has its own limit, so that a flood of connections to a public port does not block a local one.
+        // The connection limit is per listener, so that flooding a public port cannot lock clients out of a local port.
         let permits = Arc::new(Semaphore::new(self.max_connections));
         loop {
             let next = async {

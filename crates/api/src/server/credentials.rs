@@ -33,7 +33,7 @@ impl Credentials {
                 found = Some(password.as_bytes());
             }
         }
-        // With an empty password anybody could sign tokens.
+        // Tokens are signed with the user's password, so an empty password would let anyone forge them.
         found.filter(|password| !user.is_empty() && !password.is_empty())
     }
 }

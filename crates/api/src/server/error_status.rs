@@ -26,8 +26,8 @@ pub(crate) fn status(error: &ApiError) -> StatusCode {
         ErrorKind::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         ErrorKind::Timeout => StatusCode::GATEWAY_TIMEOUT,
         ErrorKind::Unsupported => StatusCode::NOT_IMPLEMENTED,
-        // Go IPFS Cluster answers 500 too when a follower refuses a change (`Forbidden`), and when a change breaks a
-        // rule of the pinset (one case of `Internal`).
+        // Use 500 to match Go IPFS Cluster, which returns it even when a peer in follower mode refuses a write
+        // (`Forbidden`) or a pinset change fails validation (one cause of `Internal`).
         ErrorKind::Forbidden | ErrorKind::Unknown | ErrorKind::Fatal | ErrorKind::Internal => {
             StatusCode::INTERNAL_SERVER_ERROR
         }

@@ -55,6 +55,6 @@ pub enum Access {
     /// Like `Users`, but also passes the user's name to the handler, as an
     /// [`Authenticated`](super::admission::token::Authenticated) request extension.
     KnownUsers,
-    /// Everybody, without authentication.
+    /// Anyone may call the endpoint, without authentication.
     Everybody,
 }

@@ -25,7 +25,7 @@ pub(crate) enum Listener {
     Streams(HttpStreams),
 }
 
-/// Connections that another component accepts, such as streams of libp2p.
+/// Incoming connections that are accepted outside the HTTP server, such as libp2p streams.
 pub struct HttpStreams {
     /// The name of the connection source, for logging.
     pub name: String,

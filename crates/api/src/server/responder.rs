@@ -77,7 +77,7 @@ impl Responder {
         Ok(reply.map(|inner| ReplyBody { inner, log, measured, _traced: traced, busy, forced_trailers }))
     }
 
-    /// Reads the body of a request into memory, discards it, or passes it on as a stream, as its endpoint needs.
+    /// Buffers, discards or streams the request body, depending on `usage`.
     async fn take(&self, body: Incoming, usage: BodyUse, head: &mut Parts) -> Result<Body, BodyError> {
         if usage == BodyUse::Streamed {
             head.extensions.insert(BodyTimeout::new(self.read_timeout));

@@ -28,7 +28,7 @@ impl Stopping {
     /// # Cancel safety
     /// Nothing is lost when the future is dropped.
     pub(crate) async fn begun(&mut self) {
-        // An error means that `Stop` was dropped, so the server has stopped too.
+        // An error means that the sender (`Stop`) was dropped, which also counts as shutdown.
         let _ = self.0.wait_for(|stops| *stops).await;
     }
 }

@@ -19,8 +19,8 @@ use tokio_rustls::{
     },
 };
 
-/// How often to check whether the files have changed. Changed files are loaded only when the next check finds no
-/// further change, because a renewal writes the two files one after the other.
+/// How often to poll the certificate and key files for changes. A renewal writes them one after the other, so they are
+/// reloaded only once they have been stable for a full interval.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Protocols offered by ALPN, the preferred one first.

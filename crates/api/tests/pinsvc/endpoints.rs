@@ -91,7 +91,7 @@ async fn a_replaced_pin_keeps_what_the_client_does_not_mention() {
     let expected = json!({"cid": cid(3).to_string(), "name": "b", "meta": {"app": "y"}, "origins": [ORIGIN]});
     assert_eq!(next, expected);
 
-    // Replacing a pin by the same CID must not remove it.
+    // If the replacement has the same CID as the old pin, that CID must stay pinned.
     let next = replace(3, json!({"cid": cid(3).to_string(), "name": "", "origins": []})).await;
     assert_eq!(next, json!({"cid": cid(3).to_string(), "meta": {"app": "y"}}));
     assert!(server.pinset.pin_of(cid(3)).is_some());

@@ -1,4 +1,4 @@
-//! Listing pins: newest first, page by page, counted, by status.
+//! Tests of pin listings: ordering, pagination, counts and status filters.
 
 use crate::{
     pinset::{NOW, cid},

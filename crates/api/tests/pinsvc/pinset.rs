@@ -30,7 +30,7 @@ use std::{
 /// The creation time of new pins.
 pub(crate) const NOW: u64 = 1_769_854_830;
 
-/// The cluster. It has two peers, and the first one holds every pin.
+/// A fake cluster of two peers, in which the first peer holds every pin.
 #[derive(Default)]
 pub(crate) struct Pinset {
     pins: Mutex<BTreeMap<PinKey, (Pin, TrackerStatus)>>,
@@ -53,7 +53,7 @@ fn peer(seed: u8) -> PeerId {
 }
 
 impl Pinset {
-    /// Adds a pin as another client or peer would.
+    /// Inserts a pin directly into the pinset, simulating a change made by another client or peer.
     pub(crate) fn add(&self, cid: Cid, name: &str, seconds: Option<u64>, status: TrackerStatus) {
         let mut pin =
             Pin { timestamp: seconds.map(UnixSeconds), allocations: vec![peer(1)], ..Pin::new(cid) };

@@ -1,4 +1,4 @@
-//! A server for one test.
+//! Test helper that starts a Pinning Service API server backed by a fake cluster.
 
 use crate::{
     pinset::Pinset,

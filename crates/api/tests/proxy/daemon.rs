@@ -9,7 +9,7 @@ use tokio::{
     net::TcpListener,
 };
 
-/// The daemon. It expects one request per connection.
+/// A fake IPFS daemon that serves one request per connection.
 pub(crate) struct Daemon {
     pub(crate) address: SocketAddr,
     requests: Arc<Mutex<Vec<String>>>,

@@ -1,4 +1,4 @@
-//! A proxy for one test.
+//! Test helper that starts an IPFS proxy backed by a fake peer.
 
 use crate::{
     daemon::Daemon,

@@ -74,7 +74,7 @@ async fn forms_of_real_clients_are_read() {
                 "= \"hello\\n\"",
             ],
         ),
-        // PyPI's ipfs-cluster-api: no field name, escaped slashes.
+        // The Python package `ipfs-cluster-api` omits the field name and percent-encodes slashes in file names.
         (
             "--b\r\nContent-Disposition: file; filename=\"d%2Fa.txt\"\r\nContent-Type: application/octet-stream\r\n\r\nx\r\n--b--\r\n",
             &["d/a.txt", "= \"x\""],

@@ -1,4 +1,4 @@
-//! Pages, searches, totals and events.
+//! Tests of pagination, pin searches, `GET /totals` and `GET /events`.
 
 use crate::{
     fake_api::{CID, FAILING, RESOLVED},

@@ -1,4 +1,4 @@
-//! Many changes in one request.
+//! Tests of bulk requests (`POST /pins`), which pin or unpin many CIDs at once.
 
 use crate::{
     fake_api::{CID, RESOLVED},
@@ -17,7 +17,7 @@ const CHUNKED: &[u8] = b"POST /pins HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: ch
 const WITH_EXPECT: &[u8] =
     b"POST /pins HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n";
 
-/// Returns a chunk with a line that pins a CID.
+/// Returns one bulk request line that pins `CID`, framed for chunked transfer encoding.
 fn chunk() -> Vec<u8> {
     let line = format!("{{\"cid\":\"{CID}\"}}\n");
     format!("{:x}\r\n{line}\r\n", line.len()).into_bytes()

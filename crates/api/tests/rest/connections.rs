@@ -59,7 +59,7 @@ async fn a_client_that_has_finished_sending_is_still_answered() {
 async fn http_2_without_tls() {
     let server = TestServer::start().await;
     let mut stream = connect(server.address).await;
-    // Preface, empty SETTINGS, and one HEADERS frame: `:method GET`, `:scheme http`, `:path /`, from the static table.
+    // Send the HTTP/2 preface, an empty SETTINGS frame, and a HEADERS frame for `GET /` that uses HPACK's static table.
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await.unwrap();
     stream.write_all(b"\0\0\x03\x01\x05\0\0\0\x01\x82\x86\x84").await.unwrap();
     let text = "{\"code\":404,\"message\":\"not found\"}\n";

@@ -1,4 +1,4 @@
-//! Every endpoint with its success and its failures (reference/rest-api.md#endpoints).
+//! Tests the success and error responses of every endpoint (reference/rest-api.md#endpoints).
 
 use crate::{
     fake_api::{CID, RESOLVED, status_of},

@@ -27,9 +27,9 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::Relaxed},
 };
 
-/// A CID that every test may use.
+/// An arbitrary valid CID, shared by the tests.
 pub(crate) const CID: &str = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
-/// The CID that paths resolve to.
+/// The CID that the fake peer returns when it resolves an IPFS path.
 pub(crate) const RESOLVED: &str = "bafkqaaa";
 /// A CID for which status lookups always fail.
 pub(crate) const FAILING: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
@@ -91,7 +91,7 @@ impl FakeApi {
         self.not_ready.store(true, Relaxed);
     }
 
-    /// Makes the stream of changes endless.
+    /// Makes the event stream stay open after its predefined events instead of ending.
     pub(crate) fn make_events_endless(&self) {
         self.events_are_endless.store(true, Relaxed);
     }
@@ -101,7 +101,7 @@ impl FakeApi {
         std::mem::take(&mut self.calls.lock().unwrap())
     }
 
-    /// Returns the last request to pin.
+    /// Removes and returns the most recent pin request that the fake peer received.
     pub(crate) fn wish(&self) -> PinWish {
         self.wishes.lock().unwrap().pop().expect("a pin was requested")
     }
@@ -274,7 +274,7 @@ impl MembershipApi for FakeApi {
     }
 }
 
-/// The pins that every search finds, with their positions. Two of them fit on a page.
+/// The fixed results of every search, as (CID, index) pairs. The fake peer returns at most two per page.
 const FOUND: [(&str, u8); 3] = [(CID, 0), (RESOLVED, 1), (FAILING, 2)];
 
 /// Returns the next page of `FOUND`. `after` is the one-byte index of the last entry already returned.
@@ -285,7 +285,8 @@ fn found(after: Option<Vec<u8>>, limit: usize) -> (Vec<Cid>, Option<Vec<u8>>) {
     (page.into_iter().map(|(cid, _)| cid.parse().unwrap()).collect(), (last < 2).then(|| vec![last]))
 }
 
-/// Reads all pieces, and reports each entry as soon as its name is known.
+/// Simulates adding content: records the upload in `kept`, and reports each file, folder or symlink as added without
+/// waiting for its data.
 fn added(
     pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     kept: Arc<Mutex<Vec<AddPiece>>>,

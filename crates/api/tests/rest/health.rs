@@ -1,4 +1,4 @@
-//! Graph, alerts, metrics and garbage (reference/rest-api.md#endpoints).
+//! Tests of the connection graph, alerts, metrics and garbage collection endpoints (reference/rest-api.md#endpoints).
 
 use crate::{
     fake_api::{head, metric, peer},

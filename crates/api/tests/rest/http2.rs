@@ -23,7 +23,7 @@ const END_STREAM_AND_HEADERS: u8 = 5;
 const GET_NOTHING: &[u8] = b"\x82\x86\x84";
 /// Like `GET_NOTHING`, but with `:path /events`.
 const GET_EVENTS: &[u8] = b"\x82\x86\x04\x07/events";
-/// Settings with `SETTINGS_INITIAL_WINDOW_SIZE` 0: the server may not send any part of a body.
+/// A SETTINGS payload that sets `SETTINGS_INITIAL_WINDOW_SIZE` to 0, which stops the server from sending body data.
 const NO_WINDOW: &[u8] = &[0, 4, 0, 0, 0, 0];
 
 fn frame(kind: u8, flags: u8, stream: u8, payload: &[u8]) -> Vec<u8> {
@@ -96,6 +96,6 @@ async fn pings_do_not_keep_a_connection_open() {
 async fn the_number_of_concurrent_requests_is_limited() {
     let server = TestServer::start().await;
     let mut stream = begin(&server, &[], GET_NOTHING).await;
-    // `SETTINGS_MAX_CONCURRENT_STREAMS` is 32.
+    // Expect the server to advertise `SETTINGS_MAX_CONCURRENT_STREAMS` (ID 3) as 32.
     read_until(&mut stream, &[0, 3, 0, 0, 0, 32]).await;
 }

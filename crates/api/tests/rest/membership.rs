@@ -1,4 +1,4 @@
-//! Members: list, add, remove (reference/rest-api.md#endpoints).
+//! Tests of listing, adding and removing cluster peers (reference/rest-api.md#endpoints).
 
 use crate::{
     fake_api::{CID, peer},

@@ -24,7 +24,7 @@ impl Answer {
         values(&self.headers, name)
     }
 
-    /// Returns the only value of a header.
+    /// Returns the value of the header `name`. Panics if the header occurs more than once.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         let all = self.all(name);
         assert!(all.len() <= 1, "{name}: {all:?}");

@@ -1,4 +1,4 @@
-//! Rules of the router (reference/rest-api.md#server).
+//! Tests of how requests are matched to endpoints (reference/rest-api.md#server).
 
 use crate::{
     fake_api::CID,

@@ -1,4 +1,4 @@
-//! A server for one test.
+//! Test helper that starts a REST API server backed by a fake peer.
 
 use crate::{
     fake_api::FakeApi,

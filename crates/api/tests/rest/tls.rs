@@ -1,4 +1,4 @@
-//! HTTPS: both versions of HTTP, renewed and damaged certificates, and clients that send plain HTTP.
+//! Tests of HTTPS: HTTP/1.1 and HTTP/2, renewed and corrupt certificates, and clients that send plain HTTP.
 
 use crate::{
     fake_api::{CID, FakeApi},

@@ -1,4 +1,4 @@
-//! Adding content.
+//! Client methods for uploading files to the cluster.
 
 use super::{Answer, Call, Client};
 use crate::{AddFormat, AddPiece, ClientError, ImportChoices, Lines, UploadBody, add_form::AddForm};
@@ -7,7 +7,7 @@ use futures_core::Stream;
 use http::{HeaderValue, Method, header};
 use std::io;
 
-/// How content is added.
+/// Options for [`Client::add`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct AddOptions {
     /// Options for the pin of the root.
@@ -18,7 +18,7 @@ pub struct AddOptions {
     pub format: AddFormat,
     /// Whether the blocks go only to the IPFS daemon of the contacted peer.
     pub is_local: bool,
-    /// Whether the root stays unpinned.
+    /// Whether to add the blocks without pinning the root CID.
     pub no_pin: bool,
     /// Whether everything is wrapped in a folder without a name.
     pub wrap: bool,

@@ -18,15 +18,15 @@ pub struct Search {
     pub name_prefix: Option<String>,
     /// Key-value pairs that the pin's metadata must contain.
     pub metadata: Vec<(String, String)>,
-    /// Created at this time or later.
+    /// Matches only pins created at or after this time.
     pub created_from: Option<Timestamp>,
-    /// Created before this time.
+    /// Matches only pins created before this time.
     pub created_before: Option<Timestamp>,
     /// Sorts by the creation time.
     pub order: Option<Order>,
 }
 
-/// The order of a search.
+/// The sort order of search results, by creation time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
     /// Newest first.

@@ -1,4 +1,4 @@
-//! Pages of long lists.
+//! Pagination of pin and status listings.
 
 use super::{Call, Client};
 use crate::{ClientError, Lines};

@@ -1,4 +1,4 @@
-//! Peers and versions.
+//! Client methods for peer information and cluster membership.
 
 use super::{Call, Client};
 use crate::{ClientError, Lines, Multiaddr, PeerId};

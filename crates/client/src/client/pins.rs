@@ -85,7 +85,7 @@ impl Client {
     }
 }
 
-/// Returns the query parameter, unless its value is empty.
+/// Yields the query parameter `(key, value)`, or nothing if `value` is empty.
 fn given<'a>(key: &'a str, value: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
     (!value.is_empty()).then_some((key, value)).into_iter()
 }

@@ -141,7 +141,7 @@ impl Multipart {
                 Some(false) => from = at + 1,
             }
         }
-        // The last bytes may be the start of a delimiter.
+        // The buffer may end in an incomplete delimiter. Hold those bytes back until more data arrives.
         let tail = self.buffer.len().saturating_sub(needle.len() - 1).max(from);
         let free = (tail..self.buffer.len()).find(|at| needle.starts_with(&self.buffer[*at..]));
         Found::Not { free: free.unwrap_or(self.buffer.len()) }

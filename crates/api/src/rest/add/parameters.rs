@@ -29,7 +29,7 @@ pub(crate) fn parameters(header: &[u8]) -> Vec<(String, Vec<u8>)> {
     extended
 }
 
-/// Reads a value. Returns it and the text after it.
+/// Parses the quoted or unquoted parameter value at the start of `text`. Returns the value and the remaining input.
 fn take_value(text: &[u8]) -> (Vec<u8>, &[u8]) {
     let Some(quoted) = text.strip_prefix(b"\"") else {
         let end = text.iter().position(|byte| *byte == b';').unwrap_or(text.len());

@@ -99,7 +99,7 @@ fn clean_path(path: &[u8]) -> Vec<u8> {
     names.join(&b'/')
 }
 
-/// Reads permissions and modification time from the name of the field:
+/// Parses the file mode and modification time that clients encode in the form field's name, as in
 /// `file?mode=0644&mtime=1700000000&mtime-nsecs=5`.
 fn attributes(field: &[u8]) -> EntryAttributes {
     let query = field.splitn(2, |byte| *byte == b'?').nth(1).unwrap_or_default();

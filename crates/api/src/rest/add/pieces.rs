@@ -1,4 +1,4 @@
-//! Turns the body of an upload into a stream of pieces: the start of each file or folder, and the bytes of files.
+//! Parses a multipart upload into a stream of `AddPiece`s, each either the start of an entry or a chunk of file data.
 
 use super::{
     multipart::{Multipart, MultipartError, MultipartEvent},
@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 /// Longest target of a symbolic link, in bytes. Linux has the same limit.
 const TARGET_LIMIT: usize = 4096;
 
-/// Which attributes of entries to store with the content. By default none, as in Go IPFS Cluster: its clients always
-/// send attributes, but its peers ignore them.
+/// Which file attributes (mode, modification time) to store with the content. The default is neither, matching Go IPFS
+/// Cluster, whose peers ignore the attributes that its clients send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct KeptAttributes {
     pub(crate) mode: bool,
@@ -64,7 +64,7 @@ enum Part {
         attributes: EntryAttributes,
         target: Vec<u8>,
     },
-    /// A folder. Its content is ignored.
+    /// The current part describes a folder, so its body is ignored.
     Ignored,
 }
 

@@ -58,7 +58,7 @@ impl AddQuery {
     pub(crate) fn parse(query: &Query<'_>, now: UnixMillis) -> Result<Self, AddQueryError> {
         let (pin, expires_in) = pin_options::pin(Cid::default(), query, now)?;
         let mut pin = pin.options;
-        // Copying the options of another pin makes no sense for new content. Go IPFS Cluster drops this parameter too.
+        // Ignore `pin-update`, as Go IPFS Cluster does: an upload creates a new pin rather than updating one.
         pin.pin_update = None;
         let switch = |name| switch(query, name);
         let is_trickle = match query.get("layout") {

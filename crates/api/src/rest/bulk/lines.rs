@@ -1,4 +1,4 @@
-//! Reads the lines of a bulk request while they arrive, in groups.
+//! Splits the body of a bulk request into batches of lines as it arrives.
 
 use crate::server::{responder::request_body::BodyError, stopping::Stopping};
 use axum::body::{Body, BodyDataStream};
@@ -7,13 +7,13 @@ use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
 use std::time::Duration;
 
-/// Longest line, in bytes. The largest valid pin is shorter.
+/// The maximum line length, in bytes. Large enough for any valid pin.
 const MAX_LINE: usize = 2 << 20;
 
 /// Maximum number of lines per group. A group's changes run concurrently, so that the store can batch the writes.
 const GROUP_LINES: usize = 512;
 
-/// A group gets no more lines once it has this many bytes.
+/// A batch of lines is considered full once it reaches this many bytes.
 const GROUP_BYTES: usize = 2 << 20;
 
 /// A line number, and either the line's content or the error that stopped reading at that line.
@@ -201,8 +201,8 @@ mod tests {
         let begin = Instant::now();
         let group = Lines::new(body, TIMEOUT, stopping).group().await;
         assert_eq!(group[0].1.as_ref().unwrap().len(), PIECES);
-        // This takes a second or two in a debug build. It would take minutes if each piece made the reader search the
-        // whole buffer again.
+        // Guards against quadratic behaviour: rescanning the whole buffer for each chunk would take minutes, instead of
+        // a second or two in a debug build.
         assert!(begin.elapsed() < Duration::from_secs(30), "{:?}", begin.elapsed());
     }
 

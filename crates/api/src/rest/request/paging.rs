@@ -28,7 +28,7 @@ pub(crate) struct Paging {
 }
 
 impl Paging {
-    /// Returns whether a query requests a single page.
+    /// Returns whether the query asks for pagination, by setting `limit` or `cursor`.
     pub(crate) fn is_requested(query: &Query<'_>) -> bool {
         query.get("limit").is_some() || query.get("cursor").is_some()
     }

@@ -6,12 +6,12 @@ use http::Uri;
 use percent_encoding::percent_decode_str;
 use std::borrow::Cow;
 
-/// Returns a decoded segment of the path. The first one has index 0.
+/// Returns the percent-decoded path segment at the zero-based `index`.
 pub(crate) fn segment(uri: &Uri, index: usize) -> Result<Cow<'_, str>, Box<Reply>> {
     decoded(uri.path().split('/').nth(index + 1).unwrap_or_default())
 }
 
-/// Returns the decoded path without its first segment. It begins with a slash.
+/// Returns the percent-decoded path after the first segment: `/pins/ipfs/x` gives `/ipfs/x`.
 pub(crate) fn below_first(uri: &Uri) -> Result<Cow<'_, str>, Box<Reply>> {
     let path = uri.path();
     let second = path.get(1..).and_then(|rest| rest.find('/')).map_or(path.len(), |at| at + 1);

@@ -111,7 +111,7 @@ mod tests {
         assert_eq!(got.options.metadata, [("k".to_owned(), "v".to_owned())].into());
         assert_eq!(got.options.pin_update, Some("bafkqaaa".parse().unwrap()));
         assert_eq!((got.options.origins.len(), got.options.shard_size), (1, 9));
-        // A `/dnsaddr` needs no peer ID: the IPFS daemon looks it up.
+        // A `/dnsaddr` origin may omit the peer ID, because the IPFS daemon gets the ID from DNS.
         assert_eq!(parse("origins=/dnsaddr/content.example").unwrap().options.origins.len(), 1);
         assert_eq!(
             parse("replication=3").unwrap().options.replication,

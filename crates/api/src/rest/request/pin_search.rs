@@ -1,4 +1,4 @@
-//! Parses the query parameters of searches. Go IPFS Cluster does not have them and ignores them.
+//! Parses the query parameters that filter and sort pin listings. Go IPFS Cluster ignores these parameters.
 
 use super::query::Query;
 use cluster_api_types::Timestamp;
@@ -16,7 +16,7 @@ pub(crate) enum PinSearchError {
     Order,
 }
 
-/// Parses the conditions and the order of a search. `kinds` comes from another parameter, `filter`.
+/// Parses the filter and sort parameters. `kinds` is the `filter` parameter, already parsed by the caller.
 pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearch, PinSearchError> {
     let text = |name| query.get(name).map(str::to_owned);
     let time = |name: &'static str| {

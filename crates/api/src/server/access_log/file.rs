@@ -1,5 +1,5 @@
-//! The access log in its own file (reference/configuration.md#apirestapi). When the file was renamed, for example by
-//! logrotate, a new one is created at the old path.
+//! Writes the access log to a dedicated file (reference/configuration.md#apirestapi). If the file is renamed, for
+//! example by logrotate, a new file is created at the configured path.
 
 use crate::server::api_name::{self, ApiName};
 use std::{
@@ -76,7 +76,7 @@ impl Drop for AccessLogFile {
         lock(&self.shared.waiting).ended = true;
         self.shared.more.notify_one();
         if let Some(writer) = self.writer.take() {
-            // Ignore a panic of the writer: there is nothing left to do.
+            // Ignore a panic in the writer thread, since the log is being closed anyway.
             let _ = writer.join();
         }
     }
@@ -126,7 +126,7 @@ impl Writer {
         }
     }
 
-    /// Reopens the file if the path now leads to another file or to none.
+    /// Reopens the log file if it has been renamed, replaced or deleted.
     fn reopen_if_renamed(&mut self) -> io::Result<()> {
         let same = |a: &fs::Metadata, b: &fs::Metadata| (a.dev(), a.ino()) == (b.dev(), b.ino());
         match fs::metadata(&self.path) {

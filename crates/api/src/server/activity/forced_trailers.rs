@@ -29,7 +29,7 @@ impl ForcedTrailers {
         self.set(None);
     }
 
-    /// Sets the trailers, as complete lines. They are sent with the end of the body.
+    /// Stores trailers to send at the end of the response body. `lines` must be CRLF-terminated header lines.
     pub(crate) fn put(&self, lines: Bytes) {
         self.set(Some(lines));
     }

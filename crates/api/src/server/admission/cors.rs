@@ -13,7 +13,7 @@ use http::{
     },
 };
 
-/// Headers that a page may send if none are configured.
+/// The request headers allowed in cross-origin requests when the configuration lists none.
 const DEFAULT_ALLOWED_HEADERS: [&str; 3] = ["accept", "content-type", "x-requested-with"];
 
 /// The CORS rules, with the `Access-Control-Expose-Headers` value precomputed.

@@ -12,10 +12,10 @@ use std::{
 };
 use tokio::task::AbortHandle;
 
-/// Shortest and longest pause between two checks.
+/// The minimum and maximum interval between scans for timed-out connections.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
 
-/// The open connections and their limits.
+/// Tracks a server's open connections and closes those that time out.
 #[derive(Debug)]
 pub(super) struct Reaper {
     name: ApiName,
@@ -33,7 +33,7 @@ impl Reaper {
         self.lock().push((activity, task));
     }
 
-    /// Checks the connections until the future is dropped.
+    /// Periodically closes timed-out connections. Runs until the future is dropped.
     pub(super) async fn run(&self) {
         let limits = [self.head, self.limits.idle_timeout, self.limits.write_timeout];
         let pause = limits.into_iter().flatten().min().unwrap_or(PAUSE.1) / 4;

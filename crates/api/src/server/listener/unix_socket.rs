@@ -1,4 +1,4 @@
-//! Unix sockets, and the files that belong to them.
+//! Listens on Unix sockets and cleans up their socket files.
 
 use crate::server::bind_error::BindError;
 use cluster_core::Multiaddr;

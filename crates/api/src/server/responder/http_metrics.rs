@@ -32,7 +32,7 @@ const BYTES: [f64; 13] = [
     4_294_967_296.0,
 ];
 
-/// The metrics of HTTP requests. Clones share them.
+/// Prometheus metrics for HTTP requests. All clones update the same metrics.
 #[derive(Debug, Clone)]
 pub struct HttpMetrics(Arc<Numbers>);
 

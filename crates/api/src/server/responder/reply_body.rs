@@ -17,7 +17,7 @@ pub(crate) struct ReplyBody {
     pub(crate) inner: Body,
     pub(crate) log: Option<Box<AccessLog>>,
     pub(crate) measured: Option<Measured>,
-    /// Ends the request's span in the traces when the body is dropped.
+    /// Keeps the request's tracing span open until the response body is dropped.
     pub(crate) _traced: Traced,
     pub(crate) busy: Busy,
     /// Whether to splice trailers directly into the socket's output. hyper drops them for HTTP/1.1 clients that omit

@@ -12,7 +12,7 @@ use std::{
 };
 use tokio::runtime::Handle;
 
-/// Largest body that is read and discarded, in bytes.
+/// The maximum request body size, in bytes, for endpoints that discard the body.
 const MAX_IGNORED: u64 = 1 << 20;
 
 /// Maximum size of a buffered body, in bytes; enough for a `POST /peers` with hundreds of addresses. Kept small because
@@ -102,7 +102,8 @@ pub(crate) fn expects_continue(head: &Parts) -> bool {
         && expected.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"100-continue"))
 }
 
-/// A streamed body of any length. If it is dropped before its end, the rest is still read for a while (see [`linger`]).
+/// A streamed request body with no size limit. If dropped early, it keeps draining the client's data in the background
+/// for a limited time (see [`linger`]).
 pub(crate) struct Upload {
     /// `None` after the end of the body.
     body: Option<Incoming>,
@@ -153,7 +154,7 @@ impl Drop for Upload {
 /// Reads and discards the rest of a body in the background while the response is sent. Closing a connection with unread
 /// bytes resets it, and the client could lose the response.
 fn linger(mut body: Incoming) {
-    // There is no runtime if the body is dropped while the process ends.
+    // The Tokio runtime may already be gone if the body is dropped during process exit.
     if let Ok(runtime) = Handle::try_current() {
         runtime.spawn(tokio::time::timeout(
             LINGER,

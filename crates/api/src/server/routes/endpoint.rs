@@ -1,4 +1,4 @@
-//! The entries of a table of routes.
+//! The `Route` and `Endpoint` types that make up an API's routing table.
 
 use crate::server::http_api::{Access, BodyUse, Needs};
 use axum::{
@@ -7,12 +7,12 @@ use axum::{
 };
 use http::Method;
 
-/// The state that all handlers of a table share.
+/// Shorthand for the bounds that axum requires of the state shared by handlers.
 pub(crate) trait Shared: Clone + Send + Sync + 'static {}
 
 impl<S: Clone + Send + Sync + 'static> Shared for S {}
 
-/// A path and its endpoints. In the path, `{name}` stands for one segment, and `{*name}` for all that follow.
+/// A path pattern with one endpoint per HTTP method. `{name}` matches one segment, and `{*name}` the rest of the path.
 pub(crate) struct Route<S> {
     pub(crate) path: &'static str,
     pub(crate) endpoints: Vec<Endpoint<S>>,
@@ -31,7 +31,7 @@ impl<S> Route<S> {
     }
 }
 
-/// The handler of one method of a path.
+/// The handler for one HTTP method on a route.
 pub(crate) struct Endpoint<S> {
     pub(crate) method: Method,
     pub(crate) handler: MethodRouter<S>,
@@ -69,7 +69,7 @@ impl<S> Endpoint<S> {
         self
     }
 
-    /// Lets the endpoint know when the server stops.
+    /// Makes the server's shutdown signal (`Stopping`) available to the handler as a request extension.
     pub(crate) fn until_stop(mut self) -> Self {
         self.needs.stop = true;
         self

@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 const CERT_KEY: &str = "ssl_cert_file";
 const KEY_KEY: &str = "ssl_key_file";
 
-/// At most this many bytes of a file are read. A usual chain of certificates is a hundred times smaller.
+/// The maximum number of bytes read from a certificate or key file, about 100 times the size of a typical chain.
 const LARGEST: u64 = 1 << 20;
 
 /// The files of certificate and key, both in PEM format.
@@ -36,12 +36,12 @@ pub struct TlsFiles {
 /// Metadata of the certificate file and the key file; `None` if the file is missing.
 pub(super) type FileStates = [Option<FileState>; 2];
 
-/// Metadata that changes whenever the file does: device, inode, size, and times of modification and change.
+/// File metadata used to detect changes: device, inode, size, mtime and ctime.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FileState([u64; 3], [i64; 4]);
 
 impl TlsFiles {
-    /// Returns the state of the files without reading them.
+    /// Returns the current metadata of the certificate and key files, for detecting changes.
     pub(super) fn states(&self) -> FileStates {
         [&self.cert, &self.key].map(|path| {
             let file = fs::metadata(path).ok()?;
@@ -50,7 +50,7 @@ impl TlsFiles {
         })
     }
 
-    /// Loads both files. An expired certificate is used, with a warning.
+    /// Loads the certificate and key. An expired certificate is accepted, but a warning is logged.
     pub(super) fn load(&self, name: ApiName) -> Result<CertifiedKey, TlsError> {
         let Self { cert, key } = self;
         let text = read(CERT_KEY, cert)?;

@@ -1,4 +1,4 @@
-//! Errors of loading certificate and key.
+//! Errors from loading the TLS certificate and private key.
 
 use std::{io, path::PathBuf};
 use tokio_rustls::rustls;
@@ -23,7 +23,7 @@ pub enum TlsError {
         key: &'static str,
         /// The file.
         path: PathBuf,
-        /// What is wrong. Never quotes the file, which may be a private key.
+        /// A description of the problem. Never includes the file's contents, which may be a private key.
         cause: &'static str,
     },
     /// The file has no certificate.

@@ -21,7 +21,8 @@ const LINGER: Duration = Duration::from_secs(1);
 /// Maximum number of bytes to drain from a rejected request.
 const LINGER_BYTES: u64 = 64 * 1024;
 
-/// Checks the first byte of a connection. Returns the connection if it is TLS; otherwise answers and closes it.
+/// Peeks at the first byte and returns `stream` if it starts a TLS handshake. Otherwise sends an HTTP error response
+/// and closes the connection.
 pub(crate) async fn refuse_plain_http(stream: TcpStream) -> io::Result<Option<TcpStream>> {
     let mut first = [0];
     if stream.peek(&mut first).await? == 0 {

@@ -1,4 +1,5 @@
-//! Errors in pin options, with the texts of Go IPFS Cluster (reference/rest-api.md#pin-options-in-the-query).
+//! Errors from parsing pin options. The messages match Go IPFS Cluster's
+//! (reference/rest-api.md#pin-options-in-the-query).
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PinOptionsError {
