@@ -17,8 +17,8 @@ use std::sync::Arc;
 /// or 1 MB of tombstones.
 const MAX_REPUBLISHED: usize = 5000;
 
-/// Submits changes to the pinset's writer. There is no list of members: every peer whose metrics arrive is a member
-/// (reference/wire-protocol.md#membership).
+/// The Merkle-CRDT implementation of `Consensus`, which submits changes to the local pinset writer. Membership is
+/// implicit: a peer counts as a member while its metrics keep arriving (reference/wire-protocol.md#membership).
 #[derive(Clone)]
 pub struct CrdtConsensus {
     trust: Arc<TrustSet>,

@@ -1,4 +1,4 @@
-//! Messages for the worker of the Merkle-CRDT: heads of other peers, and peers that connect and disconnect.
+//! The CRDT worker's inbox, which receives other peers' head announcements and connect and disconnect events.
 
 use crate::crdt::{BlockId, Broadcast};
 use cluster_core::{
@@ -15,8 +15,8 @@ use std::sync::{
 };
 use tokio::sync::mpsc;
 
-/// Maximum number of messages that wait for the worker. Further ones are dropped and counted. That does little harm:
-/// peers announce their heads again, and the other messages come again when connections change.
+/// Capacity of the worker's queue. Messages that overflow it are dropped and counted. This is mostly harmless: peers
+/// reannounce their heads, and connection events are sent again when connections change.
 const QUEUE: usize = 1024;
 
 /// Maximum number of heads sent directly to a peer in one message. The recipient learns of any others by gossip, or
@@ -47,7 +47,7 @@ struct Counts {
     messages: AtomicU64,
     /// Number of head announcements that could not be decoded.
     unreadable: AtomicU64,
-    /// Heads that the engine dropped.
+    /// Number of announced heads that the engine dropped without fetching them.
     heads: AtomicU64,
 }
 
@@ -87,8 +87,8 @@ impl CrdtInbox {
         (Self { queue, store, trusted, cluster_name, counts }, messages)
     }
 
-    /// Checks the author and form of a broadcast of heads and sends the heads to the worker
-    /// (reference/wire-protocol.md#announced-heads, reference/wire-protocol.md#trust).
+    /// Handles a gossiped head announcement: if `author` is trusted and `payload` is well-formed, forwards the heads to
+    /// the worker (reference/wire-protocol.md#announced-heads, reference/wire-protocol.md#trust).
     pub fn on_heads(&self, author: PeerId, payload: &[u8]) -> Verdict {
         if !(self.trusted)(&author) {
             return Verdict::Reject;

@@ -24,7 +24,7 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pause before inputs are offered to the writer again after its queue was full.
+/// Delay before retrying when the pinset writer's queue is full.
 const OFFER_AGAIN: Duration = Duration::from_millis(10);
 
 /// Delay between broadcasting heads by gossip and also sending them directly to ipfs-cluster-rs peers.
@@ -49,7 +49,7 @@ pub struct CrdtParts {
     pub local: PeerId,
 }
 
-/// The result of a request to other peers; `None` when it failed.
+/// A completed network request. The `Option` in each variant is `None` if the request failed.
 enum Done {
     Fetched { id: BlockId, bytes: Option<Vec<u8>> },
     Exchanged { peer: PeerId, heads: Option<Vec<BlockId>> },
@@ -76,8 +76,9 @@ pub struct CrdtWorker {
 }
 
 impl CrdtWorker {
-    /// Starts the worker on a thread of its own, since the engine blocks while it reads the store. When `stop` is
-    /// cancelled, the worker hands the remaining inputs to the writer, has it pack the pending operations, and ends.
+    /// Starts the worker on a dedicated thread, because the engine does blocking reads of the store. When `stop` is
+    /// cancelled, the worker sends its remaining commands to the pinset writer, asks the writer to pack all pending
+    /// operations, and exits.
     ///
     /// # Errors
     /// When the thread cannot be spawned.
@@ -159,7 +160,7 @@ impl CrdtWorker {
     /// Logs progress while the DAG is being fetched, and a final message when the fetch completes.
     fn log_progress(&mut self) {
         let read = self.parts.store.snapshot().and_then(|view| read_progress(&*view));
-        // If the store cannot be read, `handle` logs the error.
+        // Ignore a failed store read here: `Self::handle` also reads the store and logs such errors.
         let Ok(WalkProgress { walks, merged, missing, .. }) = read else { return };
         if walks > 0 {
             tracing::info!(
@@ -295,7 +296,7 @@ impl CrdtWorker {
         }));
     }
 
-    /// Passes inputs to the writer while its queue has room.
+    /// Sends commands from `outbox` to the pinset writer until the writer's queue is full.
     fn offer(&mut self) {
         while let Some(input) = self.outbox.pop_front() {
             if let Err(input) = self.parts.pinset.try_backend(input) {

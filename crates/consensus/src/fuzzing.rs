@@ -7,10 +7,10 @@ use crate::{
 use cluster_core::{Pin, PinKey};
 use prost::Message;
 
-/// A target: its name, and the function that decodes the bytes.
+/// A fuzz target: its name and the function that receives the fuzzer's input.
 pub type Target = (&'static str, fn(&[u8]));
 
-/// All targets.
+/// All fuzz targets of this crate.
 pub const TARGETS: [Target; 8] = [
     ("broadcast", broadcast),
     ("block", block),
@@ -22,14 +22,14 @@ pub const TARGETS: [Target; 8] = [
     ("raft_rows", raft::fuzzing::rows),
 ];
 
-/// Reads heads that a peer announces, or replies with (reference/wire-protocol.md#announced-heads).
+/// Fuzzes the decoder for head announcements and head-exchange replies (reference/wire-protocol.md#announced-heads).
 pub fn broadcast(bytes: &[u8]) {
     if let Ok(heads) = Broadcast::decode(bytes) {
         assert_eq!(Broadcast::decode(&heads.encode()).as_ref(), Ok(&heads));
     }
 }
 
-/// Reads a block of the DAG (reference/wire-protocol.md#blocks).
+/// Fuzzes the decoder for DAG blocks (reference/wire-protocol.md#blocks).
 pub fn block(bytes: &[u8]) {
     if let Ok(mut block) = Block::decode(bytes) {
         look_at(&block.delta);
@@ -38,7 +38,7 @@ pub fn block(bytes: &[u8]) {
     }
 }
 
-/// Reads the changes that a block carries (reference/wire-protocol.md#deltas).
+/// Fuzzes the decoder for deltas, the payload of DAG blocks (reference/wire-protocol.md#deltas).
 pub fn delta(bytes: &[u8]) {
     if let Ok(delta) = Delta::decode(bytes) {
         look_at(&delta);

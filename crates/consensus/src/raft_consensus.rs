@@ -10,7 +10,7 @@ use cluster_core::{
 };
 use std::{sync::Arc, task::Poll};
 
-/// Submits changes to the log of this peer's cluster.
+/// The Raft implementation of `Consensus`, which submits changes to the replicated log.
 #[derive(Debug, Clone)]
 pub struct RaftConsensus {
     node: Arc<RaftNode>,

@@ -113,7 +113,7 @@ impl Running {
         assert!(shown.is_some(), "an acknowledged pin is visible at once");
     }
 
-    /// Returns the number of pins in each block, in the order of priority.
+    /// Returns the number of pins in each DAG block, oldest block first.
     fn deltas(&self) -> Vec<usize> {
         let rows = Cursor::all(Tree::Blocks).next_page(&*self.store, 100).unwrap();
         let mut blocks: Vec<Block> = rows.iter().map(|(_, bytes)| Block::decode(bytes).unwrap()).collect();
@@ -130,7 +130,7 @@ impl Running {
         }
     }
 
-    /// Stops the parts in the same order as the daemon.
+    /// Shuts down the peer's components in the same order as the daemon does, and returns the store.
     fn stop(self) -> Arc<MemoryStore> {
         let Self { store, consensus, stop, threads } = self;
         stop.cancel();

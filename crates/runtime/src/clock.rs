@@ -1,4 +1,4 @@
-//! The wall clock, and a steady clock for intervals.
+//! The wall clock, and a monotonic clock for measuring intervals.
 
 use cluster_core::UnixMillis;
 use std::{
@@ -6,10 +6,10 @@ use std::{
     time::{Instant, SystemTime, UNIX_EPOCH},
 };
 
-/// The same moment on a monotonic clock and on the wall clock. [`steady_now`] counts from it.
+/// Simultaneous readings of the monotonic clock and the wall clock, used as the reference point of [`steady_now`].
 static ANCHOR: LazyLock<(Instant, UnixMillis)> = LazyLock::new(|| (Instant::now(), now()));
 
-/// Reads the wall clock. A clock before 1970 counts as 1970.
+/// Returns the wall-clock time. Times before 1970 are clamped to the Unix epoch.
 pub fn now() -> UnixMillis {
     #[cfg(feature = "simulation")]
     if let Some(now) = crate::simulation::wall_now() {

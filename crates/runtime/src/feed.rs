@@ -9,8 +9,8 @@ use std::{
 };
 use tokio::{sync::mpsc, time::Instant};
 
-/// How many commits the queue holds. If it is full, a new commit is dropped, and the reader is told to read the store's
-/// rows again.
+/// Capacity of the queue. On overflow, new commit notifications are dropped and the reader is told to reload its state
+/// from the store.
 const QUEUE: usize = 256;
 
 /// Minimum interval between deliveries to the reader. Waking a thread costs as much as processing a commit, so commits

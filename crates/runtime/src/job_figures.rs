@@ -17,7 +17,7 @@ pub struct JobFigures {
     pub running: u64,
     /// Number of iterations that a periodic job has completed; 0 for other jobs.
     pub rounds: u64,
-    /// How long the completed rounds took in total.
+    /// Total time spent in the job's completed rounds (iterations).
     pub busy: Duration,
 }
 

@@ -33,7 +33,7 @@ impl NewFile {
         Ok(Self { file: new.tempfile_in(parent(path))?, path: path.to_owned() })
     }
 
-    /// Returns the file, to write its content.
+    /// Returns the temporary file for writing.
     pub fn file(&mut self) -> &mut File {
         self.file.as_file_mut()
     }
@@ -59,7 +59,7 @@ impl NewFile {
     }
 }
 
-/// Writes a file with `content` to `path` and replaces an existing file ([`NewFile::replace`]).
+/// Atomically writes `content` to `path`, replacing any existing file (see [`NewFile::replace`]).
 ///
 /// # Errors
 /// When the disk fails.
@@ -69,8 +69,8 @@ pub fn replace_file(path: &Path, mode: u32, content: &[u8]) -> io::Result<()> {
     new.replace()
 }
 
-/// Creates a folder that only its owner can enter, with all missing parents. Once this returns, they survive a power
-/// cut. An existing folder keeps its mode.
+/// Creates a directory that only its owner can access, along with any missing parents, and syncs the new directories to
+/// disk. An existing directory keeps its permissions.
 ///
 /// # Errors
 /// When the disk fails.
@@ -81,7 +81,7 @@ pub fn make_private_folder(path: &Path) -> io::Result<()> {
     missing.into_iter().rev().try_for_each(sync_parent)
 }
 
-/// Syncs the folder that holds `path`, which makes the name of a new file or folder durable.
+/// Syncs the parent directory of `path`, so that a newly created directory entry survives a power cut.
 ///
 /// # Errors
 /// When the disk fails.

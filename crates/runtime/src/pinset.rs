@@ -1,4 +1,4 @@
-//! The thread of the pinset's writer, and the handle through which tasks use it.
+//! Runs the pinset writer on a dedicated thread, and provides a handle for async tasks to send it commands.
 
 mod command;
 mod worker;
@@ -16,8 +16,8 @@ use std::{sync::Arc, time::Duration};
 use tokio::sync::{mpsc, oneshot, watch};
 use worker::{Watched, Worker};
 
-/// How many commands may wait for the writer. While the queue is full, submitters wait. After [`SUBMIT_WAIT`] they are
-/// refused with [`SubmitError::Busy`].
+/// Capacity of the writer's command queue. If it is full, [`Pinset::submit`] waits up to [`SUBMIT_WAIT`] and then fails
+/// with [`SubmitError::Busy`].
 const QUEUE: usize = 8192;
 
 /// How long a submission waits for a free slot when the queue is full.
@@ -90,8 +90,8 @@ impl<I: Send + 'static> Pinset<I> {
         answer.await.unwrap_or(TrackerOutcome::Ignored)
     }
 
-    /// Submits a change of a pin's status without waiting. The result comes later, as a signal ([`Effects::tracked`]).
-    /// If the store fails, there is no signal; instead, [`Effects::recovered`] is called once it works again.
+    /// Submits a change to a pin's status without waiting. The result is reported later through [`Effects::tracked`].
+    /// If the store fails, no result is reported, and [`Effects::recovered`] is called once the store works again.
     ///
     /// # Errors
     /// If the queue is full, the change is returned. If the writer has stopped, the change is dropped without an error.

@@ -1,5 +1,5 @@
-//! SIGINT, SIGTERM and SIGHUP. The caller counts them: the first asks for an orderly stop, the second only logs a
-//! warning, the third ends the process.
+//! Listens for SIGINT, SIGTERM and SIGHUP. The caller is expected to shut down gracefully on the first signal it
+//! receives, log a warning on the second, and exit immediately on the third.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 

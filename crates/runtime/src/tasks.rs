@@ -9,15 +9,15 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 /// The action to take if a task exits before its [`Tasks`] group is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OnEnd {
-    /// Nothing: the task is expected to end by itself.
+    /// Do nothing: the task is expected to finish on its own.
     Nothing,
-    /// The peer stops, because it cannot work without the task.
+    /// Shut down the peer, which cannot work without this task.
     Stop,
 }
 
 /// A periodic background job. Each iteration is called a round.
 pub trait Rounds: Send + 'static {
-    /// Does one round, and returns how long to wait before the next.
+    /// Runs one iteration of the job, and returns the delay before the next iteration.
     ///
     /// # Cancel safety
     /// When the [`Tasks`] group stops, the future is dropped at its current `.await`.
@@ -61,12 +61,12 @@ impl Tasks {
         self.stop.clone()
     }
 
-    /// Waits until a task that the peer needs ([`OnEnd::Stop`]) has ended.
+    /// Waits until a critical task (spawned with [`OnEnd::Stop`]) exits unexpectedly.
     pub async fn failed(&self) {
         self.failed.cancelled().await;
     }
 
-    /// Repeats the rounds of `job` until the group stops. The first round begins after `delay`.
+    /// Calls [`Rounds::round`] on `job` repeatedly until this task group stops. The first call comes after `delay`.
     pub fn repeat(&self, name: &'static str, delay: Duration, mut job: impl Rounds) {
         let figures = self.figures_of(name);
         self.run_until_stop(name, OnEnd::Stop, async move {
@@ -98,7 +98,8 @@ impl Tasks {
         });
     }
 
-    /// Starts a task that must watch [`Tasks::stopping`] and end by itself: it is not dropped when the group stops.
+    /// Spawns a task that is not aborted when the group stops. The task must watch [`Tasks::stopping`] and exit on its
+    /// own.
     pub fn spawn<F>(&self, name: &'static str, on_end: OnEnd, future: F)
     where
         F: Future<Output = ()> + Send + 'static,

@@ -1,7 +1,7 @@
 //! Chooses the cryptography library for TLS.
 
-/// Makes `ring` the cryptography provider for TLS in this process, unless one was chosen already. It is `ring` because
-/// the swarm needs that library anyway. Call this before you create an HTTP client.
+/// Installs `ring` as the process-wide rustls crypto provider, unless a provider is already installed. `ring` is used
+/// because libp2p depends on it anyway. Call this before creating an HTTP client.
 pub fn choose_tls_cryptography() {
     // An error means that a provider was chosen already.
     _ = rustls::crypto::ring::default_provider().install_default();

@@ -28,7 +28,8 @@ impl WorkerThread {
         Self::run(name, tokio::runtime::Builder::new_current_thread().enable_time().build()?, worker)
     }
 
-    /// Like [`WorkerThread::start`], for a worker that also uses the network. Waking such a worker costs a little more.
+    /// Like [`WorkerThread::start`], but enables Tokio's I/O driver so that the worker can use the network. The driver
+    /// makes wake-ups slightly more expensive.
     ///
     /// # Errors
     /// When the thread cannot be spawned.

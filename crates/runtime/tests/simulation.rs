@@ -55,7 +55,7 @@ fn killing_a_host_drops_its_tasks_and_tells_those_who_wait() {
         let counted = Arc::new(AtomicU32::new(0));
         let counting = counted.clone();
         let task = spawn_on(host, async move {
-            // A task spawned by a task of the host belongs to the host too.
+            // A spawned task runs on the same simulated host as its parent.
             drop(spawn(async move {
                 loop {
                     sleep(MILLI).await;
@@ -105,7 +105,7 @@ fn each_host_has_its_own_clock() {
         let elapsed =
             || async { spawn_on(host, async { simulation::host_elapsed() }).await.unwrap().unwrap() };
         assert_eq!(elapsed().await, MILLI * 200);
-        // Setting the clock never turns the elapsed time back.
+        // Resetting the host's clock must not make its elapsed time go backwards.
         simulation::set_clock(host, HostClock::default());
         sleep(MILLI * 10).await;
         assert_eq!(elapsed().await, MILLI * 210);

@@ -93,7 +93,7 @@ pub(super) async fn update(case: &Case, harness: &mut impl Harness) -> Result<()
     case.rejected(missing, &Rejection::NotPinned)
 }
 
-/// Of many concurrent adds with `IfAbsent` for one key, exactly one succeeds. Other concurrent changes all succeed.
+/// When many `IfAbsent` adds race for the same key, exactly one succeeds. Other concurrent changes all succeed.
 pub(super) async fn concurrency(case: &Case, harness: &mut impl Harness) -> Result<(), Violation> {
     let consensus = harness.consensus();
     let contended = (0..64).map(|n| {

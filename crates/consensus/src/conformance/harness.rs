@@ -9,7 +9,7 @@ use cluster_core::{
 };
 use std::sync::Arc;
 
-/// A backend under test, whose power can be cut and whose disk can fail.
+/// Controls the backend under test, and injects power cuts and disk failures.
 pub trait Harness: Send {
     /// Returns the running backend.
     fn consensus(&self) -> Arc<dyn Consensus>;

@@ -16,20 +16,21 @@ use cluster_core::{
 };
 use std::collections::BTreeMap;
 
-/// Maximum number of open walks. A *walk* fetches a head of another peer and all missing blocks below it. While this
-/// many are open, further heads are ignored. Peers announce them again later.
+/// Maximum number of walks in progress. A *walk* fetches another peer's head and all its missing ancestors. At this
+/// limit, new heads are ignored; peers will announce them again later.
 pub const MAX_OPEN_WALKS: usize = 1024;
 
 const VERSION: u8 = 1;
 const MAX_PRIORITY_KEY: &[u8] = b"crdt/max-priority";
 const NEXT_WALK_KEY: &[u8] = b"crdt/next-walk";
 
-/// When an accepted operation becomes part of a delta.
+/// Determines when accepted pin and unpin operations are *packed*, that is, written to the DAG as a delta.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Packing {
-    /// In the same batch that accepts the operation.
+    /// Pack each operation in the same store batch that applies it to the local pinset.
     Immediate,
-    /// On [`CrdtInput::Pack`]. Until then the operation is durable and visible on this peer only.
+    /// Pack only on [`CrdtInput::Pack`]. Until then, operations are durable and visible locally, but unknown to other
+    /// peers.
     Deferred,
 }
 
@@ -58,7 +59,7 @@ pub enum CrdtInput {
     /// repairs the pinsets of Go peers: a Go peer fetches a block it skipped only when a new block links to it, and
     /// rechecks a pin it failed to remove only when the removal is repeated.
     Republish(Causes),
-    /// Change when operations are packed. After a change to [`Packing::Immediate`], pending ones are packed at once.
+    /// Set the packing mode. Switching to [`Packing::Immediate`] also packs any pending operations.
     SetPacking(Packing),
     /// The initial fetch of the DAG has stalled. Pack the pending operations without waiting for it to finish.
     WalkStalled,
@@ -74,18 +75,18 @@ pub enum CrdtOutput {
     Fetch(Vec<BlockId>),
     /// Reports the number of pending operations. Also sent once when that number drops to zero.
     Waiting {
-        /// How many operations wait for a delta.
+        /// Number of accepted operations not yet packed into a delta.
         operations: u64,
-        /// Whether the operations have to wait because this peer is fetching the DAG for the first time. Until the
-        /// fetch ends or stalls, [`CrdtInput::Pack`] has no effect.
+        /// Whether packing is on hold during the initial fetch of the DAG. Until that fetch finishes or stalls,
+        /// [`CrdtInput::Pack`] has no effect.
         held: bool,
     },
-    /// The backend is done with this block: the block is merged, or cannot be merged now.
+    /// The backend has processed this fetched block, whether or not it could be merged.
     Taken(BlockId),
 }
 
-/// The bookkeeping of the Merkle-CRDT. In memory it holds the heads, the open walks and the operations of the current
-/// batch, never the pinset.
+/// The Merkle-CRDT backend of the pinset writer. It keeps the heads, the unfinished walks and the current batch's
+/// operations in memory; the pinset itself stays in the store.
 #[derive(Debug)]
 pub struct CrdtBackend {
     configured: Packing,
@@ -95,7 +96,7 @@ pub struct CrdtBackend {
     pub(super) open_removals: bool,
     /// Old blocks to link to and removals to repeat in the next delta; see [`CrdtInput::Republish`].
     pub(super) republish: Causes,
-    /// Operations that the current batch accepted. They are packed before the batch is written.
+    /// Operations accepted during the current store batch, to be packed into a delta before the batch is written.
     pub(super) open: BTreeMap<PinKey, PendingRow>,
     /// Whether the last [`CrdtOutput::Waiting`] reported pending operations. If so, a final report is due when none
     /// remain.
@@ -137,8 +138,8 @@ impl CrdtBackend {
         }
     }
 
-    /// Returns whether accepted operations wait as rows of [`Tree::Pending`]: because packing is [`Packing::Deferred`],
-    /// or because this peer is still fetching the DAG for the first time.
+    /// Returns whether accepted operations are queued in [`Tree::Pending`] instead of being packed immediately. This is
+    /// the case with [`Packing::Deferred`] and during the initial fetch of the DAG.
     pub(super) fn defers(&self) -> bool {
         self.configured == Packing::Deferred || self.is_held()
     }
@@ -187,7 +188,7 @@ fn decode_int(row: &[u8]) -> Option<u64> {
     RowReader::new(row, VERSION).and_then(|mut r| r.int())
 }
 
-/// Reads the greatest priority seen; 0 when there is no block.
+/// Reads the highest priority (DAG height) of any block seen so far, or 0 if the DAG is empty.
 pub(super) fn max_priority(view: &dyn Snapshot) -> Result<u64, StoreError> {
     Ok(view.get(Tree::Meta, MAX_PRIORITY_KEY)?.as_deref().and_then(decode_int).unwrap_or(0))
 }

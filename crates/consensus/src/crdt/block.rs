@@ -28,7 +28,7 @@ pub struct Element {
     pub value: Vec<u8>,
 }
 
-/// The removal of an element. The element is named by its key and by the block that added it.
+/// Marks an [`Element`] as removed. The element is identified by its key and the block that added it.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Tombstone {
     /// Key of the pin (`/` and base32).
@@ -61,7 +61,7 @@ pub struct Delta {
 /// A decoded block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
-    /// The heads that the block links to, in the order in which they are encoded.
+    /// The blocks that this block links to, in encoded order.
     pub links: Vec<BlockId>,
     /// The pins that the block adds and removes.
     pub delta: Delta,
@@ -79,7 +79,7 @@ pub enum BlockError {
     /// The bytes are not a dag-pb node.
     #[error("the block is not a dag-pb node: {0}")]
     Node(&'static str),
-    /// A link does not name a block of the DAG.
+    /// A link is not a valid [`BlockId`].
     #[error("a link in the block is not a dag-pb CID with a sha2-256 hash")]
     Link,
     /// The priority is above [`MAX_PRIORITY`].
@@ -91,7 +91,7 @@ pub enum BlockError {
         /// Priority of the refused block.
         priority: u64,
     },
-    /// The data is not a delta.
+    /// The dag-pb node's `Data` field is not a valid [`Delta`].
     #[error("the block does not contain valid pinset changes (a CRDT delta)")]
     Delta(#[from] prost::DecodeError),
 }

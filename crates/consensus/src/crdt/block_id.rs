@@ -27,7 +27,7 @@ impl BlockId {
         bytes.try_into().ok().map(Self)
     }
 
-    /// Converts a CID.
+    /// Converts a CID to a block ID.
     ///
     /// # Errors
     /// When the CID's version, codec or hash is not that of a block of the DAG.
@@ -45,7 +45,7 @@ impl BlockId {
         Multihash::<64>::wrap(SHA2_256, &self.0).map(|hash| Cid::new_v1(DAG_PB, hash)).unwrap_or_default()
     }
 
-    /// Returns the binary CID, as links and broadcasts carry it.
+    /// Returns the CID in binary form, as used in block links and head announcements.
     pub fn cid_bytes(&self) -> [u8; 36] {
         let mut bytes = [0; 36];
         bytes[..4].copy_from_slice(&[0x01, DAG_PB as u8, SHA2_256 as u8, 32]);
@@ -53,7 +53,7 @@ impl BlockId {
         bytes
     }
 
-    /// Reads a binary CID.
+    /// Parses a block ID from a binary CID.
     ///
     /// # Errors
     /// When `bytes` is not a dag-pb CIDv1 with a sha2-256 hash.
@@ -73,7 +73,7 @@ impl BlockId {
         format!("/{}", data_encoding::BASE32_NOPAD.encode(&multihash))
     }
 
-    /// Reads the ID that a tombstone carries.
+    /// Parses a block ID written as a datastore key, the form that tombstones use.
     ///
     /// # Errors
     /// When `text` is malformed. Both this peer and Go peers ignore a tombstone with a malformed ID.

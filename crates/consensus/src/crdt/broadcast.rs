@@ -27,7 +27,7 @@ pub struct Broadcast {
 /// An error from decoding a [`Broadcast`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BroadcastError {
-    /// The bytes are not a protobuf of heads.
+    /// The payload is not a valid protobuf message.
     #[error("cannot decode the message as an announcement of pinset changes (CRDT heads)")]
     Protobuf(#[from] prost::DecodeError),
     /// A head is not a valid block ID. Like Go peers, this peer then rejects the whole message.
@@ -46,7 +46,7 @@ impl Broadcast {
         BroadcastMessage { heads }.encode_to_vec()
     }
 
-    /// Decodes a payload. Ignores heads of a named DAG, as they belong to another pinset.
+    /// Decodes a gossip payload. Heads tagged with a DAG name belong to a different pinset and are ignored.
     ///
     /// # Errors
     /// When the bytes are not a list of heads or any head is malformed.

@@ -17,7 +17,7 @@ const MAX_ELEMENTS: usize = 1024;
 pub struct Causes {
     /// The blocks that added the current values of the pins.
     pub blocks: BTreeSet<BlockId>,
-    /// Removed elements: the pin, and the block that had added it.
+    /// The tombstones, each as the pin's key and the ID of the block that added the removed element.
     pub removed: Vec<(PinKey, BlockId)>,
 }
 

@@ -43,7 +43,7 @@ pub fn draw<E: From<StoreError>>(
     print("}\n")
 }
 
-/// Draws a block and its links.
+/// Returns the DOT statements for a block and its links.
 fn node(id: &BlockId, bytes: &[u8]) -> String {
     let name = id.to_string();
     let short = name.get(name.len().saturating_sub(SHORT)..).unwrap_or_default();

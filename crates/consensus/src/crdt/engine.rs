@@ -46,25 +46,25 @@ use wants::Wants;
 /// Maximum total size of the uncommitted blocks handed to the pinset's writer. Further blocks wait in `arrived`.
 const STAGE_BYTES: usize = 1024 * 1024;
 
-/// While the blocks in `arrived` have more bytes than this, the engine requests no further blocks.
+/// The engine stops requesting blocks while the `arrived` queue holds more than this many bytes.
 const MAX_BACKLOG: usize = 8 * 1024 * 1024;
 
-/// Maximum number of heads taken from one broadcast. A peer with more heads announces the others later.
+/// Maximum number of heads accepted from one broadcast. Any excess is ignored until it is announced again.
 const MAX_HEADS: usize = 1024;
 
-/// An event that the worker reports.
+/// An event that the CRDT worker reports to [`CrdtEngine`].
 #[derive(Debug)]
 pub enum EngineInput {
     /// The peer is starting. The store may hold pending operations and unfinished fetches from before the restart.
     Start {
-        /// A random number, so that peers that start together do not broadcast together.
+        /// Random jitter, so that peers started at the same time do not all broadcast their heads at once.
         random: u64,
     },
     /// A trusted peer announced these heads.
     HeadsHeard {
         /// The peer that announced the heads.
         author: PeerId,
-        /// The announced heads, known to this peer or not.
+        /// The announced heads, including any that this peer already has.
         heads: Vec<BlockId>,
     },
     /// Whether any connected peer is slow, meaning that it can process only a few deltas per second.
@@ -78,14 +78,14 @@ pub enum EngineInput {
     },
     /// No peer sent the block.
     FetchFailed(BlockId),
-    /// The writer committed a batch durably. These are the outputs of its backend.
+    /// The pinset writer has durably committed a batch. Holds the CRDT backend's outputs for that batch.
     Committed(Vec<CrdtOutput>),
     /// The pinset's writer failed to commit a batch, or its report of the commit was lost. So the engine cannot tell
     /// whether the blocks that it handed over were stored.
     CommitFailed,
     /// The [`deadline`](CrdtEngine::deadline) has come.
     Tick {
-        /// A random number, so that peers do not broadcast together.
+        /// Random jitter, so that peers do not all broadcast their heads at once.
         random: u64,
     },
 }
@@ -93,7 +93,7 @@ pub enum EngineInput {
 /// An action for the CRDT worker to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EngineOutput {
-    /// Hand this input to the writer.
+    /// Send this command to the pinset writer.
     Stage(CrdtInput),
     /// Fetch this block. Answer with [`EngineInput::BlockReceived`] or [`EngineInput::FetchFailed`].
     Fetch {
@@ -106,7 +106,8 @@ pub enum EngineOutput {
     Announce(Vec<BlockId>),
 }
 
-/// Decides what to request, announce and pack; see the [module](self).
+/// A state machine that decides which blocks to fetch, which heads to announce and when to pack operations into a
+/// delta; see the [module](self).
 ///
 /// # Contract
 /// * `view` shows committed rows only. When [`EngineInput::Committed`] is handled, it already shows the rows of that
@@ -122,7 +123,7 @@ pub struct CrdtEngine {
     announcer: Announcer,
     rebroadcast: Rebroadcast,
     missing_blocks_scan: MissingBlocksScan,
-    /// Received blocks that the writer has no room for yet.
+    /// Received blocks that are held back until the pinset writer can accept more.
     arrived: VecDeque<(BlockId, Vec<u8>)>,
     arrived_bytes: usize,
     /// Blocks handed to the writer and not committed yet, with their sizes.
@@ -151,7 +152,8 @@ impl CrdtEngine {
         }
     }
 
-    /// Returns the [`Packing`] with which the backend starts. The engine changes it while slow peers are connected.
+    /// Returns the backend's initial [`Packing`] mode. The engine may defer packing later, to limit the rate of deltas
+    /// while slow (Go) peers are connected.
     pub fn packing(&self) -> Packing {
         if self.config.batching.is_some() { Packing::Deferred } else { Packing::Immediate }
     }
@@ -174,7 +176,8 @@ impl CrdtEngine {
         self.config.fetch_timeout
     }
 
-    /// Returns how many heads were dropped because there were too many or because no peer sent their block.
+    /// Returns the number of announced heads that were dropped because too many were queued or their block could not be
+    /// fetched.
     pub fn dropped_heads(&self) -> u64 {
         self.heard.dropped()
     }
@@ -330,7 +333,7 @@ impl CrdtEngine {
                 }
             }
         }
-        // Each delta of a batch links to the one before, so announcing the last one is enough.
+        // Each block written in a batch links to the previous block, so only the last needs to be announced.
         if let Some(id) = announced {
             self.announcer.on_head(id);
         }
@@ -354,8 +357,8 @@ impl CrdtEngine {
     }
 }
 
-/// Maximum number of heads read for a broadcast. There are rarely more than a few, because each block that this peer
-/// writes links to all heads, and is then the only head.
+/// Maximum number of heads read from the store for a broadcast. There are rarely more than a few, because every block
+/// that this peer writes replaces all current heads.
 const HEADS_PAGE: usize = 4096;
 
 fn read_heads(view: &dyn Snapshot) -> Result<Vec<BlockId>, StoreError> {

@@ -22,7 +22,7 @@ const PAGE: usize = 1024;
 /// This peer's progress in fetching missing blocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct WalkProgress {
-    /// Number of open walks. Each fetches one head of another peer and the blocks below it.
+    /// Number of walks in progress. A walk fetches another peer's head and its missing ancestors.
     pub walks: u64,
     /// Number of merged blocks.
     pub merged: u64,

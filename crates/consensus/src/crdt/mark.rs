@@ -1,5 +1,5 @@
-//! The mark that an operator sets on the DAG with `state crdt`. It says whether the next start scans for missing
-//! blocks.
+//! The dirty or clean flag that an operator sets with the `state crdt` command. It controls whether the peer scans the
+//! DAG for missing blocks at its next startup.
 
 use cluster_core::{
     pinset::{RowReader, RowWriter, Staged},
@@ -12,15 +12,16 @@ const KEY: &[u8] = b"crdt/mark";
 /// A flag that an operator sets to force or skip the startup scan for missing blocks. It is deleted once acted on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
-    /// Blocks may be missing. The next start scans for them, even if `repair_interval` turns scans off. Scans repeat,
-    /// also after a restart, until one finds nothing.
+    /// Blocks may be missing. The peer scans for them at its next startup, even if `repair_interval` disables scans,
+    /// and keeps rescanning, across restarts, until no blocks are missing.
     Dirty,
-    /// No blocks are missing. The next start skips its first scan.
+    /// No blocks are missing, so the peer skips the scan at its next startup.
     Clean,
 }
 
 impl Mark {
-    /// Reads the mark; `None` when none was set, or when it has taken effect.
+    /// Reads the operator's mark. Returns `None` if no mark was set, or if the peer has already acted on it and deleted
+    /// it.
     ///
     /// # Errors
     /// When the store fails.

@@ -139,8 +139,8 @@ impl CrdtBackend {
         let Found { id, walk, priority } = found;
         let before = Before::read(mutation.staged, key)?;
         let mut waiting = self.pending(mutation.staged, key)?;
-        // A key without a pin and without a pending operation has no live elements, so none are read. This is the usual
-        // case while the DAG is fetched for the first time.
+        // Skip reading the key's live elements if it has neither a pin nor a pending operation, because there cannot be
+        // any. This is the common case during the initial fetch of the DAG.
         let mut live = match (&before, &waiting) {
             (None, None) => Vec::new(),
             _ => elements(mutation.staged, key)?,
@@ -171,7 +171,7 @@ impl CrdtBackend {
         if let Some(value) = change.element
             && (!mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &id))?
                 || active(Defect::MergeTombstoned))
-            // A block that was lost and fetched again is merged a second time. Its element exists already.
+            // Avoid adding the element twice: a block that was lost and refetched is merged a second time.
             && !live.iter().any(|(block, _)| *block == id)
         {
             live.push((id, ElementRow { priority, value: Some(value.to_vec()) }));

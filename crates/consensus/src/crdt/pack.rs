@@ -23,10 +23,10 @@ const ENTRY_OVERHEAD: usize = 24;
 #[derive(Default)]
 struct Draft {
     delta: Delta,
-    /// Upper limit for the size of the encoded delta.
+    /// A conservative estimate of the delta's encoded size, in bytes.
     size: usize,
     added: Vec<PinKey>,
-    /// Removed elements: the pin, and the block that had added it.
+    /// The delta's tombstones, each as the pin's key and the ID of the block that added the removed element.
     removed: Vec<(PinKey, BlockId)>,
     /// Old blocks being republished. The new block links to them in addition to the heads.
     links: BTreeSet<BlockId>,
@@ -67,9 +67,10 @@ fn removal_size(key: &PinKey) -> usize {
 }
 
 impl CrdtBackend {
-    /// Packs operations into deltas. First come those that the current batch accepted, unless packing is deferred. Then
-    /// come pending rows, if [`CrdtInput::Pack`](super::CrdtInput::Pack) asks for it or packing is no longer deferred.
-    /// To keep the batch small, pending rows fill at most one delta; the rest waits for the next batch.
+    /// Packs operations into deltas, starting with the current batch's operations unless packing is deferred.
+    /// Operations queued in `Tree::Pending` follow if [`CrdtInput::Pack`](super::CrdtInput::Pack) was received or
+    /// packing is no longer deferred. To keep the batch small, at most one delta's worth of queued operations is
+    /// packed.
     pub(super) fn pack(&mut self, mutation: &mut Mutation<'_>) -> Result<(), StoreError> {
         let mut draft = Draft::default();
         for (key, row) in std::mem::take(&mut self.open) {
@@ -113,7 +114,7 @@ impl CrdtBackend {
         Draft::default()
     }
 
-    /// Adds one operation to a draft.
+    /// Adds one operation to the delta under construction.
     fn draft_one(
         &mut self,
         mutation: &mut Mutation<'_>,

@@ -1,4 +1,4 @@
-//! Operations that are accepted and not yet in a delta.
+//! Pending operations: pins and unpins that are applied locally but not yet packed into a delta.
 
 use super::{
     BlockId,
@@ -12,7 +12,7 @@ use cluster_core::{
     ports::datastore::{StoreError, Tree},
 };
 
-/// Reads the live elements of one key, in the order of their blocks.
+/// Reads the live (not tombstoned) elements of `key`, sorted by block ID.
 pub(super) fn elements(staged: &Staged, key: &PinKey) -> Result<Vec<(BlockId, ElementRow)>, StoreError> {
     let rows = staged.prefix(Tree::Elements, key.as_bytes())?;
     let decode = |(k, v): (Vec<u8>, Vec<u8>)| Some((ElementRow::block_of(&k)?, ElementRow::decode(&v)?));
@@ -55,8 +55,8 @@ impl CrdtBackend {
         let stored = self.pending_rows > 0 && mutation.staged.has(Tree::Pending, key.as_bytes())?;
         match row {
             Some(row) if self.defers() => {
-                // An earlier change of the key may be in `open`, if packing became deferred in the middle of this
-                // batch.
+                // Drop any earlier operation on this key from `self.open`. There can be one if packing switched to
+                // deferred in the middle of this batch.
                 self.open.remove(key);
                 mutation.staged.put(Tree::Pending, key.as_bytes().to_vec(), row.encode());
                 if !stored {
@@ -88,8 +88,8 @@ impl CrdtBackend {
         }
     }
 
-    /// Records an accepted change for the next delta. A later change of the same key replaces an earlier one, so a
-    /// delta holds either one element of a key or its tombstones.
+    /// Queues an accepted operation for the next delta, replacing any earlier operation on the same key. A delta
+    /// therefore either adds a key once or removes it, never both.
     pub(super) fn add_pending(
         &mut self,
         mutation: &mut Mutation<'_>,

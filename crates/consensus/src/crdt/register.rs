@@ -7,8 +7,7 @@ use cluster_core::mutate::{Defect, active};
 use crdts::{CmRDT, CvRDT};
 use std::convert::Infallible;
 
-/// An element, ordered by priority, then value, then block. The block only decides between elements with the same
-/// priority and value.
+/// A candidate value for a key. Entries are ordered by priority, then by value, with the block ID as the tie-breaker.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
     /// Priority of the block.
@@ -24,7 +23,7 @@ pub struct Entry {
 pub struct Register(Option<Entry>);
 
 impl Register {
-    /// Keeps this entry if it is greater than the one kept so far.
+    /// Makes the given element the winner if it ranks higher than the current winner.
     pub fn offer(&mut self, priority: u64, value: &[u8], block: BlockId) {
         let better = match &self.0 {
             None => true,

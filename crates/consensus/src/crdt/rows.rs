@@ -55,7 +55,7 @@ impl ElementRow {
     }
 }
 
-/// A merged block.
+/// The row recording that a block has been merged into the pinset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MergedRow {
     /// The block's priority.
@@ -92,8 +92,8 @@ pub enum PendingRow {
         since: UnixMillis,
         /// The blocks known to have added this pin when the removal was accepted. Their elements get tombstones.
         observed: Vec<BlockId>,
-        /// The heads known when the removal was accepted. If this peer was still fetching the DAG for the first time,
-        /// the removal also covers what is found below these heads later.
+        /// The heads known when the unpin was accepted. An unpin during the initial fetch of the DAG also removes any
+        /// elements of the pin that are later found in ancestors of these heads.
         heads: Vec<BlockId>,
     },
 }
@@ -133,7 +133,7 @@ impl PendingRow {
     }
 }
 
-/// A walk that has not ended. A walk fetches one block, its root, and all missing blocks below it.
+/// The stored state of an unfinished walk. A walk fetches one block (the root) and all its missing ancestors.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct WalkRow {
     /// The block that the walk started from.
@@ -194,18 +194,18 @@ impl WalkRow {
         [Self::PREFIX, &walk.to_be_bytes()].concat()
     }
 
-    /// Returns the key of a missing block's row; the value is the walk that has to fetch it
-    /// ([`WalkRow::encode_owner`]).
+    /// Returns the key of the row that marks `block` as missing. The row's value is the ID of the walk responsible for
+    /// fetching the block ([`WalkRow::encode_owner`]).
     pub fn missing_key(block: &BlockId) -> Vec<u8> {
         [Self::MISSING_PREFIX, &block.0].concat()
     }
 
-    /// Encodes the value of a missing block's row: the walk that has to fetch it.
+    /// Encodes the ID of the walk responsible for fetching a missing block, as stored under [`WalkRow::missing_key`].
     pub fn encode_owner(walk: u64) -> Vec<u8> {
         RowWriter::new(VERSION).int(walk).finish()
     }
 
-    /// Decodes the value of a missing block's row.
+    /// Decodes a walk ID encoded by [`WalkRow::encode_owner`].
     pub fn decode_owner(row: &[u8]) -> Option<u64> {
         RowReader::new(row, VERSION)?.int()
     }
@@ -240,7 +240,7 @@ impl WalkRow {
     }
 }
 
-/// Encodes a head's row: its height.
+/// Encodes a head's height in the DAG as a row value.
 pub fn encode_height(height: u64) -> Vec<u8> {
     RowWriter::new(VERSION).int(height).finish()
 }

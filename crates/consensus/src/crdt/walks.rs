@@ -1,4 +1,4 @@
-//! Walks: fetching everything below a head that another peer announced.
+//! Walks. A walk fetches all missing ancestors of a head that another peer announced.
 //!
 //! A peer may announce a head only if it can serve every block below it. So the head of another peer becomes one of
 //! ours only when its walk ends. A walk starts at a block that has arrived, its *root*, and follows the links down to

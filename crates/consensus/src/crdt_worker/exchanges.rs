@@ -7,17 +7,17 @@
 use cluster_core::PeerId;
 use std::collections::{BTreeMap, btree_map::Entry};
 
-/// Maximum number of simultaneous calls.
+/// Maximum number of concurrent head-exchange RPCs.
 const CALLS: usize = 8;
 
 /// Maximum number of concurrent calls to peers that are new or did not answer their last call. This keeps unresponsive
 /// peers from occupying all [`CALLS`] slots.
 const CALLS_TO_UNPROVEN: usize = 4;
 
-/// Maximum number of peers that are called. Further ones get our heads by gossip only.
+/// Maximum number of peers to exchange heads with directly. Any other peers receive our heads by gossip only.
 const MAX_PEERS: usize = 1024;
 
-/// Maximum number of peers called in one round. A round begins soon after heads were announced.
+/// Maximum number of peers contacted per round of head exchanges. A round starts soon after this peer announces heads.
 const PEERS_PER_ROUND: usize = 32;
 
 /// The connected ipfs-cluster-rs peers that this peer trusts.
@@ -25,7 +25,7 @@ const PEERS_PER_ROUND: usize = 32;
 pub(super) struct Exchanges {
     peers: BTreeMap<PeerId, Partner>,
     calls: u64,
-    /// Whether heads were announced since the last round.
+    /// Whether this peer has announced heads since the last round of exchanges.
     has_news: bool,
 }
 
@@ -56,7 +56,7 @@ impl Exchanges {
         self.peers.remove(peer);
     }
 
-    /// Records that heads were announced. The next round sends them.
+    /// Records that this peer announced heads, so that the next [`Self::begin_round`] schedules exchanges.
     pub(super) fn announced(&mut self) {
         self.has_news = true;
     }
@@ -74,7 +74,7 @@ impl Exchanges {
         }
     }
 
-    /// Returns a peer to call now.
+    /// Returns the next peer to exchange heads with, or `None` if no exchange is due or too many are in progress.
     pub(super) fn next(&mut self) -> Option<PeerId> {
         let under_way = |partner: &&Partner| partner.under_way;
         let calls = self.peers.values().filter(under_way).count();
@@ -123,7 +123,7 @@ mod tests {
         exchanges.announced();
         exchanges.begin_round();
         assert_eq!(all_next(&mut exchanges), [peer(1)]);
-        // There is only one call to a peer at a time. An announcement during the call leads to another call after it.
+        // Calls to the same peer never overlap. If heads are announced during a call, a second call follows the first.
         exchanges.announced();
         exchanges.begin_round();
         assert_eq!(all_next(&mut exchanges), []);

@@ -27,11 +27,11 @@ const BYTES: usize = 1024 * 1024;
 /// many results as one interval adds, so they do not pile up.
 const FORGET_EVERY: u64 = 64;
 
-/// The next entries of the log, as inputs for the writer of the pinset.
+/// A run of consecutive log entries, converted to inputs that the pinset writer applies together.
 ///
-/// Every peer must get the same pinset from the same entries, however it groups them. So the inputs depend on the
-/// entries only. In addition, the first input of each group checks which entry the pinset applied last, and the last
-/// input stores the position of the group's last entry.
+/// Every peer must reach the same pinset regardless of how it groups the entries, so the inputs depend only on the
+/// entries. Two bookkeeping inputs are added: the first verifies that the group directly follows the last applied
+/// entry, and the last records the new applied position.
 #[derive(Debug)]
 pub(super) struct ApplyGroup {
     inputs: Group<RaftInput>,
@@ -65,7 +65,7 @@ impl ApplyGroup {
         self.entries >= ENTRIES || self.bytes >= BYTES
     }
 
-    /// Returns the position of the last entry so far.
+    /// Returns the log position that the pinset will have reached once this group is applied.
     pub(super) fn last(&self) -> Option<LogPosition> {
         self.applied.last
     }
@@ -75,8 +75,8 @@ impl ApplyGroup {
         match &entry.payload {
             EntryPayload::Blank => {}
             EntryPayload::Normal(ProposalBytes(bytes)) if let Some(id) = ClusterId::of_founding(bytes) => {
-                // If several entries give the cluster an ID, the first one counts. A later leader may have proposed
-                // another ID before it knew the first.
+                // Keep the first cluster ID in the log. A later leader may have proposed a second ID before it learned
+                // of the first.
                 self.applied.cluster.get_or_insert(id);
             }
             EntryPayload::Normal(ProposalBytes(bytes)) => {

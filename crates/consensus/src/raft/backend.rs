@@ -33,13 +33,13 @@ pub enum RaftInput {
     BeginInstalling(AppliedRow),
     /// Replace the rows in the chunk's key range with the chunk's rows.
     Install(Box<Chunk>),
-    /// End the installation, as all chunks are installed.
+    /// Finish installing the snapshot. Sent after the last chunk.
     Installed,
     /// Write a row again unchanged, to find out whether the store accepts writes.
     Probe,
 }
 
-/// Raft's bookkeeping in the pinset's writer.
+/// The Raft backend of the pinset writer. It tracks how far the log has been applied.
 #[derive(Debug, Default)]
 pub struct RaftBackend {
     applied: AppliedRow,

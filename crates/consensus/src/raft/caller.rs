@@ -18,8 +18,8 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// Sends requests. Checks that the answer comes from a member of this cluster, and that only one process runs with that
-/// member's identity.
+/// Sends RPCs to other members. Checks that each answer comes from this cluster, and detects two processes that use the
+/// same peer ID.
 #[derive(Clone)]
 pub(super) struct Caller {
     pub(super) calls: Arc<dyn RaftCalls>,
@@ -35,7 +35,7 @@ pub(super) struct Caller {
 pub(super) struct Strangers(Arc<Mutex<Option<(PeerId, String)>>>);
 
 impl Strangers {
-    /// Records a peer of another cluster, and logs it unless it is known already.
+    /// Records that `peer` belongs to another cluster. Logs `complaint` unless it repeats the previous report.
     pub(super) fn note(&self, peer: PeerId, complaint: String) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known.as_ref().is_none_or(|known| *known != (peer, complaint.clone())) {
@@ -44,7 +44,7 @@ impl Strangers {
         }
     }
 
-    /// Forgets a peer that turned out to belong to this cluster.
+    /// Clears any complaint about `peer`, which turned out to belong to this cluster after all.
     pub(super) fn forget(&self, peer: &PeerId) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.take_if(|(stranger, _)| stranger == peer);
@@ -69,8 +69,8 @@ impl Caller {
         }
     }
 
-    /// Sends a request and waits for the answer for at most `limit`. Each kind of request has its own stream
-    /// ([`RaftLane`]). The first poll sends the request, so calls keep the order in which they are polled.
+    /// Sends a request and waits up to `limit` for the answer. Each kind of request has its own stream ([`RaftLane`]).
+    /// The request is sent when the future is first polled, so polling order determines sending order.
     pub(super) async fn call(
         &self,
         peer: PeerId,

@@ -44,7 +44,7 @@ impl Client {
         self.log.purged() > from.map(codec::position)
     }
 
-    /// Sends entries, or only the commit index.
+    /// Sends an `AppendEntries` request, which may carry no entries and only update the commit index.
     pub(super) async fn append(
         &self,
         request: AppendEntriesRequest<TypeConfig>,

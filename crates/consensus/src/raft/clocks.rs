@@ -11,7 +11,7 @@ use std::{
 /// in the log, so a single entry from the far future would expire them early.
 pub(super) const MAX_AHEAD: Duration = Duration::from_secs(60);
 
-/// By how many milliseconds each member's clock was ahead of this peer's clock, according to the member's last message.
+/// Each member's clock offset in milliseconds (positive if ahead of this peer), measured from its latest message.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Clocks(Arc<Mutex<HashMap<PeerId, i64>>>);
 

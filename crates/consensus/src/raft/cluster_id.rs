@@ -4,12 +4,12 @@ use super::chance;
 use cluster_core::pinset::{RowReader, RowWriter};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// First byte of the entry that gives a cluster its ID. A proposal never begins with this byte: it begins with its
-/// version, which is never 0.
+/// Tag byte of the log entry that sets the cluster ID. It cannot be mistaken for the start of a proposal, whose first
+/// byte is a nonzero version number.
 const FOUNDING: u8 = 0;
 
-/// Identifies a cluster. The first leader draws `id` at random. Each recovery from a lost majority draws a new
-/// `recovery`, so that peers from before the recovery can neither vote nor lead in the recovered cluster.
+/// Identifies a cluster. The first leader generates `id` at random. `recovery` is regenerated whenever the cluster is
+/// recovered after losing its majority, so that peers with the old value can neither vote nor lead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ClusterId {
     id: [u8; 16],
@@ -73,7 +73,7 @@ impl ClusterId {
         }
     }
 
-    /// Returns the entry that gives the cluster this ID.
+    /// Encodes the payload of the log entry that assigns this ID to the cluster.
     pub(super) fn founding(self) -> Vec<u8> {
         [[FOUNDING].as_slice(), &self.to_bytes()].concat()
     }

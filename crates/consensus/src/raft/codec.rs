@@ -93,7 +93,7 @@ fn read_membership(mut row: RowReader<'_>) -> Option<RaftMembership> {
     if !row.is_empty() || !known {
         return None;
     }
-    // A peer that never received a list of members has stored an empty one.
+    // An empty membership is valid: a peer stores one until it first learns the cluster's members.
     if configs.is_empty() && nodes.is_empty() {
         return Some(RaftMembership::default());
     }

@@ -16,16 +16,16 @@ pub struct RaftConfig {
     pub replication: ReplicationFactors,
     /// Time between two heartbeats of a leader. Shorter than `election`, and at most a third of `election_max`.
     pub heartbeat: Duration,
-    /// Minimum time that a voter waits for a heartbeat before it stands for election.
+    /// Minimum election timeout: how long a voter waits for a heartbeat before starting an election.
     pub election: Duration,
-    /// Maximum time that a voter waits for a heartbeat. Each wait is random between `election` and this time, so that
-    /// two voters rarely stand for election at once.
+    /// Maximum election timeout. The actual timeout is chosen at random between `election` and this value, so that two
+    /// voters rarely start an election at the same time.
     pub election_max: Duration,
-    /// Maximum number of entries in one request.
+    /// Maximum number of log entries in one `AppendEntries` request.
     pub max_append_entries: u64,
-    /// How long a submission waits for a leader.
+    /// How long to wait for a leader when submitting an operation.
     pub leader_wait: Duration,
-    /// How long a submission waits for its outcome, including the wait for a leader.
+    /// How long to wait for the result of a submitted operation, including the wait for a leader.
     pub submit_wait: Duration,
     /// How long a strongly consistent read waits until this peer's pinset is up to date.
     pub barrier_wait: Duration,
@@ -52,8 +52,8 @@ impl RaftConfig {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_threshold),
             max_in_snapshot_log_to_keep: self.trailing_logs,
             enable_pre_vote: Some(true),
-            // If a member lost entries that it had acknowledged, send them again. A member that lost everything has no
-            // vote until it has caught up (`node/entering.rs`).
+            // Resend entries that a member acknowledged but later lost. A member that lost its whole store is demoted
+            // to learner until it has caught up (`node/entering.rs`).
             allow_log_reversion: Some(true),
             // Require a new election after a leader restarts. Otherwise it would serve reads based on its stored commit
             // index, which is written without a flush and may be stale.

@@ -9,7 +9,7 @@ use super::{
 };
 use sha2::{Digest as _, Sha256};
 
-/// Bytes of the checksum at the end of a row.
+/// Length of a row's trailing checksum, in bytes.
 const CHECKSUM: usize = 8;
 
 fn checksum(index: u64, entry: &[u8]) -> [u8; CHECKSUM] {
@@ -19,7 +19,7 @@ fn checksum(index: u64, entry: &[u8]) -> [u8; CHECKSUM] {
     sum
 }
 
-/// Writes the row of an entry; its index is the key.
+/// Encodes a log entry as a row value with a checksum. The entry's index is stored separately, as the row key.
 pub(super) fn write_row(entry: &Entry) -> Vec<u8> {
     let mut row = write_entry(entry);
     let sum = checksum(entry.log_id.index, &row);
@@ -27,7 +27,7 @@ pub(super) fn write_row(entry: &Entry) -> Vec<u8> {
     row
 }
 
-/// Reads the row of an entry; `None` when it is damaged or belongs to another index.
+/// Decodes the log entry stored under `index`. Returns `None` if the row is corrupt or was written for another index.
 pub(super) fn read_row(index: u64, row: &[u8]) -> Option<Entry> {
     let (entry, sum) = row.split_at_checked(row.len().checked_sub(CHECKSUM)?)?;
     if checksum(index, entry) != sum {

@@ -27,7 +27,7 @@ pub(crate) fn answer(bytes: &[u8]) {
     }
 }
 
-/// Reads a proposal, as an entry of the log carries it.
+/// Fuzzes the decoder for proposals, the payload of log entries.
 pub(crate) fn proposal(bytes: &[u8]) {
     if let Ok(proposal) = Proposal::decode(bytes) {
         let again = proposal.encode().map(|bytes| Proposal::decode(&bytes));
@@ -35,7 +35,8 @@ pub(crate) fn proposal(bytes: &[u8]) {
     }
 }
 
-/// Reads a chunk of a snapshot, once unchanged and once with a correct checksum appended.
+/// Fuzzes the decoder for snapshot chunks. Also tries the input with a valid checksum appended, to reach the code
+/// behind the checksum test.
 pub(crate) fn chunk(bytes: &[u8]) {
     for bytes in [bytes.to_vec(), sealed(bytes)] {
         if let Ok(chunk) = Chunk::decode(&bytes) {

@@ -1,5 +1,5 @@
-//! Checks at the start that a stored log is complete and undamaged. A peer must not vote when it lacks entries that it
-//! acknowledged.
+//! Verifies at startup that the stored Raft log is complete and undamaged, because a peer that has lost acknowledged
+//! entries must not vote.
 
 use super::{
     codec::{self, position},
@@ -24,7 +24,7 @@ pub(super) struct CheckedLog {
     pub(super) committed: Option<LogPosition>,
     /// Index of the first stored entry, which may be purged but not yet deleted.
     pub(super) first_row: Option<u64>,
-    /// The entries that are not purged: the index of the first, and the position of the last.
+    /// The index of the first unpurged entry and the position of the last, or `None` if the log is empty.
     pub(super) entries: Option<(u64, LogPosition)>,
 }
 
@@ -71,7 +71,7 @@ pub(super) fn check_log(view: &dyn Snapshot, mut each: impl FnMut(&Entry)) -> Re
             break;
         }
     }
-    // The row `end` says where the log ends. Every batch that writes entries updates it, so it must match them.
+    // The `end` row is updated atomically with the entries, so it must match the end of the log that was just read.
     match end {
         Some(end) if end > next => return Err(missing(next, end)),
         Some(end) if next > end.max(begin) => {
@@ -80,8 +80,8 @@ pub(super) fn check_log(view: &dyn Snapshot, mut each: impl FnMut(&Entry)) -> Re
         None if checked.entries.is_some() => return Err(broken("the row end is missing".to_owned())),
         _ => {}
     }
-    // A vote for a term is flushed before any entry of that term. So if the stored vote is of an earlier term than the
-    // last entry, a later vote was lost.
+    // A term's vote is always flushed before any entry of that term. If the last entry has a higher term than the
+    // stored vote, the store must have lost a newer vote.
     let voted = checked.vote.map_or(0, |vote| vote.leader_id.term);
     if last.is_some_and(|last| last.term > voted) {
         let how = if checked.vote.is_some() { "is older than the last entry" } else { "is missing" };

@@ -28,7 +28,7 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// Maximum number of commands that wait for the log's thread. When the queue is full, openraft waits.
+/// Capacity of the [`LogWorker`]'s command queue. openraft waits while the queue is full.
 const QUEUE: usize = 4096;
 
 /// Number of rows read from the store at a time; each may be a megabyte.
@@ -122,7 +122,7 @@ impl RaftLogStore {
         ))
     }
 
-    /// Returns the last purged entry. The log begins after it.
+    /// Returns the position of the last purged entry, which directly precedes the first entry in the log.
     pub(super) fn purged(&self) -> Option<LogPosition> {
         self.memory().tail.purged()
     }
@@ -132,11 +132,11 @@ impl RaftLogStore {
         self.memory().tail.last()
     }
 
-    /// Waits until this peer has flushed an entry and all before it.
+    /// Waits until the local log is flushed to disk up to and including `index`.
     ///
-    /// The state machine calls this before it applies the entry. A majority of others may commit an entry that is not
-    /// flushed here yet. If the pinset applied it and the power failed, the pinset would be ahead of the log. The log
-    /// might even hold other entries there, from an earlier leader.
+    /// The state machine calls this before applying an entry, because the other voters can commit an entry before this
+    /// peer has flushed it. Applying it early could leave the pinset ahead of the log after a power cut. The log might
+    /// even hold an earlier leader's entry at that index.
     ///
     /// # Errors
     /// When a write to the log has failed.
@@ -169,7 +169,7 @@ impl RaftLogStore {
         answer.await.unwrap_or_else(|_| Err(stopped()))
     }
 
-    /// Reads entries from the store, about `bytes` at most.
+    /// Reads the entries in `range` from the store, stopping once their total size reaches about `bytes`.
     async fn read_stored(&self, range: Range<u64>, bytes: usize) -> Result<Vec<Entry>, io::Error> {
         if range.is_empty() {
             return Ok(Vec::new());

@@ -3,8 +3,8 @@
 use super::position::LogPosition;
 use std::{collections::BTreeMap, ops::Range};
 
-/// The newest entries stay in memory up to this many bytes, even when they are flushed, as they are still being sent to
-/// other members.
+/// Size of the in-memory cache of recent entries, in bytes. Entries stay cached after they are flushed, because
+/// replication to other members still reads them.
 const TAIL_BYTES: usize = 4 * 1024 * 1024;
 
 #[derive(Debug)]
@@ -15,7 +15,7 @@ struct Item<E> {
     append: u64,
 }
 
-/// The bounds of the log, and its newest entries: at least all that are not flushed yet.
+/// Tracks where the log begins and ends, and caches its newest entries, including every entry not yet flushed.
 #[derive(Debug)]
 pub(super) struct LogTail<E> {
     purged: Option<LogPosition>,
@@ -38,7 +38,8 @@ pub(super) struct Found<E> {
 }
 
 impl<E: Clone> LogTail<E> {
-    /// Starts with the bounds of a stored log: its last purged entry, and its first and last row.
+    /// Creates an empty cache for an existing log. `purged` is the last purged entry. `stored` holds the index of the
+    /// first stored entry and the position of the last.
     pub(super) fn new(purged: Option<LogPosition>, stored: Option<(u64, LogPosition)>) -> Self {
         let behind = purged.map_or(0, |purged| purged.index + 1);
         // Ignore the rows of purged entries, which an interrupted purge left behind.
@@ -54,7 +55,7 @@ impl<E: Clone> LogTail<E> {
         }
     }
 
-    /// Returns the last purged entry. The log begins after it.
+    /// Returns the position of the last purged entry, which directly precedes the first entry in the log.
     pub(super) fn purged(&self) -> Option<LogPosition> {
         self.purged
     }
@@ -90,7 +91,8 @@ impl<E: Clone> LogTail<E> {
         }
     }
 
-    /// Returns the number of the append that added an entry, or `None` if the entry is flushed or unknown.
+    /// Returns the sequence number of the [`LogTail::append`] call that added the entry at `index`, or `None` if the
+    /// entry is already flushed or unknown.
     pub(super) fn unflushed(&self, index: u64) -> Option<u64> {
         self.items.get(&index).map(|item| item.append).filter(|append| *append > self.flushed)
     }
@@ -111,8 +113,8 @@ impl<E: Clone> LogTail<E> {
         start..last.index + 1
     }
 
-    /// Removes all entries up to `upto`, which may come after the last entry. Returns their indexes, or `None` when
-    /// they are purged already.
+    /// Removes all entries up to and including `upto`, which may lie beyond the end of the log. Returns the removed
+    /// index range, or `None` if the log was already purged that far.
     pub(super) fn purge(&mut self, upto: LogPosition) -> Option<Range<u64>> {
         if self.purged.is_some_and(|purged| purged.index >= upto.index) {
             return None;

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 /// Number of commands taken from the queue at a time.
 const GROUP: usize = 1024;
 
-/// Bytes after which a batch is written, even if more commands wait.
+/// A batch is written once it reaches this many bytes, even if more commands are queued.
 const BATCH_BYTES: usize = 4 * 1024 * 1024;
 
 /// Maximum number of rows deleted per batch, so that deletions do not hold up appends.
@@ -30,15 +30,15 @@ const DELETED_ROWS: u64 = 1024;
 /// it.
 pub(super) type Done = Box<dyn FnOnce(Result<(), io::Error>) + Send>;
 
-/// A command for the log's thread. Commands take effect in their order.
+/// A command for the [`LogWorker`]. Commands are executed in the order they are sent.
 pub(super) enum LogCommand {
     /// Write entries, and flush them.
     Append {
-        /// Index and row of each entry.
+        /// Each entry's index and encoded bytes.
         rows: Vec<(u64, Vec<u8>)>,
         done: Done,
     },
-    /// Write the row of a vote, and flush it.
+    /// Store an encoded vote and flush it to disk.
     Vote(Vec<u8>, Done),
     /// Delete these entries from the end of the log. No flush is needed: flushing their replacements makes the deletion
     /// durable too.
@@ -72,14 +72,14 @@ pub(super) struct LogWorker {
     commands: mpsc::Receiver<LogCommand>,
     waiting: VecDeque<LogCommand>,
     committed: UnwrittenCommit,
-    /// Index after the last entry that was handed to the store.
+    /// One past the index of the last entry submitted to the store.
     end: u64,
-    /// Indexes of purged entries that are still to be deleted, some with each batch.
+    /// Index ranges of purged entries whose rows are still in the store. Each batch deletes some of these rows.
     purging: VecDeque<Range<u64>>,
     failed: Option<String>,
 }
 
-/// A batch in preparation.
+/// A store batch that is being assembled from queued commands.
 #[derive(Default)]
 struct Forming {
     batch: Batch,
@@ -89,7 +89,8 @@ struct Forming {
 }
 
 impl LogWorker {
-    /// `end` is the index after the last entry. `purging` are the purged entries whose rows may still exist.
+    /// Creates a worker. `end` is one past the index of the last entry. `purging` holds the indexes of purged entries
+    /// whose rows may not have been deleted yet.
     pub(super) fn new(
         store: Arc<dyn Datastore>,
         commands: mpsc::Receiver<LogCommand>,
@@ -132,8 +133,7 @@ impl LogWorker {
         }
     }
 
-    /// Writes one batch of waiting commands. The same batch deletes some rows of entries that are purged, but still
-    /// stored.
+    /// Writes queued commands to the store as one batch, which also deletes some leftover rows of purged entries.
     fn write(&mut self) {
         let mut forming = Forming::default();
         while forming.bytes < BATCH_BYTES
@@ -197,7 +197,7 @@ impl LogWorker {
         }
     }
 
-    /// Deletes the last entries, beginning at the end, so that an interruption leaves no gap.
+    /// Deletes the entries in `range` from newest to oldest, so that a crash midway leaves no gap in the log.
     fn truncate(&mut self, mut range: Range<u64>, forming: &mut Forming) {
         self.end = self.end.min(range.start);
         while range.end > range.start + DELETED_ROWS {

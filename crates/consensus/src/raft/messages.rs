@@ -24,7 +24,7 @@ const VERSION: u8 = 2;
 /// Maximum number of entries in one request.
 const MAX_ENTRIES: u64 = 100_000;
 
-/// Maximum number of chunks of a snapshot that one request offers.
+/// Maximum number of snapshot chunks that the leader lists in one request when asking which chunks a follower lacks.
 pub(super) const MAX_OFFERED: usize = 64;
 
 /// A request from one member to another. Undocumented variants wrap openraft's own requests.
@@ -69,7 +69,7 @@ pub(super) enum Request {
     Newcomer,
 }
 
-/// The answer to a [`Request`]. Variants without a comment carry openraft's own answers.
+/// The answer to a [`Request`]. `Append` and `Vote` wrap openraft's own response types.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Answer {
     Append(AppendEntriesResponse<TypeConfig>),
@@ -78,7 +78,7 @@ pub(super) enum Answer {
     Transfer(bool),
     /// The chunk is stored.
     ChunkTaken,
-    /// Which of the offered chunks are missing.
+    /// One flag per snapshot chunk listed in the request: `true` if the follower needs that chunk.
     Missing(Vec<bool>),
     /// The answer to [`Request::Install`], with the follower's current vote. The snapshot was installed unless this
     /// vote is higher than the leader's.
@@ -93,7 +93,7 @@ pub(super) enum Answer {
     ReadIndex(u64),
     /// The requested membership is in effect, as of the log entry with this index.
     Changed(u64),
-    /// Whether a member votes, and how many entries it lacks; `None` when that is unknown.
+    /// The answer to [`Request::Lag`]. `lag` is the number of entries by which the member trails the leader, if known.
     Lag {
         is_voter: bool,
         lag: Option<u64>,
@@ -104,14 +104,14 @@ pub(super) enum Answer {
     Done,
     /// The caller is not a member, as of this log entry.
     NotMember(Option<LogPosition>),
-    /// The caller belongs to another cluster than the called peer.
+    /// The caller and the callee belong to different clusters.
     Stranger {
         caller: ClusterId,
         callee: ClusterId,
     },
     /// The cluster that the called peer belongs to.
     Greeting(Option<ClusterId>),
-    /// These two processes run with the identity of the caller, so the request was ignored.
+    /// The request was ignored because two processes, with these run IDs, are using the caller's peer ID.
     Twins(RunId, RunId),
     /// The answer to [`Request::Newcomer`]: the caller is not (or no longer) a voter, so it can safely join.
     Welcome,

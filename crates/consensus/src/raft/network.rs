@@ -50,7 +50,8 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 }
 
 impl Client {
-    /// Offers some chunks of a snapshot, and sends those that the other peer lacks. Returns how many it sent.
+    /// Asks the follower which of the given snapshot chunks it lacks, and sends them. Returns the number of chunks
+    /// sent.
     async fn send_missing(
         &self,
         last: Option<LogPosition>,
@@ -125,7 +126,7 @@ impl Client {
 
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 
-/// Chunks are read and offered in groups. A group is complete once it has this many bytes.
+/// Approximate number of bytes of snapshot chunks to read before asking the follower which of them it lacks.
 const GROUP_BYTES: usize = 1024 * 1024;
 
 /// Reads and encodes the next chunks; none at the end. Does blocking disk I/O.

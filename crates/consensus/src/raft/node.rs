@@ -90,7 +90,7 @@ pub enum StartRaftError {
     },
 }
 
-/// Whether openraft runs.
+/// The current state of this node's openraft instance.
 #[derive(Clone)]
 enum Current {
     Up(Arc<Instance>),
@@ -114,10 +114,10 @@ pub struct RaftNode {
     ready: Readiness,
     state: watch::Sender<RaftState>,
     stop: CancellationToken,
-    /// The members that [`RaftNode::initialize`] was called with. If the store fails before they are written, Raft
-    /// needs them again when it restarts.
+    /// The initial members passed to [`RaftNode::initialize`]. Kept so that initialization can be retried if the store
+    /// fails before the membership is written.
     first_members: OnceLock<Vec<PeerId>>,
-    /// Locked while this peer creates a cluster or enters an existing one. It must never do both at the same time.
+    /// Prevents this peer from creating a cluster and joining an existing cluster at the same time.
     beginning: tokio::sync::Mutex<()>,
     /// Notified when a direct write to the store fails, meaning one not made by the log thread or the pinset's writer.
     store_failed: Notify,
@@ -159,7 +159,7 @@ impl RaftNode {
         let _ = tokio::time::timeout(limit, met.wait_for(Option::is_some)).await;
     }
 
-    /// Creates a cluster with these first members, unless this peer belongs to one already.
+    /// Creates a cluster of `members`, unless this peer or any of `members` already belongs to a cluster.
     async fn begin(&self, instance: &Instance, members: &[PeerId]) -> Result<(), StartRaftError> {
         if let Some((peer, cluster)) = self.cluster_of_others(members).await {
             tracing::info!(
@@ -187,7 +187,8 @@ impl RaftNode {
         }
     }
 
-    /// If another one of these peers already belongs to a cluster, returns that peer and its cluster.
+    /// Asks the other peers in `members` whether they already belong to a cluster. If any does, returns that peer and
+    /// its cluster ID.
     async fn cluster_of_others(&self, members: &[PeerId]) -> Option<(PeerId, ClusterId)> {
         let others = members.iter().filter(|peer| **peer != self.config.local);
         let greetings = others.map(|peer| async move {
@@ -228,7 +229,7 @@ impl RaftNode {
         self.caller.runs.twins()
     }
 
-    /// Returns a channel with the role of this peer in its cluster.
+    /// Subscribes to changes of this peer's role in the cluster.
     pub fn state(&self) -> watch::Receiver<RaftState> {
         self.state.subscribe()
     }
@@ -271,7 +272,7 @@ impl RaftNode {
         }
     }
 
-    /// Explains why no leader is known.
+    /// Returns an error message explaining why this peer knows of no leader.
     fn no_leader(&self) -> String {
         match &*self.current.borrow() {
             Current::Up(_) => {

@@ -41,7 +41,7 @@ impl std::fmt::Display for NodeId {
     }
 }
 
-/// openraft's test suite names nodes by numbers.
+/// Required by openraft's test suite, which uses integers as node IDs.
 #[cfg(test)]
 impl From<u64> for NodeId {
     fn from(number: u64) -> Self {

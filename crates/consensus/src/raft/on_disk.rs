@@ -1,4 +1,4 @@
-//! Reads Raft's rows for the simulator, which checks them.
+//! Reads the stored Raft state so that the simulator can check its invariants.
 
 use super::{
     codec::{self, position},
@@ -49,7 +49,8 @@ impl OnDisk {
                 entries.push(position(&entry.ok_or_else(|| damaged("of an entry"))?.log_id));
             }
         }
-        // Leave out entries that are purged but not deleted yet: a purge writes the row `purged` first.
+        // Skip leftover rows of purged entries. A purge first records its position in `purged` and deletes the rows
+        // later.
         entries.retain(|entry| purged.is_none_or(|purged| entry.index > purged.index));
         Ok(Self {
             term: vote.map_or(0, |vote| vote.leader_id.term),

@@ -27,7 +27,7 @@ pub(super) type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeC
 /// Maximum number of in-flight requests. At this limit, new entries accumulate and are sent in one later request.
 const WINDOW: usize = 4;
 
-/// How long a new commit index waits for further entries, so that one request can carry both.
+/// How long to delay sending a new commit index, in the hope of piggybacking it on the next entries.
 const HOLD: Duration = Duration::from_millis(2);
 
 /// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
@@ -89,8 +89,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
         }
     }
 
-    /// Sends openraft's requests as they come, until the next answer arrives. Returns the answer, and whether the
-    /// stream can continue; after a failure it cannot.
+    /// Keeps sending openraft's requests until the member's next answer arrives. Returns that answer and a flag that is
+    /// `false` if a failure has ended the stream.
     pub(super) async fn next(&mut self) -> Option<(Appended, bool)> {
         loop {
             let has_room = self.under_way.len() < WINDOW;
@@ -209,7 +209,7 @@ mod tests {
     use std::sync::{Arc, Mutex};
     use tokio::sync::mpsc;
 
-    /// A request that arrived: its lane, the number of entries, and the commit index.
+    /// A request recorded by [`Taker`]: its stream, its number of entries and its commit index.
     type Arrived = (RaftLane, usize, u64);
 
     /// A member that accepts all requests and records them.
@@ -286,7 +286,7 @@ mod tests {
         let word = [(RaftLane::Control, 0, 3), (RaftLane::Log, 1, 3)];
         let (held, _) = sent(false, 3, HOLD / 2).await;
         assert_eq!(held, [entries([0; 3]), entries([0; 3])[..1].to_vec()].concat());
-        // No further entries come in time, so the commit index travels alone.
+        // No further entries arrive within `HOLD`, so the commit index is sent in a separate request.
         let matched = vec![1, 2, 3, 3, 4];
         assert_eq!(sent(false, 3, HOLD * 2).await, ([&entries([0; 3])[..], &word].concat(), matched.clone()));
         // With `is_peer_waiting` set, the commit index is never delayed.

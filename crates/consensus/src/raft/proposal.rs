@@ -7,12 +7,12 @@ use cluster_core::{
 };
 use std::time::Duration;
 
-/// Version of the encoding and of the rules by which a proposal is applied. Members of different versions apply the
-/// same log and must get the same pinset. So a change of the rules needs a new version, and proposals of the old
-/// version keep the old rules. Version 1 was never released, so no peer reads it.
+/// Version of both the proposal encoding and the rules for applying a proposal. Members running different releases must
+/// derive the same pinset from the same log, so any rule change needs a new version, and older proposals must still be
+/// applied by the old rules. Version 1 was never released and is not supported.
 const VERSION: u8 = 2;
 
-/// Maximum size of a proposal in bytes: enough for the largest pin that is accepted, with its candidates.
+/// Maximum size of a proposal in bytes: enough for the largest valid pin plus the list of peers that could hold it.
 pub const MAX_PROPOSAL: usize = 1024 * 1024;
 
 /// Maximum number of candidates (peers that could hold the pin) in a proposal. No cluster has that many peers.
@@ -63,7 +63,7 @@ pub struct Proposal {
     pub ordered: Ordered,
     /// When the change was proposed, by the clock of the peer that proposed it.
     pub at: UnixMillis,
-    /// A random number, by which the peer that proposed the change recognizes its own entry when it applies the log.
+    /// A random number that lets the proposing peer recognize this proposal when it applies the log.
     pub nonce: u64,
     /// The last term in which the proposal is valid. If it is appended in a later term, it is ignored, because the
     /// proposer may have retried the change by then.

@@ -42,7 +42,7 @@ pub enum RecoverError {
 pub struct Recovered {
     /// The new ID of the cluster. Peers with the old one are refused.
     pub cluster: ClusterId,
-    /// The other members. They must empty their data folders before they can join again.
+    /// The former members that the recovery removed. They must empty their data folders before they can rejoin.
     pub left_out: Vec<PeerId>,
     /// The last entry in this peer's log before the recovery. Recovering on the surviving peer with the latest entry
     /// loses the fewest changes.
@@ -78,7 +78,7 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
     let voted = vote.map_or(0, |vote| vote.leader_id.term);
     let term = voted.max(last.map_or(0, |last| last.term)) + 1;
     let node = NodeId::from(local);
-    // The entry that makes this peer the only voter. Its own vote is then a majority.
+    // Build a membership entry with this peer as the only voter, so that it can elect itself.
     let voter = Membership::new_with_defaults(vec![BTreeSet::from([node])], []);
     let at = LogPosition { term, index: last.map_or(0, |last| last.index + 1) };
     let entry = Entry { log_id: log_id(at), payload: EntryPayload::Membership(voter) };

@@ -1,4 +1,4 @@
-//! Whether other members say that this peer was removed from the cluster.
+//! Tracks reports from other members that this peer was removed from the cluster.
 //!
 //! A removed peer does not get the entry that removes it, so others have to tell it.
 
@@ -34,7 +34,7 @@ impl Removed {
         *self.0.borrow() > own
     }
 
-    /// Returns a channel with the latest entry that was passed to [`Removed::note`].
+    /// Subscribes to removal reports. The value is the latest log position passed to [`Removed::note`].
     pub(super) fn subscribe(&self) -> watch::Receiver<Option<LogPosition>> {
         self.0.subscribe()
     }

@@ -12,13 +12,14 @@ use cluster_core::{
 
 pub(super) const VERSION: u8 = 1;
 
-/// The last vote of this peer.
+/// Key of the row that holds this peer's latest vote.
 pub(super) const VOTE: &[u8] = b"vote";
-/// The last entry that is known to be committed.
+/// Key of the row that holds the position of the last entry known to be committed.
 pub(super) const COMMITTED: &[u8] = b"committed";
-/// The last purged entry. If rows of purged entries are left, the next start deletes them.
+/// Key of the row that holds the position of the last purged entry. Leftover entries up to that position are deleted at
+/// the next startup.
 pub(super) const PURGED: &[u8] = b"purged";
-/// The last entry that the pinset has applied ([`AppliedRow`]).
+/// Key of the [`AppliedRow`], which records the last entry applied to the pinset.
 pub(super) const APPLIED: &[u8] = b"applied";
 /// Key of a row that exists only while a snapshot is being installed. It holds the [`AppliedRow`] to store when the
 /// installation completes.
@@ -28,7 +29,7 @@ pub(super) const INSTALLING: &[u8] = b"installing";
 /// or truncation, so a log that ends earlier at startup has lost entries. Purging old entries does not change it.
 pub(super) const END: &[u8] = b"end";
 
-/// The cluster that this peer belongs to. Written when the peer joins a cluster, and by a recovery.
+/// Key of the row that holds the cluster ID. Written when this peer joins a cluster or recovers from a lost majority.
 pub(super) const CLUSTER: &[u8] = b"cluster";
 
 /// Key of a marker row: this peer was a voter before it lost its store, and still needs to be promoted again.
@@ -63,7 +64,7 @@ pub(super) fn damaged(row: &'static str) -> StoreError {
     broken(format!("the row {row} cannot be read"))
 }
 
-/// Decodes a row; `None` when there is no row.
+/// Decodes `row` if it is present. If `decode` fails, the error identifies the row as `name`.
 pub(super) fn read_row<T>(
     row: Option<Vec<u8>>,
     name: &'static str,
@@ -127,7 +128,7 @@ impl MembershipRow {
 pub struct AppliedRow {
     /// The last applied entry.
     pub last: Option<LogPosition>,
-    /// The members as of that entry.
+    /// The cluster membership as of the last applied entry.
     pub membership: MembershipRow,
     /// The latest timestamp in any applied entry. Used to expire stored request results.
     pub clock: UnixMillis,
@@ -136,7 +137,7 @@ pub struct AppliedRow {
 }
 
 impl AppliedRow {
-    /// Writes the row.
+    /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
         let row = LogPosition::write_optional(self.last, RowWriter::new(VERSION)).int(self.clock.0);
         ClusterId::write_optional(self.cluster, self.membership.write(row)).finish()

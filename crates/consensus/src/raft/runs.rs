@@ -29,7 +29,7 @@ const APART: Duration = Duration::from_secs(1);
 /// that both are running.
 const PROOFS: u32 = 3;
 
-/// Maximum number of earlier processes that are remembered for each peer.
+/// Maximum number of previous run IDs remembered per peer.
 const EARLIER: usize = 16;
 
 /// A random ID generated at startup, which distinguishes processes that use the same peer ID.
@@ -80,9 +80,9 @@ pub(super) enum Speaker {
 struct Heard {
     /// The process whose messages are accepted.
     current: RunId,
-    /// When the last message of the current process came.
+    /// When the last message from `current` arrived.
     spoke: Instant,
-    /// Processes that were current before.
+    /// Previous values of `current`.
     earlier: VecDeque<RunId>,
     /// Set while messages arrive from an earlier process instead of `current`: its run ID, and when those messages
     /// began.
@@ -92,7 +92,7 @@ struct Heard {
     /// Evidence that an earlier process is still running: when a message last counted towards [`PROOFS`], and the count
     /// so far.
     late: Option<(Instant, u32)>,
-    /// The process that is proven to run beside the current one.
+    /// A second process, confirmed to be running with the same peer ID as `current`.
     twin: Option<RunId>,
 }
 
@@ -166,7 +166,7 @@ impl Heard {
 struct Shared {
     own: RunId,
     heard: Mutex<HashMap<PeerId, Heard>>,
-    /// The peer that was last found to have two processes.
+    /// The peer ID most recently found to be in use by two processes.
     twins: watch::Sender<Option<PeerId>>,
     /// The run ID of another process that is using this peer's ID, if a member has reported one.
     beside: watch::Sender<Option<RunId>>,
@@ -243,7 +243,7 @@ impl Runs {
         doubled
     }
 
-    /// Returns a channel with the peer that was last found to have two processes.
+    /// Subscribes to reports of a peer ID that is in use by two processes. The value is the most recent such ID.
     pub(super) fn twins(&self) -> watch::Receiver<Option<PeerId>> {
         self.0.twins.subscribe()
     }
@@ -259,8 +259,8 @@ impl Runs {
         self.0.beside.send_if_modified(|known| known.replace(beside) != Some(beside));
     }
 
-    /// Returns a channel with the run ID of another process that has the identity of this one; `None` while none is
-    /// known.
+    /// Subscribes to reports that another process is using this peer's own ID. The value is that process's run ID, if
+    /// any.
     pub(super) fn beside(&self) -> watch::Receiver<Option<RunId>> {
         self.0.beside.subscribe()
     }
@@ -374,7 +374,7 @@ mod tests {
         assert_eq!(known.hear(PeerId::random(), one, at), Speaker::Peer, "another peer is not concerned");
         assert_eq!(known.hear(peer, three, at), Speaker::Peer);
         assert_eq!((known.complaint(), known.twins_of(&peer)), (None, None));
-        // The other process still runs.
+        // Process `two` is still running, so it is now detected as a duplicate of `three`.
         assert!(both_speak(&known, peer, [two, three], at).is_some());
         assert_eq!(known.twins_of(&peer), Some((three, two)));
     }

@@ -24,7 +24,7 @@ impl std::fmt::Debug for SimulatedRuntime {
 pub enum MachineInstant {
     /// The time since the beginning of the simulation.
     Simulated(Duration),
-    /// A moment outside of a simulation.
+    /// A real instant, used outside of simulations.
     Real(time::Instant),
 }
 

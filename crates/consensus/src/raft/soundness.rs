@@ -23,7 +23,7 @@ fn is_in_reach(position: LogPosition) -> bool {
     position.term < TOO_LARGE && position.index < TOO_LARGE
 }
 
-/// Checks the vote that a leader sends as proof of its election.
+/// Validates the `Vote` in a request from a leader. It must be committed, meaning that a majority granted it.
 pub(super) fn of_leader(from: NodeId, vote: &Vote) -> Result<(), Unsound> {
     if !vote.committed {
         return Err("its sender was not elected");

@@ -38,7 +38,7 @@ use std::{io, sync::Arc, time::Duration};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// openraft's state machine. It holds only how far the log is applied; the writer of the pinset owns all rows.
+/// The Raft state machine. It only tracks the last applied entry, and delegates changes to the pinset writer.
 #[derive(Debug)]
 pub struct RaftStateMachine {
     shared: Arc<Shared>,
@@ -55,13 +55,13 @@ pub struct MachineParts {
     pub pinset: Pinset<RaftInput>,
     /// Raft's log of this peer.
     pub log: RaftLogStore,
-    /// The submissions that wait for their outcome.
+    /// The callers that submitted an operation to Raft and are waiting for its result.
     pub waiters: Arc<Waiters>,
     /// The shared cluster ID, which the state machine sets from the store.
     pub identity: Identity,
     /// Lets the state machine disable reads while it installs a snapshot.
     pub ready: Readiness,
-    /// Cancelled when openraft is to stop. The state machine then no longer waits for a busy store.
+    /// Cancelled when openraft shuts down, so that the state machine stops waiting for a busy store.
     pub stopping: CancellationToken,
 }
 
@@ -106,7 +106,8 @@ impl RaftStateMachine {
             })
         };
         let (adopted, applied, installing, spool) = read.await?;
-        // Before openraft was restarted, it may have applied entries without reporting their outcomes to the waiters.
+        // The previous openraft instance may have applied entries without notifying their waiters, so the current
+        // waiters must never be told that their proposal was not applied.
         waiters.doubt();
         let (progress, _) = watch::channel(applied.last);
         let shared = Arc::new(Shared {
@@ -138,12 +139,12 @@ impl RaftStateMachine {
         Ok(machine)
     }
 
-    /// Returns the spool, which receives the chunks of snapshots.
+    /// Returns the spool, the staging area for incoming snapshot chunks.
     pub(super) fn spool(&self) -> Spool {
         self.shared.spool.clone()
     }
 
-    /// Returns a channel with the position of the last applied entry.
+    /// Subscribes to the position of the last applied entry.
     pub fn progress(&self) -> watch::Receiver<Option<LogPosition>> {
         self.shared.progress.subscribe()
     }

@@ -1,4 +1,4 @@
-//! The types that openraft is used with.
+//! The type configuration for openraft.
 
 use super::NodeId;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ impl std::fmt::Display for CarriedOut {
 /// Runs openraft's tasks and timers.
 #[cfg(not(feature = "simulation"))]
 pub(super) type TaskRuntime = openraft::TokioRuntime;
-/// Runs openraft's tasks and timers, or has the simulator run them.
+/// The runtime for openraft's tasks and timers: the simulator during a simulation, Tokio otherwise.
 #[cfg(feature = "simulation")]
 pub(super) type TaskRuntime = super::simulated_runtime::SimulatedRuntime;
 
@@ -52,8 +52,8 @@ openraft::declare_raft_types!(
 
 pub(super) use openraft::type_config::alias;
 
-/// Term and index of an entry, as openraft has them.
+/// openraft's ID of a log entry: its term and index.
 pub(super) type LogId = alias::LogIdOf<TypeConfig>;
 pub(super) type Entry = alias::EntryOf<TypeConfig>;
-/// A vote. A *committed* one names a leader that a majority elected.
+/// openraft's vote: a term and a candidate. It is *committed* once a majority has elected the candidate.
 pub(super) type Vote = alias::VoteOf<TypeConfig>;

@@ -1,4 +1,4 @@
-//! Changes in the log of a stopped peer that its pinset does not show yet.
+//! Counts the changes in a stopped peer's Raft log that have not been applied to its pinset.
 
 use super::{
     cluster_id::ClusterId,
@@ -11,9 +11,9 @@ use super::{
 use cluster_core::ports::datastore::{Datastore, Tree};
 use openraft::EntryPayload;
 
-/// Counts the changes in a stopped peer's log that its pinset has not applied. Some of them may have been acknowledged.
-/// The peer applies them when a leader tells it that they are committed. Returns 0 for a peer that does not use Raft.
-/// Does blocking disk I/O.
+/// Counts the changes in a stopped peer's Raft log that have not been applied to its pinset. Some may already have been
+/// acknowledged to clients; the peer applies them once a leader confirms that they are committed. Returns 0 for a peer
+/// that does not use Raft. Does blocking disk I/O.
 ///
 /// # Errors
 /// [`RecoverError::Installing`] when a snapshot is half installed. Other errors when the store fails or its log is

@@ -1,9 +1,9 @@
-//! Submissions of this peer that wait for their outcome.
+//! Tracks the local callers that submitted an operation to Raft and are waiting for its result.
 //!
-//! A submission becomes an entry of the log. Its outcome is known when this peer's own pinset applies the entry, which
-//! is recognized by a random number, the nonce. An entry may also get lost when the leader changes. To find that out,
-//! each proposal names the last term in which it is valid: once an entry of a later term is applied, the proposal can
-//! no longer take effect.
+//! Each operation is proposed as a log entry tagged with a random nonce. When this peer applies the entry, the nonce
+//! identifies the caller to notify. An entry can also be lost when the leader changes. To detect this, each proposal
+//! states the last term in which it is valid: once an entry of a later term is applied, the proposal can no longer take
+//! effect.
 
 use cluster_core::ports::consensus::{Applied, SubmitError};
 use std::{
@@ -12,7 +12,7 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// The outcome of an entry; `None` when it was not applied and never will be.
+/// The result of a proposal, or `None` if the proposal was not applied and never will be.
 type Answer = Option<Result<Applied, SubmitError>>;
 
 #[derive(Debug)]
@@ -26,11 +26,11 @@ struct Waiting {
 #[derive(Debug, Default)]
 struct Waits {
     by_nonce: HashMap<u64, Waiting>,
-    /// The latest term of an entry that was applied here.
+    /// The highest term among the entries that this peer has applied.
     term: u64,
 }
 
-/// The waiting submissions, by nonce.
+/// The callers waiting for the result of a proposal, keyed by the proposal's nonce.
 #[derive(Debug, Default)]
 pub struct Waiters(Mutex<Waits>);
 
@@ -54,7 +54,7 @@ impl Waiters {
         Waiter { waiters: self.clone(), nonce, answer }
     }
 
-    /// Hands the outcome of an entry to the submission that waits for it.
+    /// Sends `outcome` to the caller waiting for the proposal with `nonce`, if there is one.
     pub(super) fn answer(&self, nonce: u64, outcome: Result<Applied, SubmitError>) {
         if let Some(waiting) = self.lock().by_nonce.remove(&nonce) {
             // Ignore the error: the caller may have stopped waiting.
@@ -81,7 +81,8 @@ impl Waiters {
         self.lock().by_nonce.values_mut().for_each(|waiting| waiting.last_term = None);
     }
 
-    /// Tells all waiting submissions that their outcome is unknown, as this peer will never learn it.
+    /// Fails all waiting callers with [`SubmitError::Unknown`]. Used when this peer can no longer find out whether
+    /// their proposals were applied.
     pub(super) fn give_up(&self, cause: &str) {
         let waiting = std::mem::take(&mut self.lock().by_nonce);
         for waiting in waiting.into_values() {
@@ -95,7 +96,7 @@ impl Waiters {
     }
 }
 
-/// Waits for the outcome of one submission.
+/// A handle for awaiting the result of one proposal.
 #[derive(Debug)]
 pub(crate) struct Waiter {
     waiters: Arc<Waiters>,
@@ -104,7 +105,7 @@ pub(crate) struct Waiter {
 }
 
 impl Waiter {
-    /// Waits for the outcome; `None` when the entry certainly was not applied and never will be.
+    /// Waits for the proposal's result. Returns `None` if the proposal was definitely not applied and never will be.
     ///
     /// # Cancel safety
     /// A cancelled call loses nothing; call it again.

@@ -1,5 +1,5 @@
-//! Members that wait for the outcome of a request to the leader. They learn the outcome only once they get the new
-//! commit index, so the leader sends them that index without delay.
+//! Tracks which followers recently sent a change or read request to the leader. Such a follower cannot complete the
+//! request until it learns the new commit index, so the leader sends it that index without delay.
 
 use cluster_core::PeerId;
 use std::{

@@ -25,7 +25,7 @@ fn block(name: &str) -> Vec<u8> {
     bytes_of(blocks().iter().find(|v| v["name"] == name).unwrap())
 }
 
-/// After each block, the pin has the same name as on a Go peer.
+/// After merging each captured block, the pin's name must match the name recorded on a Go peer.
 ///
 /// The exception is a delta with several values for one key. A Go peer uses the last value when it merges the block,
 /// but the greatest when it recomputes the pin, so its result depends on the order in which blocks arrive. This

@@ -114,7 +114,7 @@ fn a_row_altered_in_any_tree_is_found() {
             if row.is_empty() {
                 continue;
             }
-            // Change the version byte, and change the last byte.
+            // Corrupt the row in two ways: flip a bit in its version byte, or in its last byte.
             let mut version = row.clone();
             version[0] ^= 0x40;
             let mut end = row.clone();

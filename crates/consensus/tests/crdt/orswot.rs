@@ -14,8 +14,8 @@ const REPLICAS: usize = 3;
 const KEYS: u8 = 4;
 const STEPS: usize = 120;
 
-/// Merges every block that `to` lacks, in the order of priority. This corresponds to a merge of the whole state in the
-/// model.
+/// Merges into `to` every block of `from` that it lacks, in priority order. This corresponds to a full-state merge in
+/// the reference model.
 fn sync(from: &Replica, to: &mut Replica) {
     let have: std::collections::BTreeSet<Vec<u8>> =
         to.rows(Tree::Merged).into_iter().map(|(key, _)| key).collect();

@@ -1,4 +1,4 @@
-//! Checks the blocks that our writer makes. They are decoded by a second decoder, which shares no code with the writer.
+//! Checks the encoding of the blocks that this implementation writes, using an independent decoder.
 
 use super::replica::{NOW, Replica, announced};
 use cluster_consensus::crdt::{Block, BlockId, Causes, CrdtInput, CrdtOutput, MAX_DELTA, Packing};
@@ -75,9 +75,9 @@ fn base32(text: &str) -> Vec<u8> {
 #[derive(Debug, PartialEq, Default)]
 struct Decoded {
     links: Vec<Vec<u8>>,
-    /// CID and value.
+    /// Each element's pinned CID and encoded pin.
     elements: Vec<(Vec<u8>, Vec<u8>)>,
-    /// CID and multihash.
+    /// Each tombstone's unpinned CID, and the multihash of the block that added the pin.
     tombstones: Vec<(Vec<u8>, Vec<u8>)>,
     priority: u64,
 }
@@ -252,7 +252,8 @@ fn a_change_of_packing_inside_a_batch_loses_nothing_and_repeats_nothing() {
     }
 }
 
-/// A pending removal hides the elements that were known when it was accepted, and no later ones.
+/// An unpin that is not yet packed into a delta hides only the versions of the pin known at the time, not versions
+/// merged later.
 #[test]
 fn a_waiting_removal_hides_what_it_observed_and_not_what_comes_later() {
     let mut one = Replica::new(Packing::Immediate);
@@ -319,7 +320,7 @@ fn two_peers_that_write_the_same_block_agree_on_it() {
     assert_eq!(other.mismatches(), Vec::<String>::new());
 }
 
-/// Blocks that are lost, or that never came, are fetched again.
+/// Repair fetches both blocks whose bytes were lost and linked blocks that were never received.
 #[test]
 fn lost_blocks_and_missing_links_are_fetched() {
     let mut one = Replica::new(Packing::Immediate);
@@ -352,7 +353,7 @@ fn lost_blocks_and_missing_links_are_fetched() {
     assert_eq!(report.mismatches, Vec::<String>::new());
 }
 
-/// A Go peer may have skipped a block. It fetches the block only when a new block links to it.
+/// `Republish` writes an empty delta that links to old blocks, so that a Go peer that skipped them will fetch them.
 #[test]
 fn a_delta_without_elements_links_to_old_blocks_anew() {
     let mut one = Replica::new(Packing::Immediate);
@@ -402,7 +403,7 @@ fn a_removal_is_repeated_and_changes_nothing() {
     assert_eq!(trees.map(|tree| one.rows(tree)), before);
     assert_eq!(one.mismatches(), Vec::<String>::new());
 
-    // If the pin was added again since, the repeated removal does not affect it, here or on other peers.
+    // Repeating an old removal must not remove a pin that has since been re-added, on this replica or any other.
     let again = announced(&one.pin(&c1(), "c"));
     let repeated = Causes { removed: vec![(PinKey::from_cid(&c1()), blocks[0])], ..Causes::default() };
     let last = announced(&one.apply(CrdtInput::Republish(repeated)));
@@ -433,7 +434,7 @@ fn a_removal_during_a_first_walk_covers_what_the_walk_still_finds() {
         fresh.merge(&one.block(&blocks[2]));
         fresh.unpin(&c1());
         if stalls {
-            // The removal is packed before the walk continues.
+            // Report the fetch as stalled, which packs the unpin into a delta before the older blocks arrive.
             let own = announced(&fresh.apply(CrdtInput::WalkStalled));
             assert_eq!(decode(&fresh.block(&own)).tombstones.len(), 1);
             fresh.writer.reload().unwrap();

@@ -106,7 +106,7 @@ impl Replica {
         self.writer.reload().unwrap();
     }
 
-    /// Returns all mismatches that the checks of pinset and Merkle-CRDT find.
+    /// Runs the consistency checks for the pinset and the Merkle-CRDT, and returns all mismatches found.
     pub(crate) fn mismatches(&self) -> Vec<String> {
         let mut all = pinset::check::check(&*self.store, &self.local).unwrap().mismatches;
         all.extend(check::check(&*self.store).unwrap().mismatches);

@@ -21,7 +21,7 @@ use cluster_datastore::MemoryStore;
 use cluster_runtime::{Pinset, WorkerThread, start_pinset};
 use std::{future::Future, sync::Arc, time::Duration};
 
-/// A test fails when it has to wait longer than this.
+/// Timeout for any single wait in a test.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// Timeout for a submission. Tests that expect an unknown outcome wait this long.
@@ -143,7 +143,7 @@ impl Cluster {
         Self::start_waiting(count, log_kept, SUBMIT_WAIT).await
     }
 
-    /// Starts `count` members whose submissions wait for `submit_wait`.
+    /// Starts `count` members, with `submit_wait` as the timeout for submitted operations.
     pub(crate) async fn start_waiting(count: usize, log_kept: u64, submit_wait: Duration) -> Self {
         let members = (0..count).map(|_| Member::new()).collect();
         let mut cluster = Self { members, wires: Wires::default(), log_kept, submit_wait };
@@ -195,7 +195,7 @@ impl Cluster {
     pub(crate) async fn leader(&self) -> usize {
         until("a leader", || async {
             let running = self.members.iter().filter_map(|member| member.running.as_ref());
-            // Peers that are not members know no leader.
+            // Skip peers that have not joined yet or were removed, since they do not know the leader.
             let members = running.filter(|member| {
                 !matches!(*member.node.state().borrow(), RaftState::Waiting | RaftState::Removed)
             });

@@ -8,7 +8,7 @@ use cluster_core::{
 };
 use std::sync::Arc;
 
-/// The member on which the cases run.
+/// The role of the member that the conformance suite runs against.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Seat {
     Follower,

@@ -153,7 +153,7 @@ async fn a_change_whose_leader_is_lost_is_made_by_the_next() {
     cluster.stop().await;
 }
 
-/// Without a majority nothing is acknowledged.
+/// No submitted change succeeds while a majority of the voters is unavailable.
 #[tokio::test]
 async fn a_minority_acknowledges_nothing() {
     let mut cluster = Cluster::start(1000).await;

@@ -13,7 +13,7 @@ pub(crate) enum Mode {
     Works,
     /// Every write fails, and so does recovering the store.
     Fails,
-    /// The next write by the thread of this name fails. Then the store has to be recovered.
+    /// The next write from the named thread fails, and the store stays read-only until `recover` is called.
     FailsOnce(&'static str),
     /// Writes by these threads are refused because the store is busy, as during an export.
     Busy(&'static [&'static str]),
@@ -114,7 +114,7 @@ impl Datastore for Faulty {
             }
             Mode::Works | Mode::FailsOnce(_) => {}
         }
-        // Recovering a healthy store does not count.
+        // Count the call only if the store had actually failed.
         state.recovered += u32::from(std::mem::take(&mut state.is_read_only));
         self.inner.recover()
     }

@@ -129,7 +129,7 @@ async fn a_removed_member_sees_it() {
     }
 }
 
-/// A member that was offline when it was removed learns of that when it requests a vote.
+/// A member that was removed while offline learns of its removal when it next requests votes.
 #[tokio::test]
 async fn a_member_that_was_away_learns_that_it_was_removed() {
     let mut cluster = Cluster::start_of(4, 1000).await;
@@ -163,7 +163,7 @@ async fn a_voter_that_is_needed_for_a_majority_cannot_be_removed() {
         assert!(cause.contains("only 1 of the 2 voters"), "{cause}");
         assert!(cause.contains(&missing.to_string()), "{cause}");
     }
-    // Nothing was changed, and the cluster still accepts changes.
+    // The membership is unchanged, and the cluster still accepts pins.
     assert_eq!(role(&cluster, leader, needed), Some(RaftRole::Voter));
     cluster.members[leader].consensus().submit(add(1)).await.unwrap();
     cluster.start_member(away).await;
@@ -212,7 +212,7 @@ async fn the_leadership_is_handed_over() {
     cluster.stop().await;
 }
 
-/// A leader that is about to stop hands over first, so the cluster need not wait for an election timeout.
+/// A leader transfers leadership before shutting down, so the cluster need not wait for an election timeout.
 #[tokio::test]
 async fn a_leader_steps_aside_while_there_is_somebody_else() {
     let mut cluster = Cluster::start(1000).await;

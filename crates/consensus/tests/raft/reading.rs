@@ -10,7 +10,7 @@ use std::time::Duration;
 /// Timeout for `read_barrier` calls that are expected to fail.
 const SHORT: Duration = Duration::from_secs(2);
 
-/// After the barrier, a read on any member sees everything that was acknowledged anywhere.
+/// After `read_barrier` returns, a read on any member sees every change that was successfully submitted to any member.
 #[tokio::test]
 async fn a_read_after_the_barrier_sees_what_was_acknowledged() {
     let mut cluster = Cluster::start(1000).await;
@@ -56,7 +56,7 @@ async fn a_strong_read_fails_on_a_member_that_is_cut_off() {
     cluster.stop().await;
 }
 
-/// Many waiting reads need only a few calls to the leader.
+/// Concurrent `read_barrier` calls share their read-index requests to the leader.
 #[tokio::test]
 async fn barriers_share_a_round() {
     let mut cluster = Cluster::start(1000).await;
@@ -131,7 +131,7 @@ async fn a_restarted_peer_is_ready_once_it_has_what_it_showed_before() {
     cluster.stop().await;
 }
 
-/// A single member is a majority by itself.
+/// The only member of a cluster is a majority by itself, so it can serve reads without contacting other peers.
 #[tokio::test]
 async fn a_single_member_reads_and_is_ready_again() {
     let mut cluster = Cluster::start_of(1, 1000).await;

@@ -65,7 +65,7 @@ async fn a_member_whose_disk_fails_once_while_a_snapshot_arrives_goes_on() {
         cluster.members[leader].consensus().submit(add(number)).await.unwrap();
     }
     cluster.purged(leader).await;
-    // Chunks are written by the runtime's blocking threads.
+    // Fail the next write of a snapshot chunk. Chunks are written on Tokio's blocking threads, which have this name.
     cluster.members[away].fault.set(Mode::FailsOnce("tokio-rt-worker"));
     cluster.wires.reconnect(peer);
     cluster.agree().await;
@@ -73,7 +73,7 @@ async fn a_member_whose_disk_fails_once_while_a_snapshot_arrives_goes_on() {
     cluster.stop().await;
 }
 
-/// While its disk fails, a member accepts no changes and answers no reads. The others go on without it.
+/// While its disk is failing, a member refuses changes and reads. The other members keep working.
 #[tokio::test]
 async fn a_member_whose_disk_fails_says_so() {
     let mut cluster = Cluster::start(1000).await;
@@ -105,7 +105,7 @@ async fn a_member_whose_disk_fails_says_so() {
     cluster.stop().await;
 }
 
-/// A store that is being exported refuses writes. That stops neither a leader nor a follower.
+/// A store refuses writes during an export. This must not shut down Raft on either a leader or a follower.
 #[tokio::test]
 async fn a_busy_store_stops_no_member() {
     let mut cluster = Cluster::start(1000).await;
@@ -123,7 +123,7 @@ async fn a_busy_store_stops_no_member() {
         cluster.members[busy].fault.set(Mode::Busy(threads));
         let consensus = cluster.members[busy].consensus();
         let waiting = tokio::spawn(async move { consensus.submit(add(2)).await });
-        // Much longer than an election takes.
+        // Wait much longer than the election timeout, so that an unwanted election would show up as a new term.
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert!(!waiting.is_finished(), "its own store does not have it yet");
         let status = cluster.members[busy].node().status();

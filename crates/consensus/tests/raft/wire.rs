@@ -1,4 +1,4 @@
-//! A network in memory, with faults on demand.
+//! An in-memory network with fault injection.
 
 use cluster_consensus::raft::RaftNode;
 use cluster_core::{
@@ -35,7 +35,7 @@ struct Shared {
     held: HashMap<PeerId, Held>,
     /// The start positions of the snapshot chunks that each peer received, in order.
     parts: HashMap<PeerId, Vec<Vec<u8>>>,
-    /// How many more chunks a peer may receive before it is cut off.
+    /// How many more snapshot chunks each peer may receive before it is disconnected.
     parts_left: HashMap<PeerId, usize>,
 }
 
@@ -47,7 +47,7 @@ pub(crate) struct Held {
 }
 
 impl Held {
-    /// Waits until the leader has given an answer.
+    /// Waits until the leader has produced a read-index answer, which is then held until [`Held::release`].
     pub(crate) async fn answered(&self) {
         self.answered.acquire().await.unwrap().forget();
     }
@@ -114,7 +114,7 @@ impl Wires {
         }
     }
 
-    /// Returns how often members asked a leader for the read index.
+    /// Returns the number of read-index requests sent so far.
     pub(crate) fn read_indexes(&self) -> u64 {
         self.lock().read_indexes
     }

@@ -18,7 +18,8 @@ pub(super) enum Command<I> {
 /// Inputs to apply in one batch, each with the timestamp to use as the current time when applying it.
 pub type Group<I> = Vec<(Input<I>, UnixMillis)>;
 
-/// A group of changes failed. Usually nothing was written, but the caller must check what the store holds.
+/// The error returned when a group of changes could not be committed. Usually nothing was written, but the caller must
+/// read the store to be sure.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("could not write a group of changes to the pinset: {cause}")]
 pub struct GroupFailed {

@@ -25,14 +25,13 @@ use unsynced::Unsynced;
 /// Maximum number of commands taken from the queue at a time.
 const MAX_COMMANDS: usize = 1024;
 
-/// Pauses between attempts to open the store again after a failed write.
+/// Backoff for reopening the store after a failed write.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
 
 /// A shorter back-off than [`RETRIES`], used while an export blocks writes to the store.
 const EXPORT_RETRIES: Backoff = Backoff { max: Duration::from_millis(200), ..RETRIES };
 
-/// Pause between two steps of building a search index while the writer is idle. It limits the work to about half a
-/// core.
+/// Pause between the steps in which an idle writer builds a search index. Limits indexing to about half a CPU core.
 const INDEX_PAUSE: Duration = Duration::from_millis(2);
 
 /// Callbacks that receive the results of commits. They run on the writer's thread and must not block, so
@@ -64,9 +63,9 @@ enum Reply {
 
 /// The sending halves of the watch channels that [`Pinset`](super::Pinset) exposes.
 pub(super) struct Watched {
-    /// The number of the last batch written.
+    /// Publishes the sequence number of the last batch written to the store.
     pub(super) batches: watch::Sender<u64>,
-    /// How often the store failed.
+    /// Publishes the number of store failures so far.
     pub(super) failures: watch::Sender<u64>,
 }
 
@@ -76,7 +75,7 @@ pub(super) struct Worker<B: Backend> {
     effects: Arc<dyn Effects<B::Output>>,
     watched: Watched,
     replies: HashMap<Ticket, Reply>,
-    /// When the staged changes must be committed at the latest.
+    /// The deadline for committing the staged changes.
     due: Option<Instant>,
     /// The commits that are not yet synced to disk; `None` if there are none.
     unsynced: Option<Unsynced>,
@@ -117,8 +116,8 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Stages commands, and commits or flushes when that is due. Ends, after a last commit and flush, when all handles
-    /// are dropped.
+    /// Runs the writer's main loop, which stages incoming commands and commits or flushes them as deadlines expire.
+    /// Exits after a final commit and flush once all `Pinset` handles are dropped.
     pub(super) async fn run(mut self) {
         let mut group = Vec::with_capacity(MAX_COMMANDS);
         loop {
@@ -198,7 +197,7 @@ impl<B: Backend> Worker<B> {
         if let Some(broken) = &self.broken {
             match command {
                 Command::Submit(_, reply) => {
-                    // This fails if the caller has stopped waiting.
+                    // Ignore the send error: the caller may have stopped waiting.
                     let _ = reply.send(Err(SubmitError::Busy { cause: broken.cause.clone() }));
                 }
                 Command::Tracker(_, reply) => {
@@ -228,13 +227,13 @@ impl<B: Backend> Worker<B> {
                 self.writer.stage(Input::Backend(input), now);
             }
             Command::Group(group, reply) => {
-                // This fails if the caller has stopped waiting.
+                // Ignore the send error: the caller may have stopped waiting.
                 let _ = reply.send(self.carry_out(group, now));
             }
         }
     }
 
-    /// Writes a group, along with everything staged before it. A later flush makes it durable.
+    /// Commits the changes in `group` and any changes staged earlier. The group is not durable until a later flush.
     fn carry_out(&mut self, group: Group<B::Input>, now: UnixMillis) -> Result<Vec<Outcome>, GroupFailed> {
         // A deadline of 0 marks staged changes that exist only on this peer, and so must be flushed before readers see
         // them. Commit them separately first, because `group` is written without a flush.
@@ -249,8 +248,8 @@ impl<B: Backend> Worker<B> {
         self.due = None;
         match self.writer.commit_own_synced(now) {
             Ok(mut committed) => {
-                // Outcomes are in the order of staging: those before the group's first ticket belong to earlier
-                // commands.
+                // Split off the outcomes that belong to `group`. Outcomes are in staging order, so the group's outcomes
+                // start at its first ticket.
                 let first = tickets.first().copied();
                 let split = committed.outcomes.iter().position(|(ticket, _)| Some(*ticket) == first);
                 let of_group = committed.outcomes.split_off(split.unwrap_or(committed.outcomes.len()));
@@ -266,7 +265,7 @@ impl<B: Backend> Worker<B> {
         }
     }
 
-    /// Syncs the commits that were written without a sync.
+    /// Flushes all unsynced commits to disk.
     fn sync(&mut self) {
         if self.broken.is_some() || self.unsynced.is_none() {
             return;
@@ -321,7 +320,7 @@ impl<B: Backend> Worker<B> {
             pause: RETRIES.first,
         });
         self.reply(outcomes);
-        // An export may take long, so do not leave earlier commits unsynced until it ends.
+        // The store is busy with an export, which may take a long time. Sync earlier commits now instead of waiting.
         if is_busy && self.unsynced.is_some() && self.writer.store().sync().is_ok() {
             self.on_synced();
         }
@@ -333,7 +332,8 @@ impl<B: Backend> Worker<B> {
         let before = self.writer.batch();
         match self.writer.commit_own_synced(now) {
             Ok(committed) => {
-                // A sync covers all earlier commits. If the batch number is unchanged, nothing was written or synced.
+                // A synced commit also makes all earlier commits durable, unless it was empty: an unchanged batch
+                // number means that nothing was written or synced.
                 if committed.is_synced && committed.batch != before {
                     self.on_synced();
                 }

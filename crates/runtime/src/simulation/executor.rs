@@ -50,7 +50,7 @@ struct HostState {
 
 type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A task; `None` while its future is being polled.
+/// A task's future. It is taken out, leaving `None`, while it is being polled.
 struct Task(Option<TaskFuture>);
 
 type Key = (Host, u64);
@@ -214,7 +214,7 @@ where
         simulation.spawn(
             Host::WORLD,
             Box::pin(async move {
-                // This fails only if the simulation ended by a panic.
+                // The send fails only if a panic has ended the simulation.
                 let _ = reply.send(main.await);
             }),
         );
@@ -274,7 +274,7 @@ pub fn kill(host: Host) {
     simulation.queue.lock().keys.retain(|key| key.0 != host);
 }
 
-/// Stops a host while time goes on for the others.
+/// Suspends a host's tasks until [`resume`] is called. Other hosts keep running.
 pub fn pause(host: Host) {
     if let Some(host) = simulation_here().hosts.borrow_mut().get_mut(&host) {
         host.is_paused = true;
@@ -313,7 +313,7 @@ where
         simulation.spawn(
             host,
             Box::pin(async move {
-                // This fails if the caller has dropped the handle.
+                // Ignore the send error: the caller may have dropped the task's handle.
                 let _ = reply.send(future.await);
             }),
         );
@@ -336,7 +336,7 @@ pub(crate) fn delay() -> Duration {
     let disk = simulation.hosts.borrow().get(&simulation.current.get()).map_or(0, |host| host.disk);
     let mut chance = simulation.chance.borrow_mut();
     let longest = match chance.below(32) {
-        // One access in 32 may take much longer.
+        // Simulate latency spikes: one disk access in 32 may take up to eight times as long.
         0 => disk * 8,
         1..16 => disk,
         _ => 0,

@@ -63,7 +63,8 @@ impl Checker<'_> {
         Ok(live)
     }
 
-    /// Checks the row of an element that a block added. Returns whether the element is live.
+    /// Checks that the stored [`ElementRow`] for `pin` matches the `priority` and `value` found in block `id`. Returns
+    /// `false`, without checking, if the element has a tombstone.
     fn check_element(
         &mut self,
         pin: &PinKey,
@@ -91,7 +92,8 @@ impl Checker<'_> {
         Ok(true)
     }
 
-    /// Checks every key, first those with elements, then those with only a pin or a pending operation.
+    /// Checks the rows of every pin key: first the keys that have CRDT elements, then the keys that appear only in
+    /// `Tree::Pins` or `Tree::Pending`.
     pub(super) fn check_keys(&mut self, in_blocks: u64) -> Result<(), StoreError> {
         let mut rows = 0u64;
         let mut current: Option<(PinKey, Elements)> = None;
@@ -126,8 +128,8 @@ impl Checker<'_> {
                 &format!("there are {rows} elements, but the blocks hold {in_blocks} live ones"),
             );
         }
-        // Also check the keys that have a pin or a pending operation, but no element. A new pin has no element until
-        // its add is in a block. `check_key` reports any other pin without an element.
+        // Also check keys that have a pin or a pending operation but no CRDT element. A pin may lack an element only
+        // while its add operation is waiting to be packed; `check_key` reports any other case.
         for tree in [Tree::Pins, Tree::Pending] {
             self.each(tree, |c, key, row| {
                 if tree == Tree::Pending && PendingRow::decode(row).is_none() {
@@ -200,7 +202,7 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Checks that every tombstone names a pin and a block.
+    /// Checks that the key of every tombstone row consists of a pin key and a block ID.
     pub(super) fn check_tombstones(&mut self) -> Result<(), StoreError> {
         let mut cursor = Cursor::all(Tree::Tombstones);
         while !cursor.is_done() {

@@ -26,7 +26,7 @@ impl Announcer {
         self.waiting.map(|_| self.not_before)
     }
 
-    /// Returns the head to announce now.
+    /// Returns this peer's newest head if an announcement is due.
     pub(super) fn turn(&mut self, now: UnixMillis) -> Option<BlockId> {
         if self.not_before > now {
             return None;

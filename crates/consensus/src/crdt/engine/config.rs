@@ -8,7 +8,7 @@ use std::time::Duration;
 pub struct Batching {
     /// Pack as soon as this many operations are pending.
     pub max_size: u64,
-    /// Pack at the latest when the first operation has waited for this long.
+    /// Pack as soon as the oldest pending operation has waited this long.
     pub max_age: Duration,
 }
 
@@ -24,8 +24,8 @@ impl Batching {
 pub struct EngineConfig {
     /// Time between two broadcasts of the heads, on average.
     pub rebroadcast_interval: Duration,
-    /// Minimum time between two announcements of our own writes. Each announcement costs every peer a signature check.
-    /// Heads written in between need no announcement, as the next head links to them.
+    /// Minimum interval between announcements of this peer's new blocks, since each announcement costs every peer a
+    /// signature check. Blocks written in between are reachable from the next announced head.
     pub announce_interval: Duration,
     /// When to pack pending operations; with `None`, each operation is packed as soon as it is accepted.
     pub batching: Option<Batching>,
@@ -38,10 +38,10 @@ pub struct EngineConfig {
     pub max_wants: usize,
     /// A request for a block fails after this time.
     pub fetch_timeout: Duration,
-    /// Pauses between the requests for a missing block.
+    /// Backoff for retrying the fetch of a missing block.
     pub retries: Backoff,
-    /// Pending operations wait while this peer fetches the DAG for the first time. If no block arrives for this long,
-    /// they are packed anyway.
+    /// How long the initial fetch of the DAG may go without receiving a block. After that, pending operations are
+    /// packed without waiting for the fetch to finish.
     pub stall_timeout: Duration,
 }
 

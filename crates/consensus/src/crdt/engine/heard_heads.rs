@@ -28,7 +28,7 @@ const MAX_REQUESTS: usize = 64;
 /// Maximum number of concurrent requests for heads announced by the same peer.
 const MAX_REQUESTS_OF_AUTHOR: usize = 8;
 
-/// A head is dropped after this many failed requests.
+/// Number of times to try fetching a head's block before dropping the head.
 const ATTEMPTS: u32 = 3;
 
 #[derive(Debug, Clone, Copy)]
@@ -41,9 +41,9 @@ struct Request {
 /// Announced heads that are queued for fetching or are being fetched.
 #[derive(Debug, Default)]
 pub(super) struct HeardHeads {
-    /// For each author, the heads still to be requested, each with the number of its failed requests.
+    /// The heads yet to be fetched, grouped by the peer that announced them, each with its count of failed attempts.
     waiting: BTreeMap<PeerId, VecDeque<(BlockId, u32)>>,
-    /// The heads in `waiting`, without their authors.
+    /// The set of all heads in `waiting`, for fast lookup.
     known: BTreeSet<BlockId>,
     requests: BTreeMap<BlockId, Request>,
     /// The peer that announced the most recently requested head. Used to serve the queues round-robin.
@@ -52,7 +52,7 @@ pub(super) struct HeardHeads {
 }
 
 impl HeardHeads {
-    /// Queues a head for a request. Heads that the store records as missing blocks are requested by `Wants` instead.
+    /// Queues an announced head to be fetched. Not for heads already recorded as missing blocks, which `Wants` fetches.
     pub(super) fn add(&mut self, author: PeerId, head: BlockId) {
         self.put(author, head, 0);
     }
@@ -73,7 +73,7 @@ impl HeardHeads {
         }
     }
 
-    /// Returns how many heads were dropped because there were too many or because no peer sent their block.
+    /// Returns the number of heads that were dropped because too many were queued or their block could not be fetched.
     pub(super) fn dropped(&self) -> u64 {
         self.dropped
     }
@@ -83,7 +83,7 @@ impl HeardHeads {
         self.requests.contains_key(id) || self.known.contains(id)
     }
 
-    /// Removes a head whose block arrived, and returns its author.
+    /// Stops tracking a head whose block has arrived. Returns the peer that announced the head.
     pub(super) fn take(&mut self, id: &BlockId) -> Option<PeerId> {
         if let Some(request) = self.requests.remove(id) {
             return Some(request.author);
@@ -123,7 +123,7 @@ impl HeardHeads {
         self.requests.values().map(|request| request.since.plus(timeout)).min()
     }
 
-    /// Returns the next head to request, and its author. Authors take turns.
+    /// Returns the next head to fetch and the peer that announced it. Announcing peers are served round-robin.
     pub(super) fn next(&mut self, now: UnixMillis) -> Option<(BlockId, PeerId)> {
         if self.requests.len() >= MAX_REQUESTS {
             return None;

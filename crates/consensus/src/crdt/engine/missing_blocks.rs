@@ -1,6 +1,6 @@
-//! The scan for missing blocks. It reads all merged blocks, a few in each *turn*. It finds merged blocks whose bytes
-//! are lost, and blocks that never arrived although merged ones link to them. Causes can be a damaged disk, a bug, or
-//! another program that wrote to the store.
+//! Scans the DAG for missing blocks, reading a few merged blocks per call to `turn`. A block is missing if it was
+//! merged but its bytes are lost, or if a merged block links to it but it was never fetched. Possible causes are a
+//! damaged disk, a bug, or another program writing to the store.
 
 use crate::crdt::{Block, BlockId, CrdtInput, Mark, rows::WalkRow};
 use cluster_core::{
@@ -21,7 +21,7 @@ const PAGE: usize = 16;
 /// Pause between two steps of a scan.
 const TURN: Duration = Duration::from_millis(100);
 
-/// After an operator has marked the DAG as [`Mark::Dirty`], scans repeat after this pause until one finds nothing.
+/// Interval between scans while the DAG is marked [`Mark::Dirty`]. Scanning repeats until no blocks are missing.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) struct MissingBlocksScan {
     pass: Option<Cursor>,
     /// Whether the current scan has found a missing block.
     found: bool,
-    /// Whether an operator has marked the DAG as [`Mark::Dirty`]: scans repeat until one finds nothing.
+    /// Whether an operator has marked the DAG as [`Mark::Dirty`]. If so, scanning repeats until no blocks are missing.
     is_dirty: bool,
 }
 

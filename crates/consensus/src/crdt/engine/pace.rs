@@ -1,4 +1,4 @@
-//! How often this peer may write a delta while slow peers are connected.
+//! Limits the rate at which this peer writes deltas while slow peers (Go peers) are connected.
 //!
 //! A Go peer queues 32 announcements and merges about 50 blocks a second (reference/wire-protocol.md#receiving). It
 //! loses announcements that come faster, and learns of those heads only from the next periodic broadcast.
@@ -13,8 +13,8 @@ const WRITER_COUNTS: Duration = Duration::from_secs(10);
 /// that counting more would hardly matter.
 const MAX_WRITERS: usize = 1024;
 
-/// How fast this peer may write. Slow peers can take only a few deltas a second, and all peers that write share this
-/// rate equally.
+/// Rate limiter for this peer's deltas. Slow (Go) peers can merge only a limited number of deltas per second, so that
+/// budget is split equally among the peers that are currently writing.
 #[derive(Debug)]
 pub(super) struct Pace {
     per_delta: Duration,
@@ -31,7 +31,7 @@ impl Pace {
         self.slow_peers = connected;
     }
 
-    /// Records that another peer announced a new head.
+    /// Records that `author` announced a new head, and therefore counts as a writer that shares the rate limit.
     pub(super) fn on_writer(&mut self, author: PeerId, now: UnixMillis) {
         if self.writers.len() >= MAX_WRITERS {
             self.writers.retain(|_, heard| now.since(*heard) < WRITER_COUNTS);

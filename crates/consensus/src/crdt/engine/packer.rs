@@ -9,14 +9,15 @@ use cluster_core::{
 };
 use std::time::Duration;
 
-/// Decides when to pack: by the number of pending operations, their age and the rate that slow peers allow.
+/// Decides when to pack pending operations into a delta, based on their number, their age and the rate limit for slow
+/// (Go) peers.
 #[derive(Debug)]
 pub(super) struct Packer {
     batching: Option<Batching>,
     stall_timeout: Duration,
     /// Number of pending operations.
     waiting: u64,
-    /// Whether the pending operations wait until this peer has fetched the DAG for the first time.
+    /// Whether packing is on hold until the initial fetch of the DAG finishes.
     held: bool,
     /// When the oldest pending operation started waiting; `None` if nothing is pending.
     first: Option<UnixMillis>,
@@ -24,9 +25,9 @@ pub(super) struct Packer {
     in_flight: bool,
     /// Whether some operations did not fit into the last delta and must be packed without further delay.
     overdue: bool,
-    /// Until this time, slow peers are busy with the last delta, so no new one is written.
+    /// The earliest time for the next delta, so that slow (Go) peers have time to merge the previous delta.
     capped_until: Option<UnixMillis>,
-    /// An input for the writer that the next [`Packer::turn`] returns first.
+    /// A command for the pinset writer, queued until the next call to [`Packer::turn`].
     next_input: Option<CrdtInput>,
 }
 
@@ -53,9 +54,9 @@ impl Packer {
         Ok(())
     }
 
-    /// Handles a committed batch. `packed` says whether the batch held a delta of this peer, and `waiting` how many
-    /// operations are still pending. `least` is the time that slow peers need before the next delta; `None` when no
-    /// slow peer is connected.
+    /// Updates the packing schedule after a batch is committed. `packed` is true if this peer wrote a delta in the
+    /// batch. `waiting` is the number of operations still pending. `least` is the minimum delay before the next delta,
+    /// or `None` if no slow (Go) peer is connected.
     pub(super) fn on_committed(
         &mut self,
         packed: bool,
@@ -97,7 +98,7 @@ impl Packer {
         Some(cap.map_or(work, |cap| work.max(cap)))
     }
 
-    /// Returns the inputs for the writer that are due now.
+    /// Returns the commands that should be sent to the pinset writer now.
     pub(super) fn turn(&mut self, last_progress: UnixMillis, now: UnixMillis) -> Vec<CrdtInput> {
         let mut inputs: Vec<CrdtInput> = self.next_input.take().into_iter().collect();
         if self.deadline(last_progress).is_none_or(|at| at > now) {
@@ -107,8 +108,7 @@ impl Packer {
             self.in_flight = true;
             inputs.push(if self.held { CrdtInput::WalkStalled } else { CrdtInput::Pack });
         } else {
-            // The slow peers have had enough time for the last delta, and nothing is pending. So the next operation may
-            // be packed at once.
+            // The rate-limit delay has passed and no operations are pending, so switch back to immediate packing.
             inputs.push(CrdtInput::SetPacking(Packing::Immediate));
         }
         self.capped_until = None;

@@ -18,7 +18,7 @@ pub(super) const MESSAGE_HEADS: usize = 32;
 /// not fit go into later broadcasts.
 pub(super) const MESSAGES: usize = 16;
 
-/// Decides when to broadcast heads again, and which.
+/// Schedules the periodic rebroadcast of heads and selects the heads to include.
 #[derive(Debug)]
 pub(super) struct Rebroadcast {
     interval: Duration,

@@ -300,7 +300,7 @@ fn a_batch_is_packed_when_it_is_large_or_old_enough() {
     assert_eq!(engine.handle(waiting(1, false), at(10), &view).unwrap(), []);
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(14), &view).unwrap(), []);
     assert_eq!(engine.handle(EngineInput::Tick { random: 0 }, at(15), &view).unwrap(), [PACK]);
-    // The batch with `Pack` is lost, so the operations are packed again.
+    // The commit that contained `Pack` fails, so the engine must send `Pack` again.
     let mut view = View::default();
     let row = cluster_core::pinset::RowWriter::new(1).raw(b"w ").int(1).finish();
     view.put(Tree::Counters, b"totals".to_vec(), row);

@@ -28,9 +28,9 @@ const PAGE: usize = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Want {
-    /// Requested; `from` is the peer that most likely has it.
+    /// The block has been requested. `from` is the peer most likely to have it.
     Requested { since: UnixMillis, attempts: u32, from: Option<PeerId> },
-    /// Received and not stored yet. `author` is set for a head: the peer that announced it.
+    /// The block was received but is not stored yet. If it is a head, `author` is the peer that announced it.
     Arrived { author: Option<PeerId> },
 }
 
@@ -86,8 +86,7 @@ impl Wants {
         matches!(self.wants.get(id), Some(Want::Requested { .. })) || self.retries.contains_key(id)
     }
 
-    /// Returns whether a block is being fetched: it is requested, it has arrived but is not stored, or it waits for
-    /// another request.
+    /// Returns whether a block is being fetched: requested, awaiting a retry, or received but not yet stored.
     pub(super) fn contains(&self, id: &BlockId) -> bool {
         self.wants.contains_key(id) || self.retries.contains_key(id)
     }
@@ -105,7 +104,7 @@ impl Wants {
         from
     }
 
-    /// Forgets a block that the writer is done with.
+    /// Stops tracking a block once the pinset writer has processed it.
     pub(super) fn on_taken(&mut self, id: &BlockId) {
         self.remove(id);
         self.retries.remove(id);
@@ -192,7 +191,7 @@ impl Wants {
         }
     }
 
-    /// Returns whether no missing block is known.
+    /// Returns `true` if there are no known missing blocks left to fetch.
     pub(super) fn is_idle(&self) -> bool {
         self.wants.is_empty() && self.retries.is_empty() && self.ahead.is_empty() && self.sweep.is_none()
     }
@@ -209,7 +208,7 @@ impl Wants {
         timeouts.chain(retries).chain(self.sweep_at).min()
     }
 
-    /// Returns the blocks to request now, as many as there is room for, each with the peer to ask first.
+    /// Returns the next blocks to request, up to the concurrency limit, each paired with the peer to ask first.
     pub(super) fn fill(
         &mut self,
         config: &EngineConfig,

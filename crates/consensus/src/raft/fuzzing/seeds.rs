@@ -1,4 +1,4 @@
-//! The fuzzer's seeds: messages as the encoders write them.
+//! The fuzzer's seed corpus: valid messages produced by the real encoders.
 
 use super::*;
 use crate::raft::{

@@ -89,7 +89,8 @@ impl RaftNode {
     /// See [`MembershipError`].
     pub async fn remove_member(&self, peer: PeerId, limit: Duration) -> Result<(), MembershipError> {
         match self.request_change(MemberChange::Remove(peer), Instant::now() + limit).await {
-            // An earlier attempt has removed this peer, but the answer got lost.
+            // This peer asked to remove itself and is already removed: an earlier attempt succeeded, but its answer was
+            // lost.
             Err(MembershipError::Removed) if peer == self.config.local => Ok(()),
             done => done.map(|_| ()),
         }
@@ -152,7 +153,7 @@ impl RaftNode {
         }
     }
 
-    /// Calls the current leader until it answers.
+    /// Sends `request` to the current leader, retrying until a leader answers or the deadline `until` passes.
     async fn at_leader(&self, request: &Request, until: Instant) -> Result<Answer, MembershipError> {
         let mut cause = self.no_leader();
         let mut is_first = true;

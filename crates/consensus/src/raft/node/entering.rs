@@ -175,7 +175,7 @@ pub(super) async fn enter(node: Arc<RaftNode>) {
                 );
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
-            // Never fails: the sender lives as long as the node.
+            // `changed` cannot fail, because the node owns the channel's sender.
             let _ = met.changed().await;
         }
     };

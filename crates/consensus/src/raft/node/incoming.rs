@@ -52,8 +52,8 @@ fn with_defect(mut request: VoteRequest<TypeConfig>) -> VoteRequest<TypeConfig> 
 }
 
 impl RaftNode {
-    /// Answers a request of another peer. Refuses all requests of peers of another cluster, and most requests of peers
-    /// that are not members.
+    /// Handles an encoded request from another peer and returns the encoded answer. Refuses all requests from other
+    /// clusters, and most requests from non-members.
     ///
     /// # Cancel safety
     /// After dropping the future, the request may have taken effect or not.
@@ -119,8 +119,8 @@ impl RaftNode {
         let failed = |error: &dyn std::fmt::Display| Answer::Failed(error.to_string());
         let Some(instance) = self.instance() else {
             return match request {
-                // While openraft does not run, these requests have no effect. `NotLeader` tells the sender that it can
-                // safely try another member.
+                // openraft is not running, so these requests cannot be handled. `NotLeader` tells the sender that the
+                // request had no effect and can safely be retried on another member.
                 Request::Propose(_)
                 | Request::Change(_)
                 | Request::Lag(_)
@@ -294,7 +294,7 @@ impl Instance {
         }
     }
 
-    /// Refuses requests that would make openraft panic or act wrongly (`soundness`).
+    /// Rejects invalid requests that would make openraft panic or misbehave; see the `soundness` module.
     fn check(&self, from: PeerId, request: &Request) -> Result<(), &'static str> {
         let from = NodeId::from(from);
         match request {

@@ -19,7 +19,7 @@ use openraft::{
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
-/// How long the leader may take for one change. After that, the peer that requested it tries again.
+/// How long the leader may spend on one membership change before the requesting peer retries.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Maximum number of entries that a learner may be behind when it is promoted to voter. A lagging voter would delay
@@ -79,7 +79,8 @@ impl RaftNode {
                     if let MemberChange::Remove(peer) = change {
                         // Notify the removed peer directly, because the entry that removes it is not replicated to it.
                         let removal = Request::Removed(position(&written.log_id));
-                        // If the call fails, the peer learns of its removal when it requests votes.
+                        // Best effort: if this call fails, the removed peer finds out when its next vote request is
+                        // refused.
                         let _ = self.caller.call(peer, &removal, CALL_TIMEOUT).await;
                     }
                     return Answer::Changed(written.log_id.index);
@@ -341,7 +342,7 @@ impl RaftNode {
         }
         let id = ClusterId::random();
         tracing::info!(target: "raft", cluster = %id, "assigning an ID to the new Raft cluster");
-        // If this fails, this peer tries again soon, or the next leader does.
+        // Ignore a failed proposal: this peer or the next leader will soon propose an ID again.
         let _ = instance.propose(ProposalBytes(id.founding().into())).await;
     }
 }

@@ -1,14 +1,14 @@
-//! Reads with strong consistency: a read sees every change that any peer acknowledged before it (the read index of
-//! Raft).
+//! Strongly consistent reads, using Raft's read-index protocol. Such a read sees every change that any peer
+//! acknowledged to a client before the read began.
 //!
 //! 1. This peer asks the leader for the *read index*: the last entry that is committed now.
 //! 2. The leader sends a heartbeat to all voters. The index is valid only if a majority answers that it still follows
 //!    this leader. Otherwise another leader may have committed more.
 //! 3. This peer waits until its own pinset has applied the log up to that index. Then it can answer from its own store.
 //!
-//! Steps 1 and 2 make up a *round*. All reads that wait when a round begins share it (`rounds`). A read cannot use a
-//! round that is in progress already: a change may have been acknowledged after the round began and before the read
-//! came.
+//! Steps 1 and 2 make up a *round*. One round serves all reads that are waiting when it begins (see `rounds`). A read
+//! cannot join a round in progress, because that round's index may miss a change that was acknowledged just before the
+//! read arrived.
 
 use super::{
     super::{codec::position, type_config::Vote},
@@ -32,10 +32,10 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-/// How long it may take to get the read index from the leader. A leader that has lost its majority would never answer.
+/// Timeout for getting the read index. Needed because a leader that has lost its majority would never answer.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Pauses between the attempts to get the first read index after a start. Until then, this peer may not answer reads.
+/// Backoff for getting the first read index after startup. This peer serves no reads until it has that index.
 const UNREADY: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
 
 /// Serves queued reads in a loop. Each iteration gets the read index from the leader once, and sends it to all reads
@@ -69,8 +69,8 @@ pub(super) async fn answer_rounds(node: Arc<RaftNode>, mut reads: mpsc::Receiver
 }
 
 impl RaftNode {
-    /// Waits until reads of this peer's store see everything that any peer acknowledged before this call. Calls that
-    /// wait at the same time share one request to the leader.
+    /// Waits until the local store has every change that any peer acknowledged to a client before this call. Concurrent
+    /// calls share one request to the leader.
     ///
     /// # Errors
     /// [`BarrierError::TimedOut`] when that takes longer than `limit`, [`BarrierError::Removed`] when this peer was
@@ -165,9 +165,9 @@ impl RaftNode {
 }
 
 impl RaftNode {
-    /// As the leader: returns the read index, once a majority has confirmed that it still follows this peer. Only
-    /// answers to heartbeats that are sent after this call count. Trusting recent answers for a while (a *lease*) would
-    /// save the heartbeats, but is only safe if all clocks run equally fast.
+    /// Returns the read index once a majority has confirmed that this peer is still the leader. The confirmation must
+    /// come from heartbeats sent after this call. A leader lease would avoid these heartbeats, but is safe only if all
+    /// clocks run at the same rate.
     pub(super) async fn confirmed_index(&self, instance: &Instance) -> Answer {
         if active(Defect::ReadWithoutQuorum) && instance.leader() == Some(instance.local) {
             let committed = instance.raft.metrics().borrow_watched().cluster_committed.map(|id| id.index);

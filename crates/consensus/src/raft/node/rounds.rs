@@ -5,7 +5,7 @@ use tokio::sync::{mpsc, oneshot};
 /// Capacity of the queue. When it is full, a read waits for a free slot until its deadline.
 pub(super) const WAITING: usize = 4096;
 
-/// The read index, or why there is none.
+/// The read index obtained from the leader, or an error message.
 pub(super) type Index = Result<u64, String>;
 pub(super) type ReadReply = oneshot::Sender<Index>;
 

@@ -24,9 +24,9 @@ use tokio::time::{Instant, timeout_at};
 /// How long a submission waits for a permit when too many others are in flight.
 const PLACE_WAIT: Duration = Duration::from_secs(5);
 
-/// The result of one attempt to propose.
+/// The result of one attempt to send a proposal to the leader.
 enum Attempt {
-    /// The proposal may be in the log. Whether it takes effect shows only when the pinset applies the log.
+    /// The proposal may have reached the log. Its result is unknown until this peer applies the log to its pinset.
     Proposed,
     /// The proposal definitely reached no member's log, so it is safe to retry.
     NotProposed,
@@ -126,7 +126,8 @@ impl RaftNode {
         }
     }
 
-    /// Waits for the outcome; `None` when the change certainly was not applied and never will be.
+    /// Waits for the result of a proposed change. Returns `None` if the change was definitely not applied and never
+    /// will be.
     async fn outcome(&self, waiter: &mut Waiter, until: Instant) -> Option<Result<Applied, SubmitError>> {
         timeout_at(until, waiter.outcome()).await.unwrap_or_else(|_| {
             let cause = "the cluster did not apply the change in time".to_owned();
@@ -137,7 +138,8 @@ impl RaftNode {
         })
     }
 
-    /// Returns the time for a new proposal, corrected if this peer's clock is far ahead of the others.
+    /// Returns the timestamp for a new proposal: the local time, corrected if it is far ahead of the other members'
+    /// clocks.
     pub(super) fn fair_now(&self, instance: &Instance) -> UnixMillis {
         let members: Vec<PeerId> = instance.roles().into_iter().map(|(peer, _)| peer).collect();
         self.clocks.fair(cluster_runtime::now(), &members, self.config.local)

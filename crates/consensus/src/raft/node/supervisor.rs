@@ -19,8 +19,8 @@ const RESTARTS: Backoff = Backoff { first: Duration::from_millis(100), max: Dura
 /// The restart back-off is reset once openraft has run this long without failing.
 const STEADY_AFTER: Duration = Duration::from_secs(60);
 
-/// Keeps a member running until it is stopped. `failures` counts the failures of the store that the pinset's writer has
-/// noticed.
+/// Restarts openraft after each failure until the node is stopped. `failures` reports the number of store failures seen
+/// by the pinset writer.
 pub(super) async fn supervise(
     node: Arc<RaftNode>,
     pinset: Pinset<RaftInput>,
@@ -75,7 +75,7 @@ impl RaftNode {
     }
 }
 
-/// Watches one run of openraft. Returns why it failed, or `None` when the peer stops.
+/// Monitors a running openraft instance until it fails, and returns the cause. Returns `None` if the peer shuts down.
 async fn follow(
     node: &Arc<RaftNode>,
     running: &Running,

@@ -1,9 +1,9 @@
-//! Tells two processes with the same identity about each other, until only one is left (see `runs`).
+//! Warns processes that are running with the same peer ID, until only one of them is left (see the `runs` module).
 
 use super::{GREET_TIMEOUT, RaftNode, Request};
 use std::{sync::Arc, time::Duration};
 
-/// How often the two processes are told about each other.
+/// Interval between warnings to processes that share a peer ID.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Periodically calls each peer ID that two processes are using, to warn whichever process receives the call. Messages
@@ -20,7 +20,7 @@ pub(super) async fn notify(node: Arc<RaftNode>) {
             biased;
             () = node.stop.cancelled() => return,
             () = tokio::time::sleep(INTERVAL), if !doubled.is_empty() => {}
-            // Never fails: the sender lives as long as the node.
+            // `changed` cannot fail, because the node owns the channel's sender.
             _ = found.changed() => {}
         }
     }

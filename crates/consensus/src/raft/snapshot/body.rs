@@ -15,7 +15,7 @@ pub struct SnapshotBody {
 /// The source of a snapshot's chunks.
 #[derive(Debug)]
 pub(in super::super) enum Chunks {
-    /// Made on demand from the rows of this peer's pinset.
+    /// An outgoing snapshot, whose chunks are generated on demand from the local store.
     View(ChunkSource),
     /// Received from another peer and staged in the store.
     Spooled(HeldSpool),

@@ -12,23 +12,23 @@ const VERSION: u8 = 1;
 /// Hard limit on a chunk's size in bytes. The target size is much smaller, but a large last row can overshoot it.
 pub const MAX_CHUNK: usize = 2 * 1024 * 1024;
 
-/// Bytes of the checksum at the end of a chunk.
+/// Length of a chunk's trailing checksum, in bytes.
 const CHECKSUM: usize = 16;
 
 /// The checksum at the end of a chunk.
 pub type Sum = [u8; CHECKSUM];
 
-/// The trees of the store that a snapshot contains. All other trees differ between peers, or are derived from these.
+/// A tree (table) of the store that is included in snapshots. All other trees are peer-specific or derived from these.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Section {
     /// The pinset.
     Pins,
-    /// The outcomes of requests with an ID. Members need them to recognize repeated requests.
+    /// The results of client requests that carried a request ID, kept so that members can detect retries.
     Requests,
 }
 
 impl Section {
-    /// Every section, in the order of the chunks.
+    /// All sections, in the order in which they appear in a snapshot.
     pub const ALL: [Self; 2] = [Self::Pins, Self::Requests];
 
     /// Returns the next section; `None` after the last.
@@ -58,7 +58,8 @@ impl Place {
     /// The beginning of a snapshot.
     pub const FIRST: Self = Self { section: Section::ALL[0], after: Vec::new() };
 
-    /// Returns where the next chunk begins; `None` after the last.
+    /// Returns the start of the next chunk, given that this chunk ends at `upto`. Returns `None` at the end of the
+    /// snapshot.
     fn following(&self, upto: Option<&[u8]>) -> Option<Self> {
         match upto {
             Some(upto) => Some(Self { section: self.section, after: upto.to_vec() }),
@@ -67,12 +68,12 @@ impl Place {
     }
 }
 
-/// All rows of one section with a key after `place.after`, up to and including `upto`, in ascending order.
+/// A piece of a snapshot: all rows of one section with keys in `(place.after, upto]`, sorted by key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chunk {
     /// Where the range of the chunk begins.
     pub place: Place,
-    /// The last key covered, `None` for the end of the section.
+    /// Inclusive end of the key range, or `None` if the chunk extends to the end of its section.
     pub upto: Option<Vec<u8>>,
     /// The rows, each with its key.
     pub rows: Vec<Row>,
@@ -94,7 +95,7 @@ pub enum ChunkError {
 pub struct ChunkName {
     /// Where the range of the chunk begins.
     pub place: Place,
-    /// The last key covered, `None` for the end of the section.
+    /// Inclusive end of the key range, or `None` if the chunk extends to the end of its section.
     pub upto: Option<Vec<u8>>,
     /// The checksum at the end of the encoded chunk.
     pub sum: Sum,
@@ -191,7 +192,7 @@ impl Chunk {
         self.upto.as_deref().is_none_or(|upto| before <= upto && self.place.after.as_slice() < upto)
     }
 
-    /// Returns where the next chunk begins; `None` after the last.
+    /// Returns where the next chunk begins, or `None` if this is the snapshot's last chunk.
     pub fn following(&self) -> Option<Place> {
         self.place.following(self.upto.as_deref())
     }

@@ -14,7 +14,7 @@ use std::{
 /// A chunk ends when its rows reach this many bytes.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// A chunk ends after this many rows, so that they fit into one batch.
+/// Maximum number of rows in a chunk, chosen so that a chunk fits into one store batch.
 const CHUNK_ROWS: usize = 1024;
 
 /// Average number of rows in a chunk.
@@ -23,21 +23,21 @@ const USUAL_ROWS: u64 = 256;
 /// Returns whether `key` is a chunk boundary. Most boundaries are chosen this way rather than by size (content-defined
 /// chunking), so adding or removing a pin changes only the chunk that contains it.
 fn ends_chunk(key: &[u8]) -> bool {
-    // `DefaultHasher::new` gives the same result in every process. Peers that were built with different versions of
-    // Rust may get different results. Then fewer of their chunks are equal, and more have to be sent.
+    // `DefaultHasher::new` is deterministic, so peers choose the same chunk boundaries. The hash may differ between
+    // Rust versions, but that only means that fewer chunks match and more are transferred.
     let mut hasher = DefaultHasher::new();
     key.hash(&mut hasher);
     hasher.finish().is_multiple_of(USUAL_ROWS)
 }
 
-/// Number of rows read at a time. It is small, as a row may have half a megabyte.
+/// Number of rows read at a time. Kept small because a single row can be half a megabyte.
 const PAGE: usize = 64;
 
 /// Produces a snapshot's chunks one at a time, so memory use is independent of the pinset's size.
 #[derive(Clone)]
 pub(in super::super) struct ChunkSource {
     view: Arc<dyn Snapshot>,
-    /// Where the next chunk begins; `None` at the end.
+    /// Where the next chunk begins, or `None` once all chunks have been produced.
     next: Option<Place>,
 }
 

@@ -56,9 +56,10 @@ fn add(
     for (key, row) in missing {
         match section {
             Section::Pins => {
-                // Never skips a row: the keys were checked when the chunk was decoded.
+                // The `else` branch is unreachable: the keys were validated when the chunk was decoded.
                 let Ok(key) = PinKey::from_bytes(key) else { continue };
-                // `put_pin` also handles a pin that was removed here and that the tracker is still unpinning.
+                // This peer may have removed the pin and still be unpinning it from IPFS; `put_pin` handles that case
+                // too.
                 mutation.put_pin(&key, &stored_pin::pin(&key, row), stored_pin::value(row), None)?;
             }
             Section::Requests => {

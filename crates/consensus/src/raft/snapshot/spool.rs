@@ -54,7 +54,7 @@ impl Spool {
         Ok(Self { store, room: Arc::new(Semaphore::new(1)), latest: Arc::new(Mutex::new(latest)) })
     }
 
-    /// Takes exclusive access; `None` while another [`HeldSpool`] exists.
+    /// Locks the spool for exclusive use. Returns `None` if another [`HeldSpool`] exists.
     pub(in super::super) fn hold(&self) -> Option<HeldSpool> {
         let permit = self.room.clone().try_acquire_owned().ok()?;
         Some(HeldSpool { spool: self.clone(), permit })
@@ -119,12 +119,12 @@ impl HeldSpool {
         self.spool.store.commit(batch, Durability::Lazy)
     }
 
-    /// Stores a chunk that this peer made itself.
+    /// Stores a locally generated snapshot chunk.
     pub(in super::super) fn add(&mut self, chunk: &Chunk) -> Result<(), StoreError> {
         self.put(&chunk.place, chunk.encode())
     }
 
-    /// Stores a chunk of another peer, unless it is damaged.
+    /// Validates and stores a snapshot chunk received from another peer.
     pub(in super::super) fn add_foreign(
         &mut self,
         bytes: Vec<u8>,

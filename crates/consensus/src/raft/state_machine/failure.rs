@@ -12,7 +12,7 @@ pub enum StateMachineError {
     /// The writer of the pinset could not write a group of changes.
     #[error(transparent)]
     Writer(#[from] GroupFailed),
-    /// A blocking task was cancelled, as the peer stops.
+    /// A blocking task was cancelled because the peer is shutting down.
     #[error("the peer is stopping")]
     Stopping,
 }

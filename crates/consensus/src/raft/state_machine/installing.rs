@@ -87,7 +87,7 @@ impl RaftStateMachine {
     }
 }
 
-/// Splits a chunk that is too large for one batch. Returns the rest, if any, and the part to install first.
+/// Splits `chunk` if installing it would touch too many rows for one store batch. Returns `(remainder, first_part)`.
 async fn cut(
     store: Arc<dyn Datastore>,
     mut chunk: Chunk,
@@ -99,7 +99,8 @@ async fn cut(
     .await
 }
 
-/// Returns the key at which to split a chunk; `None` if one batch can compare all of this peer's rows in its range.
+/// Returns the key at which to split `chunk` so that the first part overlaps about [`OWN_ROWS`] local rows, the limit
+/// for one batch. Returns `None` if no split is needed.
 fn last_of_batch(store: &dyn Datastore, chunk: &Chunk) -> Result<Option<Vec<u8>>, StoreError> {
     let view = store.snapshot()?;
     let to = chunk.upto.as_deref().map_or(Bound::Unbounded, Bound::Excluded);

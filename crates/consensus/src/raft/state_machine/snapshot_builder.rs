@@ -26,8 +26,8 @@ use std::{
 pub(super) type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
 pub(super) type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 
-/// Whether openraft has built or installed a snapshot since the start. Before that, the state machine must tell
-/// openraft that there is no snapshot.
+/// Whether openraft has built or installed a snapshot since startup. Until it has, the state machine must report that
+/// there is no current snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Built(AtomicBool);
 

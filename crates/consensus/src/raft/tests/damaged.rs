@@ -157,7 +157,7 @@ async fn an_entry_that_was_cut_off_does_not_come_back() {
     assert_says(&store, "the entries from 4 on were deleted, but are back");
 }
 
-/// Purged entries may be missing, whether or not the deletion of their rows was complete.
+/// The log check must not report purged entries as missing, whether or not all their rows were deleted.
 #[tokio::test]
 async fn purged_entries_do_not_count_as_missing() {
     for upto in [0, 3, ENTRIES - 1, 40] {

@@ -33,8 +33,8 @@ use tokio::time::Instant;
 
 const START: UnixMillis = UnixMillis(1_700_000_000_000);
 
-/// A network in which only the leader answers. The leader has the given run ID, and lets peers with an empty store
-/// join.
+/// A stub network in which only the leader responds. It uses the given run ID and admits peers that have an empty
+/// store.
 struct OnlyLeader(RunId);
 
 impl RaftCalls for OnlyLeader {
@@ -56,7 +56,7 @@ impl RaftCalls for OnlyLeader {
     }
 }
 
-/// A member under test, and a forged leader.
+/// A Raft node under test, plus the IDs needed to send it requests that appear to come from its leader.
 struct Forge {
     store: MemoryStore,
     node: Arc<RaftNode>,
@@ -155,7 +155,7 @@ impl Forge {
         self.works().await;
     }
 
-    /// Checks that the member still accepts requests of a correct leader.
+    /// Asserts that the node still accepts valid requests from its leader.
     async fn works(&self) {
         let heartbeat = Request::Append(self.append(Some(at(2)), vec![], Some(at(2))));
         assert_eq!(self.send(&heartbeat).await, Answer::Append(AppendEntriesResponse::Success));

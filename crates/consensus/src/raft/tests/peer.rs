@@ -17,7 +17,7 @@ use openraft::{EntryPayload, storage::RaftStateMachine as _};
 use std::{sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// The log and the state machine of one peer, with the threads that write for them.
+/// One peer's log store and state machine, plus their writer threads.
 pub(super) struct Peer {
     pub(super) local: PeerId,
     pub(super) store: Arc<dyn Datastore>,

@@ -45,7 +45,7 @@ struct Acknowledged {
     purged: u64,
 }
 
-/// Saves a vote, and lets the log begin with entry 1.
+/// Saves a vote and purges index 0, so that the log starts at index 1.
 async fn begin(peer: &mut Peer) {
     peer.log.purge(log_id(at(0))).await.unwrap();
     peer.log.save_vote(&vote(1)).await.unwrap();
@@ -76,7 +76,7 @@ async fn work(
                 acknowledged.vote = Some(vote(term));
             }
             1..=4 => {
-                // Several appends at once, which may share a flush, as with openraft.
+                // Issue several appends at once, as openraft does, so that they can share a flush.
                 let entries: Vec<Entry> = (1..=random.random_range(1..6u64))
                     .map(|n| {
                         let number = random.random_range(0..30);
@@ -106,7 +106,7 @@ async fn work(
                 acknowledged.carried_out.extend(group);
             }
             8 => {
-                // A new leader replaces entries that were not applied yet.
+                // Simulate a new leader overwriting the entries that have not been applied yet.
                 let keep =
                     acknowledged.carried_out.last().map_or(acknowledged.purged, |entry| entry.log_id.index);
                 let keep = random.random_range(keep..=last.max(keep));
@@ -153,7 +153,7 @@ async fn judge(acknowledged: &Acknowledged, left: MemoryStore) -> Result<usize, 
             return Err(format!("entry {index} is lost or has changed"));
         }
     }
-    // The pinset must equal that of another peer that applied the entries up to the same position.
+    // Compare the recovered pinset with a reference peer that applies the same entries up to `applied`.
     let kept = acknowledged.carried_out.iter().take_while(|entry| entry.log_id.index <= applied).count();
     let mut model = Peer::open(Arc::new(MemoryStore::new())).await;
     for entry in &acknowledged.carried_out[..kept] {
@@ -162,7 +162,7 @@ async fn judge(acknowledged: &Acknowledged, left: MemoryStore) -> Result<usize, 
     if replicated(&*left) != replicated(&*model.store) {
         return Err(format!("the pinset is not the result of the entries up to {applied}"));
     }
-    // The pinset applies the lost entries again from the log.
+    // Entries whose effect on the pinset was lost in the power cut must still be in the log, so they can be reapplied.
     let rest = &acknowledged.carried_out[kept..];
     if rest.iter().any(|entry| found.get(&entry.log_id.index) != Some(entry)) {
         return Err("an entry that the pinset has to apply again is gone from the log".to_owned());
@@ -192,7 +192,7 @@ async fn a_power_cut_loses_nothing_acknowledged_and_leaves_a_matching_pinset() {
     assert!(lost > 0, "no power cut lost an entry, so this test showed nothing");
 }
 
-/// A disk on which writes of the log can be held up.
+/// A store that lets the test stall writes to the Raft log.
 struct Slow {
     inner: MemoryStore,
     held: Mutex<bool>,
@@ -253,7 +253,7 @@ impl Disk for Liar {
     }
 }
 
-/// Checks that `judge` finds real losses.
+/// Tests the checker itself: `judge` must detect the data loss caused by a disk that ignores flushes.
 #[tokio::test]
 async fn a_disk_that_does_not_flush_is_caught() {
     let mut caught = 0;
@@ -266,7 +266,7 @@ async fn a_disk_that_does_not_flush_is_caught() {
     assert!(caught >= 9, "only {caught} of 10 were caught");
 }
 
-/// A vote or an entry whose write failed is not acknowledged, and neither is anything after it.
+/// After failing to write a vote or an entry, the log store must not report success for that write or any later write.
 #[tokio::test]
 async fn nothing_is_acknowledged_after_a_failed_write() {
     for survives in [false, true] {

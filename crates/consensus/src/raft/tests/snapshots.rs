@@ -28,7 +28,8 @@ use std::{
 
 const START: UnixMillis = UnixMillis(1_700_000_000_000);
 
-/// A log that creates pins and requests, enough for several chunks of each.
+/// Returns log entries that add `pins` pins, each with a request ID, so that both snapshot sections can span several
+/// chunks.
 fn long_log(pins: u16) -> Vec<Entry> {
     let adds = (0..pins).map(|number| with_id(add(number, "new"), &format!("request {number}")));
     let removals = (0..pins / 10).map(|number| remove(number * 10));
@@ -89,7 +90,7 @@ async fn a_peer_becomes_equal_to_the_snapshot() {
     source.stop().await;
 }
 
-/// Records the size of the largest batch.
+/// A store wrapper that records the size of the largest batch committed.
 struct Measured {
     inner: MemoryStore,
     largest: AtomicU64,
@@ -135,7 +136,7 @@ impl Disk for Unhurried {
     }
 }
 
-/// A snapshot must be durable when it is acknowledged, as the leader counts on it.
+/// A follower must make a snapshot durable before acknowledging it, because the leader then treats it as replicated.
 #[tokio::test]
 async fn an_acknowledged_snapshot_survives_a_power_cut() {
     let mut source = source(300).await;
@@ -148,7 +149,7 @@ async fn an_acknowledged_snapshot_survives_a_power_cut() {
     assert!(replicated(&*again.store) == replicated(&*source.store), "the rows differ");
 }
 
-/// A store that allows a number of commits and refuses all later ones.
+/// A store whose commits start failing after a set number have succeeded.
 struct Failing {
     inner: MemoryStore,
     left: AtomicU64,
@@ -217,7 +218,7 @@ async fn an_interrupted_installation_leaves_the_old_or_the_new_pinset() {
     source.stop().await;
 }
 
-/// Returns the chunks of a peer's snapshot, as it sends them.
+/// Takes a snapshot of `source` and returns its chunks in wire format.
 async fn sent_by(source: &mut Peer) -> Vec<Vec<u8>> {
     let snapshot = source.machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
     let Chunks::View(mut view) = snapshot.snapshot.chunks else { panic!("not a view") };
@@ -238,7 +239,7 @@ fn digest(sent: &[Vec<u8>]) -> [u8; 32] {
     digest.finish()
 }
 
-/// Sends the missing chunks and returns their number.
+/// Adds to `spool` the chunks of `sent` that it lacks, and returns how many were added.
 fn send(spool: &mut HeldSpool, last: u64, sent: &[Vec<u8>]) -> usize {
     let missing = spool.missing(at(last), &names(sent)).unwrap();
     for (bytes, _) in sent.iter().zip(&missing).filter(|(_, is_missing)| **is_missing) {
@@ -297,8 +298,8 @@ async fn chunks_that_arrived_before_a_restart_are_not_sent_again() {
     target = Peer::open(store.clone()).await;
     let mut spool = target.machine.spool().hold().unwrap();
     assert_eq!(send(&mut spool, last, &sent[..half]), 1);
-    // Now a slightly later snapshot of another leader. One pin was added, one removed and one changed, so only a few
-    // chunks differ.
+    // Simulate a new leader sending a slightly newer snapshot. One pin was added, one removed and one changed, so only
+    // a few chunks differ.
     let more = [add(2999, "changed"), add(3000, "more"), remove(5)];
     let more: Vec<Entry> =
         (last + 1..).zip(more).map(|(index, operation)| proposed(at(index), operation, START)).collect();
@@ -310,7 +311,7 @@ async fn chunks_that_arrived_before_a_restart_are_not_sent_again() {
     assert_eq!(send(&mut spool, last + 3, &later), wanted);
     assert!(spool.is_whole(later.len() as u64, digest(&later)).unwrap());
     drop(spool);
-    // Once the log is applied beyond the snapshot, its chunks are deleted.
+    // Once the target catches up with the snapshot by applying log entries, it deletes the spooled chunks.
     target.apply(&[proposed(at(last + 3), add(1, "by the log"), START)]).await.unwrap();
     assert!(super::peer::rows(&*store, Tree::RaftLog).is_empty(), "chunks are left");
     target.stop().await;

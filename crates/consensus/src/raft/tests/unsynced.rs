@@ -84,7 +84,7 @@ async fn unpins_wait_until_their_group_is_synced() {
         let Heard::Tracked { rows, .. } = next(&mut heard).await else { panic!("nothing failed") };
         tracked += rows;
     }
-    // An unpin may delete content, so it must not start for an entry that a power cut can undo.
+    // Unpinning from IPFS may delete content, so the removal must be flushed before the tracker is notified.
     pinset.carry_out(group_of(Some(at(3)), 4, remove(1))).await.unwrap();
     assert_eq!(next(&mut heard).await, Heard::Tracked { rows: 1, unflushed: 0 });
     assert_eq!(rows(&store.power_cut(), Tree::Pins).len(), 2);
@@ -113,7 +113,7 @@ async fn a_group_that_a_failed_flush_lost_is_noticed() {
     assert_eq!(*batches.borrow(), before, "its number was reported");
     assert!(rows(&store, Tree::Pins).is_empty());
     assert!(pinset.carry_out(group(Some(at(1)), 2)).await.is_err(), "it was carried out behind a gap");
-    // The entry is still in the log, so it is applied again.
+    // Reapply the lost entry, as Raft would from its log.
     let again = async {
         while pinset.carry_out(group(None, 1)).await.is_err() {
             tokio::time::sleep(Duration::from_millis(5)).await;

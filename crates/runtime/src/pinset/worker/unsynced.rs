@@ -3,7 +3,7 @@
 use cluster_core::pinset::writer::LAZY_LIMIT;
 use tokio::time::Instant;
 
-/// The commits since the last sync.
+/// Tracks commits that have been written but not yet synced to disk.
 pub(super) struct Unsynced {
     /// The deadline for syncing. A later commit may sync the store sooner.
     pub(super) due: Instant,
