@@ -27,9 +27,9 @@ const PAGE: usize = 1024;
 
 /// A background job that ends the temporary garbage-collection protection of uploaded blocks.
 pub struct BlockRelease {
-    /// The store with the pins. It tells whether added content is pinned by now.
+    /// The datastore, used to check whether uploaded content has been pinned yet.
     pub store: Arc<dyn Datastore>,
-    /// The IPFS daemon, which keeps the blocks until this job releases them.
+    /// The IPFS daemon, which protects uploaded blocks from garbage collection until this job releases them.
     pub ipfs: Arc<dyn IpfsConnector>,
 }
 
@@ -71,8 +71,8 @@ impl BlockRelease {
         Ok(())
     }
 
-    /// Says whether the last block of a stream was pinned after the stream ended. In most streams that block is the
-    /// root.
+    /// Returns whether the last block of an upload's block stream (usually the root) has been pinned recursively since
+    /// the stream ended.
     async fn is_pinned(&self, stream: &KeptStream) -> Result<bool, ApiError> {
         let (Some(last), ended) = (stream.last, stream.ended) else { return Ok(false) };
         read_store(&self.store, move |store| {

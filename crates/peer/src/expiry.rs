@@ -1,4 +1,4 @@
-//! Unpins pins that have expired. It reads an index by expiry time instead of the whole pinset.
+//! Unpins expired pins. They are found through an index sorted by expiry time, without scanning the whole pinset.
 
 use crate::{
     pages::read_store,
@@ -39,11 +39,11 @@ const EXTRA_DELAY: Duration = Duration::from_secs(30);
 /// the closest member unpins the CID, and the next closest steps in if it fails to
 /// (reference/behaviour.md#repinning-and-expiry).
 pub struct Expiry {
-    /// The store with the pins and the index by expiry time.
+    /// The datastore holding the pinset and its expiry index.
     pub store: Arc<dyn Datastore>,
     /// Lists the cluster members and applies the unpins.
     pub consensus: Arc<dyn Consensus>,
-    /// Knows which members run ipfs-cluster-rs.
+    /// Used to distinguish members running ipfs-cluster-rs from Go peers.
     pub network: Arc<dyn Network>,
     /// This peer.
     pub local: PeerId,
@@ -93,7 +93,7 @@ impl Expiry {
         Ok(())
     }
 
-    /// Unpins a pin unless its expiry time has changed since the index was read.
+    /// Removes an expired pin, unless its expiry time was changed after `expired` was read from the index.
     async fn unpin(&self, key: PinKey, expired: UnixMillis) -> Result<(), ApiError> {
         let wanted = key.clone();
         let found =

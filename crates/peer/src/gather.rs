@@ -16,20 +16,20 @@ use spill::Spill;
 use std::{collections::VecDeque, path::PathBuf};
 use tokio::sync::mpsc;
 
-/// Limit on the CIDs in a page.
+/// Maximum number of CIDs per page of merged statuses.
 const PAGE: usize = 1024;
-/// Limit on the CIDs in the first page. It is smaller, so that a client sees something at once.
+/// Maximum number of CIDs in the first page, kept small so that the client gets its first results quickly.
 const FIRST_PAGE: usize = 32;
 
 /// Number of merged pages buffered for a slow client. Reading from the members pauses while the buffer is full.
 const AHEAD: usize = 1;
 
-/// Pages of statuses of one member.
+/// A stream of pin statuses from one cluster member, in pages.
 pub(crate) type Statuses = BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-/// One member that was queried.
+/// One input of the merge: a cluster member's reply to a status query.
 pub(crate) struct Source {
-    /// Status entry with the name of the member. It is used for each CID for which the member fails to send a status.
+    /// A placeholder status identifying the member, used to report an error for the remaining CIDs if its stream fails.
     pub(crate) template: PinStatusOnPeer,
     /// Whether the member sends its statuses in key order.
     pub(crate) ordered: bool,
@@ -98,7 +98,8 @@ impl Merging {
         page
     }
 
-    /// Takes every member's status of a CID. The pin itself is copied from the first of these statuses.
+    /// Removes the status of `key` from each member's stream and combines them. The pin's details come from the first
+    /// status found.
     fn take(&mut self, key: &PinKey) -> GlobalPinStatus {
         let mut pin = None;
         let mut peers = Vec::with_capacity(self.inputs.len());
@@ -131,7 +132,7 @@ struct Input {
     rest: Option<Rest>,
     ahead: VecDeque<(PinKey, LocalPinStatus)>,
     failed: Option<String>,
-    /// Whether everything was read without an error.
+    /// Whether the stream was read to the end without an error.
     is_complete: bool,
 }
 
@@ -179,7 +180,7 @@ impl Input {
         }
     }
 
-    /// Reads the next page when the last one is used up.
+    /// Refills `ahead` with the member's next page if it is empty.
     async fn fill(&mut self) {
         while self.ahead.is_empty()
             && let Some(rest) = &mut self.rest
@@ -204,7 +205,7 @@ impl Input {
     }
 }
 
-/// Makes a status entry from what is known about a member. The caller sets the status.
+/// Builds a `PinStatusOnPeer` that only identifies the member. The caller fills in the pin's status.
 pub(crate) fn template(
     peer: PeerId,
     peername: String,

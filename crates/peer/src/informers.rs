@@ -26,7 +26,8 @@ use tokio::{
 /// coalesced into one burst at its end.
 const BURST_GAP: Duration = Duration::from_secs(2);
 
-/// A handle to request a broadcast of all metrics (a burst). Clones notify the same worker, and no method waits.
+/// A handle for requesting a *burst*: an unscheduled broadcast of all metrics. Its methods never block, and all clones
+/// notify the same worker.
 #[derive(Debug, Clone)]
 pub struct Informers {
     bursts: Arc<watch::Sender<()>>,
@@ -45,7 +46,7 @@ impl Informers {
         }
     }
 
-    /// Broadcasts all metrics as soon as two seconds have passed since the last burst.
+    /// Requests an immediate broadcast of all metrics. Such broadcasts are limited to one every two seconds.
     pub fn publish_all_now(&self) {
         self.bursts.send_replace(());
     }
@@ -166,7 +167,7 @@ impl InformersWorker {
     }
 }
 
-/// Waits until a burst is requested, and then until `not_before`.
+/// Waits for a request to broadcast all metrics, then sleeps until `not_before` to limit the rate.
 async fn burst(bursts: &mut watch::Receiver<()>, not_before: Instant) {
     // This never fails, because the worker itself holds a sender.
     if bursts.changed().await.is_ok() {

@@ -20,8 +20,8 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// How many addresses of one daemon are tried per round, so that no member delays the others for long. The next round
-/// continues with the addresses after these.
+/// Maximum number of addresses to try per IPFS daemon in one run of the job, so that an unreachable daemon does not
+/// hold up the rest. The next run tries the following addresses.
 const ADDRESSES_A_LOOK: usize = 4;
 
 /// Timeout for connecting to one address. Rarely reached, because the IPFS daemon's own dial timeout is shorter.
@@ -165,12 +165,12 @@ struct Known {
     missing: BTreeMap<PeerId, Missing>,
 }
 
-/// A member whose daemon was not reached yet.
+/// Retry state for a member whose IPFS daemon our daemon has not connected to yet.
 #[derive(Default)]
 struct Missing {
-    /// How many addresses were tried since the last pause.
+    /// Number of the daemon's addresses tried since the last backoff.
     tried: usize,
-    /// How many attempts in a row have failed with every address.
+    /// Number of consecutive attempts in which all of the daemon's addresses failed.
     failures: u32,
     /// When the next attempt may begin; `None` if no pause is needed.
     again: Option<Instant>,

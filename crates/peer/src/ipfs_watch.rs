@@ -32,7 +32,7 @@ impl IpfsWatch {
         self.0.store(Arc::new(Some(id)));
     }
 
-    /// Returns the periodic job that queries the daemon; `ready` runs at the first answer.
+    /// Returns the job that polls the IPFS daemon for its identity. `ready` is called when the daemon first responds.
     pub fn rounds(
         self,
         ipfs: Arc<dyn IpfsConnector>,

@@ -1,4 +1,5 @@
-//! The monitor behind a lock, so that the tasks that receive metrics and the tasks that read them can share it.
+//! A shared table of all peers' metrics. It wraps the `Monitor` in a lock, so that several tasks can update and read
+//! it.
 
 use crate::PingValue;
 use cluster_core::{
@@ -14,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-/// Least time between two warnings about metrics of other peers.
+/// Minimum interval between warnings about other peers' metrics.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// The latest metrics of all peers, from which cluster membership is derived. Clones share the same state, and all
@@ -133,8 +134,8 @@ impl MetricsBoard {
         Some(PingValue::decode(&text))
     }
 
-    /// Ranks the peers that could take a pin now by the metrics named in `allocate_by`, best first. Leaves out peers
-    /// that `admit` refuses.
+    /// Ranks the candidates for allocating a pin, best first, using the metrics named in `allocate_by`. Skips peers for
+    /// which `admit` returns false.
     pub fn rank(
         &self,
         allocate_by: &[String],

@@ -6,8 +6,8 @@ use cluster_runtime::Rounds;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 
-/// How many alerts about silent peers can wait to be handled. Further alerts are dropped, and the pins of those peers
-/// are not reallocated: so many silent peers at once mean a broken network, not broken peers.
+/// Capacity of the queue of alerts about peers that stopped sending pings. On overflow, alerts are dropped and those
+/// peers' pins are not reallocated: losing so many peers at once indicates a network outage.
 const SILENT_PEERS: usize = 256;
 
 /// Checks periodically for expired metrics.

@@ -5,7 +5,7 @@ use futures_util::stream::poll_fn;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-/// How many pages are read ahead of a slow reader.
+/// Number of pages to prefetch from the datastore before waiting for the stream's consumer.
 const AHEAD: usize = 1;
 
 /// Runs `read` on a thread that may block.
@@ -26,7 +26,7 @@ where
 {
     let (sender, mut pages) = mpsc::channel(AHEAD);
     tokio::spawn(async move {
-        // This fails once the reader is gone.
+        // `reserve` fails, ending the loop, once the consumer drops the stream.
         while let Ok(room) = sender.reserve().await {
             let read = tokio::task::spawn_blocking(move || {
                 let page = next();

@@ -49,11 +49,11 @@ pub enum PlaceOn {
 /// The identity and settings of one peer.
 #[derive(Debug, Clone)]
 pub struct PeerConfig {
-    /// Its peer ID.
+    /// This peer's ID.
     pub id: PeerId,
-    /// Its display name.
+    /// This peer's display name.
     pub peername: String,
-    /// The version of its software.
+    /// The software version that this peer runs.
     pub version: &'static str,
     /// Whether this peer is a follower: it refuses writes and reports only its own status.
     pub follower: bool,
@@ -63,7 +63,7 @@ pub struct PeerConfig {
     pub repinning: bool,
     /// Names of the metrics that decide which peers get a pin, the most important first.
     pub allocate_by: Vec<String>,
-    /// The peers that may get pins.
+    /// Which peers pins may be allocated to.
     pub place_on: PlaceOn,
     /// Time between two pings. A peer that has just joined counts as a member for twice this time, even before its
     /// first ping.
@@ -142,7 +142,8 @@ impl Peer {
         if peer == self.config().id { Arc::new(self.clone()) } else { self.parts().rpc.peer(peer) }
     }
 
-    /// Lists the peers to call for a status: a follower answers for itself alone (reference/behaviour.md#followers).
+    /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower
+    /// (reference/behaviour.md#followers).
     fn peers_to_call(&self) -> Vec<PeerId> {
         if self.config().follower { vec![self.config().id] } else { self.parts().consensus.members() }
     }
@@ -208,7 +209,7 @@ impl Peer {
         matches!(factors.policy(), Ok(ReplicationPolicy::Everywhere))
     }
 
-    /// Runs a read on a thread that may block.
+    /// Runs a datastore read on the blocking thread pool.
     async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,

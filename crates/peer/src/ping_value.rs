@@ -6,22 +6,22 @@ use multiaddr::Protocol;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// Limit on the addresses of an IPFS daemon that are broadcast. A daemon has about a dozen. With too many, the metric
-/// would be too large for other peers.
+/// Maximum number of IPFS daemon addresses included in a ping, to stay within other peers' size limit for metrics. A
+/// daemon typically has about a dozen.
 const MAX_ADDRESSES: usize = 128;
 
 /// The information about itself that a peer includes in its ping.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PingValue {
-    /// Its display name.
+    /// The display name of the peer that sent the ping.
     pub peername: String,
-    /// The ID of its IPFS daemon; `None` if the daemon has never answered.
+    /// The ID of the sender's IPFS daemon; `None` if the daemon has never responded.
     pub ipfs_id: Option<PeerId>,
-    /// Addresses of that daemon.
+    /// The addresses of the sender's IPFS daemon.
     pub ipfs_addresses: Vec<Multiaddr>,
 }
 
-/// The value as JSON. Keys with an empty value are left out.
+/// The JSON representation of a [`PingValue`]. Empty fields are omitted.
 #[derive(Serialize, Deserialize, Default)]
 #[serde(default)]
 struct PingJson {
@@ -50,7 +50,7 @@ impl PingValue {
         }
     }
 
-    /// Writes the JSON text.
+    /// Serializes the ping's payload as JSON.
     pub fn encode(&self) -> String {
         let json = PingJson {
             peer_name: self.peername.clone(),
@@ -61,8 +61,8 @@ impl PingValue {
         serde_json::to_string(&json).unwrap_or_default()
     }
 
-    /// Reads the value of another peer's ping. Unreadable parts are left out: a ping makes its sender a member whatever
-    /// its value is.
+    /// Parses the payload of another peer's ping. Invalid parts are ignored, because even a malformed ping shows that
+    /// its sender is alive.
     pub fn decode(text: &str) -> Self {
         let json: PingJson = serde_json::from_str(text).unwrap_or_default();
         Self {

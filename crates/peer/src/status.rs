@@ -1,4 +1,4 @@
-//! Turns the rows of the tracker into statuses.
+//! Converts the tracker's stored pin states into the statuses reported to clients.
 
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-/// How long the result of checking a single CID on the daemon stays valid.
+/// Minimum interval between asking the IPFS daemon whether the same CID is still pinned.
 pub(crate) const FRESH: Duration = Duration::from_secs(5);
 
 /// How many checked CIDs are remembered; the oldest is forgotten first.
@@ -23,7 +23,8 @@ const REMEMBERED: usize = 4096;
 pub(crate) struct RecentChecks(Mutex<(BTreeMap<PinKey, UnixMillis>, VecDeque<PinKey>)>);
 
 impl RecentChecks {
-    /// Says whether a CID was checked lately; if not, notes that it is being checked now.
+    /// Returns whether the CID was verified with the IPFS daemon within the last [`FRESH`]. If not, records `now` as
+    /// its verification time.
     pub(crate) fn is_fresh(&self, key: &PinKey, now: UnixMillis) -> bool {
         let mut memory = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (times, order) = &mut *memory;
@@ -48,8 +49,8 @@ pub(crate) fn states_of(filter: StatusFilter) -> Vec<TrackedState> {
     TrackedState::ALL.into_iter().filter(|state| filter.matches(state.status())).collect()
 }
 
-/// Says whether a peer that reports this status has the pin in its pinset. Its tracker also reports pins that have left
-/// the pinset but are still to be unpinned.
+/// Returns whether `status` implies that the pin is in the reporting peer's pinset. Peers also report statuses for
+/// removed pins that they have yet to unpin.
 pub(crate) fn is_in_pinset(status: TrackerStatus) -> bool {
     use TrackerStatus::{UnpinError, UnpinQueued, Unpinned, Unpinning};
     !matches!(status, UnpinError | UnpinQueued | Unpinned | Unpinning)

@@ -70,11 +70,11 @@ pub struct TrackerParts {
     pub store: Arc<dyn Datastore>,
     /// The IPFS daemon.
     pub ipfs: Arc<dyn IpfsConnector>,
-    /// The writer of the store, which takes the tracker's transitions.
+    /// A handle to the datastore writer, which persists the tracker's state transitions.
     pub port: Arc<dyn TrackerPort>,
     /// The in-flight requests to the IPFS daemon. Updated by the worker and read by status queries.
     pub in_flight: InFlight,
-    /// Notified of the start and the end of each pin.
+    /// Notified whenever a pin operation starts or finishes, so that metrics can be rebroadcast.
     pub informers: Informers,
 }
 
@@ -168,7 +168,8 @@ impl TrackerWorker {
         }
     }
 
-    /// Hands events to the machine and performs its commands. No event is lost when the store fails.
+    /// Feeds pending events to the `Tracker` and executes the resulting commands. No event is lost on a datastore
+    /// error.
     fn handle(&mut self) -> Result<(), StoreError> {
         let view = self.store.snapshot()?;
         let mut result = Ok(());
@@ -190,8 +191,8 @@ impl TrackerWorker {
             };
             let mut commands = Vec::new();
             let handled = self.tracker.handle(event, now(), &*view, &mut commands);
-            // A request stays in flight until its result is committed, so that no status falls back to queued in
-            // between.
+            // Keep a finished IPFS request in `in_flight` until its result is committed to the datastore. Otherwise the
+            // pin would briefly be reported as queued again.
             if let Some((key, revision)) = finished {
                 let result = commands.iter().find_map(|command| match command {
                     TrackerCommand::Transition(result) => Some(result),
@@ -277,7 +278,7 @@ impl Jobs {
         self.outbox.push_back(input);
     }
 
-    /// Hands transitions to the writer while its queue has room. The worker never waits for that queue.
+    /// Moves state transitions from `outbox` to the datastore writer's queue until that queue is full. Never blocks.
     fn offer(&mut self) {
         while let Some(input) = self.outbox.pop_front() {
             if let Err(input) = self.port.try_transition(input) {
@@ -286,7 +287,7 @@ impl Jobs {
         }
     }
 
-    /// Notes that the row of a pin has changed: its request no longer counts as running.
+    /// Called when a pin's stored state has been updated. Removes the pin's finished IPFS request from `in_flight`.
     fn settled(&mut self, key: &PinKey) {
         if let Some(revision) = self.settling.remove(key) {
             self.in_flight.end(key, revision);
@@ -307,9 +308,8 @@ impl Jobs {
     }
 }
 
-/// Starts the trace span of a job, to which the job's calls belong (reference/observability.md#traces). The span has no
-/// parent: the client's request was answered once the pin was stored, perhaps by another peer and days ago. Does
-/// nothing if no traces are collected.
+/// Starts a tracing span for a job's IPFS calls, if tracing is enabled (reference/observability.md#traces). It is a
+/// root span, because the client request that created the pin has already completed, possibly days ago on another peer.
 fn traced(job: &Job) -> Context {
     let tracer = global::tracer("pintracker");
     let mut span = tracer.start_with_context(name_of(job.action), &Context::new());
@@ -340,7 +340,8 @@ fn name_of(action: Action) -> &'static str {
     }
 }
 
-/// Turns the end of a job into an event. A job is cancelled if its pin changes meanwhile, and then has no result.
+/// Converts a finished job's outcome into a `TrackerEvent`. A job that was cancelled because its pin changed has no
+/// result.
 fn finished(((key, revision), result): ((PinKey, u64), Result<JobResult, JoinError>)) -> TrackerEvent {
     let result = result.unwrap_or_else(|error| {
         if error.is_cancelled() {

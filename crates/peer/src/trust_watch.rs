@@ -13,11 +13,11 @@ use std::{
     time::Duration,
 };
 
-/// How many times a member that does not answer is probed. After that it is left alone until it leaves and comes back.
+/// Maximum number of trust probes sent to an unresponsive member. The count resets if the member leaves and rejoins.
 const ATTEMPTS: u32 = 5;
 
-/// Finds out whether the members that this peer trusts also trust this peer. Whenever a trusted peer becomes a member,
-/// it is probed once, with a call that only trusted peers may make.
+/// Checks that trust is mutual. When a peer that we trust joins the cluster, we probe it once with an RPC that it
+/// accepts only from peers it trusts.
 pub struct TrustWatch {
     /// This peer.
     pub local: PeerId,
@@ -109,7 +109,7 @@ impl Probes {
         !self.answered.contains(peer)
     }
 
-    /// Notes an answer, and returns whether to warn about it.
+    /// Records the result of probing `peer`, and returns whether a warning should be logged.
     fn note(&mut self, peer: PeerId, answer: Answer) -> bool {
         let attempts = self.attempts.entry(peer).or_default();
         *attempts += 1;

@@ -12,14 +12,15 @@ use std::{collections::HashSet, time::Duration};
 /// How long each peer that is closer to a CID is given to repin or unpin it, before this peer steps in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TurnDelay {
-    /// For a peer that runs ipfs-cluster-rs. It acts as soon as it is its turn.
+    /// The delay allowed for an ipfs-cluster-rs peer, which repins or unpins as soon as its turn comes.
     pub(crate) ours: Duration,
     /// The longer delay for Go peers, which act only at their next periodic check. Also used for disconnected peers,
     /// whose implementation is unknown.
     pub(crate) other: Duration,
 }
 
-/// Says when it is this peer's turn to act on a pin. Valid as long as the members stay the same.
+/// Computes how long this peer defers to other peers before it repins or unpins a CID. Must be rebuilt when the
+/// membership changes.
 #[derive(Debug)]
 pub(crate) struct Turns {
     closeness: Closeness,
@@ -29,7 +30,7 @@ pub(crate) struct Turns {
 }
 
 impl Turns {
-    /// `others` are the other trusted members, and `ours` those of them that run ipfs-cluster-rs.
+    /// `others` lists the trusted members except `local`; `ours` is the subset running ipfs-cluster-rs.
     fn new(local: &PeerId, others: &[PeerId], ours: HashSet<PeerId>, delay: TurnDelay) -> Self {
         let mut turns =
             Self { closeness: Closeness::new(local, others), ours, delay, longest: Duration::ZERO };
@@ -55,7 +56,7 @@ impl Turns {
         if self.ours.contains(peer) { self.delay.ours } else { self.delay.other }
     }
 
-    /// Returns how long this peer waits for others before it acts on the pin of a CID.
+    /// Returns how long to wait for other peers to repin or unpin `cid` before this peer does so itself.
     pub(crate) fn wait(&self, cid: &Cid) -> Duration {
         self.closeness.closer(cid).map(|peer| self.delay_for(peer)).sum()
     }

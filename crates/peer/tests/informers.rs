@@ -202,7 +202,8 @@ impl Running {
         running
     }
 
-    /// Returns the next metric with this name, and when it was broadcast in milliseconds since the start.
+    /// Waits for the next broadcast of the metric `name`. Returns its time (milliseconds since the test started) and
+    /// the metric.
     async fn next(&mut self, name: &str) -> (u128, Metric) {
         loop {
             let (at, metric) = self.published.recv().await.expect("the worker runs");
@@ -278,7 +279,7 @@ async fn space_is_broadcast_twice_per_ttl_and_retried_twice_as_often() {
     let mut r = Running::start(InformersConfig { disk: disk(), ..only_ping() }, 0);
     assert_eq!(r.query_times(2).await, [0, 15_000]);
     r.daemon.becomes(Some(Err(down())));
-    // The retry comes after a quarter of the time to live.
+    // A failed query to the IPFS daemon is retried after a quarter of the metric's TTL.
     assert_eq!(r.query_times(3).await, [30_000, 37_500, 45_000]);
     r.daemon.becomes(Some(Ok(space(7))));
     assert_eq!(r.query_times(2).await, [52_500, 67_500]);

@@ -50,7 +50,7 @@ const MAX_IN_FLIGHT_BYTES: usize = 16 * 1024 * 1024;
 /// heartbeats do not wait in the socket behind many bytes of snapshots.
 const MAX_SNAPSHOT_IN_FLIGHT_BYTES: usize = MAX_RAFT_MESSAGE;
 
-/// Returns how many bytes of unanswered requests a peer may have in a lane.
+/// Returns the limit on the total size of a peer's unanswered requests on the stream for `lane`.
 fn max_in_flight_bytes(lane: RaftLane) -> usize {
     match lane {
         RaftLane::Control | RaftLane::Log => MAX_IN_FLIGHT_BYTES,
@@ -67,7 +67,7 @@ const FRAME_LIMIT: Duration = Duration::from_secs(60);
 /// About how many bytes are written at once. A single frame may be larger.
 const WRITE_SIZE: usize = 64 * 1024;
 
-/// The protocols of the lanes. They are in a static because a stream is opened with a `'static` slice.
+/// The protocol ID of each `RaftLane`. This is a `static` because opening a stream requires a `'static` slice.
 static PROTOCOLS: [StreamProtocol; 3] = [RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL];
 
 /// Returns the protocol of a lane, as a slice of one element.

@@ -4,8 +4,8 @@ use futures_util::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use std::{future::Future, io, time::Duration};
 use tokio::time::timeout;
 
-/// Memory is reserved in steps of this size, as the bytes arrive: otherwise, a peer could use up our memory just by
-/// announcing great lengths.
+/// The read buffer grows by this many bytes at a time as data arrives, so that a peer cannot exhaust our memory just by
+/// sending a huge length prefix.
 const STEP: usize = 64 * 1024;
 
 /// Reads `length` bytes.
@@ -55,7 +55,7 @@ mod tests {
         task::{Context, Poll},
     };
 
-    /// Delivers a number of bytes and then hangs.
+    /// A reader that yields the given number of bytes and then stays pending forever.
     struct Stuck(usize);
 
     impl AsyncRead for Stuck {

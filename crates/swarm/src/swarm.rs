@@ -34,7 +34,7 @@ pub struct SwarmParts {
     pub listener: Arc<dyn SwarmListener>,
     /// Where to read the blocks that other peers request.
     pub blocks: Arc<dyn BlockSource>,
-    /// Tells which peers are trusted. Some methods may be called only by them.
+    /// Decides whether a peer is trusted. Some RPC methods are restricted to trusted peers.
     pub trusted: Trusted,
     /// Peers whose connections are refused from the start, because they were removed from the cluster earlier.
     pub forgotten: Vec<PeerId>,
@@ -112,7 +112,7 @@ impl Swarm {
         Ok(Self { host, bitswap, rpc, calls, raft, tasks })
     }
 
-    /// Starts to answer calls of other peers, by passing them to `local`.
+    /// Starts serving RPCs from other peers, with `local` as the handler.
     pub fn serve(&self, local: Arc<dyn PeerCalls>) {
         self.calls.serve(local);
     }
@@ -259,7 +259,7 @@ impl InboundStreams for Streams {
 /// An inbound call.
 type Call = (PeerId, StreamProtocol, BoxedStream);
 
-/// Answers calls of other peers. Calls that arrive before [`Swarm::serve`] wait for it, up to [`MAX_EARLY`] of them.
+/// Dispatches inbound RPCs. Up to [`MAX_EARLY`] calls that arrive before [`Swarm::serve`] are queued until then.
 struct Calls {
     trusted: Trusted,
     follower: bool,

@@ -15,7 +15,7 @@ use std::{
     path::PathBuf,
 };
 
-/// Once this many rows are in memory, they are sorted and written to a file, as a run. A row takes about 400 bytes.
+/// Number of rows (about 400 bytes each) to buffer before sorting them and writing them to a temporary file.
 const RUN: usize = 50_000;
 
 /// Maximum number of rows per page.
@@ -32,7 +32,7 @@ pub(super) struct Spill {
     runs: Vec<Run>,
 }
 
-/// One sorted run. `next` is its first row that was not returned yet.
+/// A temporary file of sorted rows. `next` holds the row that this file contributes to the merge next.
 struct Run {
     file: BufReader<File>,
     next: Option<Entry>,
@@ -59,7 +59,7 @@ impl Spill {
     pub(super) async fn sorted(mut self) -> io::Result<Self> {
         blocking(move || {
             sort(&mut self.rows);
-            // `read_page` takes rows from the end.
+            // Reverse the rows, because `read_page` pops them off the end of the vector.
             self.rows.reverse();
             for run in &mut self.runs {
                 run.advance()?;
@@ -153,7 +153,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?
 }
 
-/// Makes the error for temporary files that cannot be written or read.
+/// Converts an I/O error on a temporary file into a `CallError`.
 pub(super) fn failure(error: io::Error) -> CallError {
     CallError::Failed { message: format!("cannot sort the statuses in temporary files: {error}") }
 }

@@ -1,4 +1,5 @@
-//! The metrics that this peer measures, and how each becomes a value and a weight for allocation.
+//! Measures this peer's metrics. Each measurement has a value and a weight, which ranks the peer when pins are
+//! allocated.
 
 use super::parts::InformersParts;
 use crate::{PingValue, pages::read_store};
@@ -29,9 +30,9 @@ pub struct DiskInformer {
 /// Whether the disk metric reports free or used space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskMetric {
-    /// Bytes left, the more the better.
+    /// Free space in bytes. Allocation prefers peers with more free space.
     FreeSpace,
-    /// Bytes used, the fewer the better.
+    /// Repository size in bytes. Allocation prefers peers with smaller repositories.
     RepoSize,
 }
 
@@ -50,8 +51,8 @@ pub struct TagsInformer {
 pub struct PinqueueInformer {
     /// How long a broadcast value stays valid.
     pub metric_ttl: Duration,
-    /// The number of waiting pins is divided by this before allocation compares peers, so that small differences do not
-    /// count. With 0, it is not divided.
+    /// The queue length is divided by this number, so that peers with similar queues rank equally in allocation. 0
+    /// disables the division.
     pub weight_bucket_size: u64,
 }
 
@@ -73,7 +74,7 @@ pub(super) struct Reading {
 }
 
 impl Gauge<'_> {
-    /// Returns how long a reading is good for.
+    /// Returns how long a measurement of this metric stays valid.
     pub(super) fn ttl(&self) -> Duration {
         match self {
             Self::Ping { interval, .. } => interval.saturating_mul(2),
@@ -142,7 +143,7 @@ fn tag((name, value): (&String, &String)) -> Reading {
     Reading { name: format!("tag:{name}"), value: value.clone(), weight: 0, partitionable: true }
 }
 
-/// Counts the pins that wait. Pins in progress still have the state *queued* in the store, so they are subtracted.
+/// Counts the queued pins, excluding pins in progress, which the datastore also records as *queued*.
 fn queued(store: &dyn Datastore, in_flight: &InFlight) -> Result<u64, StoreError> {
     let snapshot = store.snapshot()?;
     let mut queued = 0;

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 /// The components needed to measure and broadcast this peer's metrics.
 pub struct InformersParts {
-    /// Keeps this peer's own metrics, next to those of others.
+    /// The table of all peers' metrics, where this peer also records its own.
     pub board: MetricsBoard,
     /// Sends the metrics to other peers.
     pub broadcast: Arc<dyn Broadcast>,
-    /// The IPFS daemon, which reports the space of its repository.
+    /// The IPFS daemon, queried for its repository's disk usage.
     pub ipfs: Arc<dyn IpfsConnector>,
     /// The daemon's last known identity, which is sent with the ping.
     pub watch: IpfsWatch,

@@ -12,7 +12,7 @@ use std::{
 enum Chance {
     /// Loopback, if both daemons run on the same machine.
     SameMachine,
-    /// In a network that our daemon is in as well.
+    /// An address in the same subnet as our IPFS daemon.
     SameNetwork,
     /// A public IP address, or a DNS name.
     Public,
@@ -25,12 +25,12 @@ enum Chance {
     Elsewhere,
 }
 
-/// Sorts the addresses of another daemon so that those most likely to reach it from ours come first. Among equally
-/// likely ones, transports for daemons come before transports for browsers.
+/// Sorts another IPFS daemon's addresses by how likely our daemon is to reach them, most likely first. In a tie,
+/// browser transports come last.
 pub(super) fn likely_first(mut theirs: Vec<Multiaddr>, ours: &[Multiaddr]) -> Vec<Multiaddr> {
     let ours: BTreeSet<IpAddr> = ours.iter().filter_map(ip).collect();
-    // Both daemons run on the same machine if ours has all addresses of the other one. One shared address proves
-    // nothing: many machines use the same address for a container bridge.
+    // Assume that both daemons share a machine only if all of the other daemon's IP addresses are also ours. A single
+    // match is not enough: many machines use the same address for their container bridge.
     let direct = theirs.iter().filter(|address| !is_relayed(address));
     let mut beyond_loopback = direct.filter_map(ip).filter(|ip| !ip.is_loopback());
     let same_machine = beyond_loopback.all(|ip| ours.contains(&ip));

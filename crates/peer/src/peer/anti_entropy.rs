@@ -43,14 +43,14 @@ const FIRST: u32 = 2;
 /// again within 2.6 intervals.
 const SETTLE: u32 = 3;
 
-/// How a peer's pins differ from the pinset.
+/// The differences between another peer's pinset and ours.
 #[derive(Debug, Default)]
 struct Difference {
     /// Number of pins that the peer lacks, or has in an older version.
     lacks: usize,
     /// The keys of the pins counted in `lacks`, capped at [`MAX_REPUBLISHED`].
     lacking: Vec<PinKey>,
-    /// Pins that the peer has but the pinset does not, at most [`MAX_REPUBLISHED`].
+    /// Pins that the other peer has but we do not, capped at [`MAX_REPUBLISHED`].
     kept: BTreeSet<PinKey>,
 }
 
@@ -68,7 +68,7 @@ impl Difference {
 struct Progress {
     /// The differences at the last comparison.
     before: Option<Difference>,
-    /// Whether the pins were published again, and the peer has not caught up since.
+    /// Whether we have republished the differing pins and are still waiting for the peer to catch up.
     republished: bool,
 }
 
@@ -79,9 +79,9 @@ enum Step {
     Same,
     /// Compare again later: this was the first comparison, or the peer is catching up.
     Wait,
-    /// Publish again the pins that differ: the peer has stopped catching up.
+    /// The peer is making no progress, so republish the pins on which it disagrees with us.
     Republish,
-    /// Log a warning: the peer has stopped catching up, although the pins were published again.
+    /// The peer is making no progress even after we republished the pins, so give up and log a warning.
     GiveUp,
 }
 
@@ -132,8 +132,8 @@ impl Peer {
         }
     }
 
-    /// Compares a peer's pins with the pinset once, and acts on the result. If another comparison is needed, returns
-    /// the peer's progress, and after how many intervals to compare again.
+    /// Compares a peer's pinset with ours, republishing pins if necessary. If a follow-up comparison is needed, returns
+    /// the updated `Progress` and the delay as a multiple of `interval`.
     async fn compare(&self, peer: PeerId, progress: Progress, interval: Duration) -> Option<(Progress, u32)> {
         let parts = self.parts();
         if parts.network.runs_this_suite(&peer) != Some(false)
@@ -214,7 +214,7 @@ impl Peer {
         !parts.consensus.members().iter().any(|peer| *peer < me && ours(peer))
     }
 
-    /// Compares the pins that a peer lists with the pinset, except for pins younger than `interval`.
+    /// Fetches a peer's list of pins and compares it with our pinset, ignoring pins created within the last `interval`.
     async fn difference(&self, peer: PeerId, interval: Duration) -> Result<Difference, ApiError> {
         // Capture any stream error and return it. Otherwise a truncated listing would look like missing pins.
         let broken = Arc::new(OnceLock::new());
@@ -250,7 +250,7 @@ impl Peer {
     }
 }
 
-/// Reads the pins that a peer lists, in key order.
+/// A cursor over another peer's list of pins, in key order.
 struct TheirPins {
     pages: BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>,
     ahead: VecDeque<GlobalPinStatus>,

@@ -14,14 +14,13 @@ use futures_util::{StreamExt, stream};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Batches of changes that are read at once. One batch has at most a few thousand changes.
+/// Number of batches of pinset changes to fetch per datastore read. A batch holds at most a few thousand changes.
 const BATCHES: usize = 4;
 
-/// Once a page has this many changes, no more batches are added to it, because the page stays in memory while a slow
-/// reader takes it.
+/// Soft limit on the number of changes per page. It bounds the memory held while a slow client reads the page.
 const CHANGES: usize = 4096;
 
-/// Limit on the batches in a page, however few changes they have.
+/// Maximum number of batches of changes combined into one page, even if the batches are small.
 const BATCHES_A_PAGE: usize = 64;
 
 /// Idle time after which an empty page is sent as a keep-alive. The page carries the client's current position.
@@ -47,8 +46,8 @@ impl Peer {
         };
         check_kept(kept, position)?;
         let reader = Reader { peer: self.clone(), position, batches, follow };
-        // A reader that wants only new changes gets its position at once. If it loses the connection before the first
-        // change, it can continue from that position.
+        // If the client wants only future changes, send it the current position immediately. It can then resume from
+        // there, even if it is disconnected before the first change.
         let begin = (start == EventStart::Now).then_some(Ok(EventPage::Quiet(position)));
         let pages = stream::iter(begin).chain(stream::try_unfold(reader, Reader::next));
         let pages: BoxStream<'static, _> = Box::pin(pages);
@@ -75,7 +74,7 @@ impl Reader {
                 self.position = last.position;
                 return Ok(Some((EventPage::Changes(changes), self)));
             }
-            // Batches without changes have no rows, so move past them.
+            // The remaining batches up to `newest` did not change the pinset, so advance the position past them.
             self.position = self.position.max(EventPosition::end_of(self.position.history, newest));
             if !self.follow {
                 return Ok(None);
@@ -83,7 +82,7 @@ impl Reader {
             match tokio::time::timeout(QUIET, self.batches.changed()).await {
                 // Changes often come in groups: wait a moment, to read them all at once.
                 Ok(Ok(())) => tokio::time::sleep(GATHER).await,
-                // The writer has stopped.
+                // The datastore writer has stopped, so no more changes will come.
                 Ok(Err(_)) => return Ok(None),
                 Err(_) => return Ok(Some((EventPage::Quiet(self.position), self))),
             }
@@ -91,7 +90,7 @@ impl Reader {
     }
 }
 
-/// Reads the changes after a position, up to the batch `newest`.
+/// Reads a page of the pinset changes that follow the given position, going no further than batch number `newest`.
 fn changes_behind(
     store: &dyn Datastore,
     position: EventPosition,
@@ -123,7 +122,7 @@ fn changes_behind(
 #[derive(Clone, Copy)]
 struct Kept {
     history: u32,
-    /// The last batch whose changes were deleted.
+    /// The number of the newest batch that has been trimmed from the change history.
     trimmed: u64,
 }
 
@@ -163,7 +162,7 @@ mod tests {
         let store = MemoryStore::default();
         let key = PinKey::from_cid(&"bafkqaaa".parse().unwrap());
         let mut rows = Batch::new();
-        // Small batches first, to see that many of them share a page.
+        // Start with small batches, to check that they are combined into one page.
         let sizes: Vec<u64> = (0..70).map(|_| 1).chain((0..40).map(|_| LARGE)).collect();
         for (number, size) in (1..).zip(&sizes) {
             let change = Change { key: key.clone(), kind: ChangeKind::Unpinned };

@@ -24,7 +24,7 @@ const PAGE: usize = 1024;
 /// Number of rows in the first page, kept small to reduce the time to first byte.
 const FIRST_PAGE: usize = 32;
 
-/// A call to members about one CID.
+/// The RPC to send to cluster members for a single CID.
 #[derive(Clone, Copy)]
 pub(super) enum PinCall {
     Status,

@@ -14,22 +14,22 @@ use cluster_core::{
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
-/// If a pin is added and removed within this time, a Go peer may merge both changes at the same time. Heads arrive
-/// within milliseconds, but a busy peer may only get to the first change when the second has arrived.
+/// An addition and a removal of a pin less than this far apart may be merged concurrently by a Go peer. Changes
+/// propagate within milliseconds, but a busy peer may not start on the first until the second has arrived.
 const CLOSE: Duration = Duration::from_secs(10);
 
 /// Polling interval for pinset changes. Changes are persisted, so none are missed between polls.
 const READ_EVERY: Duration = Duration::from_secs(1);
 
-/// Batches of changes read at a time.
+/// Number of batches of pinset changes to fetch per datastore read.
 const BATCHES: usize = 256;
-/// If more batches of changes than this are unread, all of them are skipped.
+/// Maximum backlog of unread batches of changes. A larger backlog is skipped entirely.
 const MAX_BATCHES: u64 = 16_384;
 
-/// Limit on the pins that wait to be checked. If there are more, those changed longest ago are dropped.
+/// Maximum number of pins waiting to be checked on Go peers. On overflow, the least recently changed pins are dropped.
 const MAX_PINS: usize = 4096;
 
-/// Limit on the pins that are checked between two reads of the changes.
+/// Maximum number of pins to check on Go peers before polling for new pinset changes again.
 const MAX_LOOKS: usize = 64;
 
 /// Number of consecutive checks that must find a Go peer disagreeing about a pin before the pin is republished. After
@@ -44,7 +44,7 @@ struct Touched {
     removed: Option<Instant>,
     /// Number of checks in which a Go peer disagreed about this pin. Reset when the pin is republished.
     mismatches: u32,
-    /// Whether the pin was published again.
+    /// Whether we have already republished the pin to correct a Go peer.
     republished: bool,
 }
 
@@ -184,7 +184,7 @@ impl Peer {
         }
     }
 
-    /// Asks a peer for its status of a pin, and says whether that contradicts the pinset.
+    /// Queries a peer's status for a pin and returns whether it disagrees with our pinset.
     async fn contradicts(&self, peer: PeerId, key: &PinKey) -> Result<bool, ApiError> {
         let theirs = self.calls(peer).status(key.clone()).await?;
         let ours = self.pin_of(key.clone()).await?.map(|(pin, _)| pin);
@@ -205,7 +205,7 @@ struct Changes {
     upto: u64,
 }
 
-/// Reads the next batches of changes, from the one after `seen` to `newest` at most.
+/// Reads up to [`BATCHES`] batches of pinset changes, with batch numbers in `seen + 1..=newest`.
 fn changes(store: &dyn Datastore, seen: u64, newest: u64) -> Result<Changes, ApiError> {
     let rows = events::batches(&*store.snapshot()?, seen + 1, newest, BATCHES)?;
     let upto = rows.last().map_or(newest, |(last, _)| *last);

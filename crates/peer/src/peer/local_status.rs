@@ -22,8 +22,8 @@ const PAGE: usize = 1024;
 /// Number of rows in the first page, kept small to reduce the time to first byte.
 const FIRST_PAGE: usize = 32;
 
-/// How much memory a page may take, in bytes. How many statuses fit is estimated from the page before. The limit is low
-/// because each reader that stops reading keeps two pages in memory, and there may be many such readers.
+/// Memory budget for a page of statuses, in bytes; the size of a status is estimated from the previous page. The budget
+/// is small because every stalled client holds two pages in memory.
 const PAGE_BYTES: usize = 128 * 1024;
 
 /// Timeout for verifying a single pin with the IPFS daemon. On timeout, the stored status is returned.
@@ -56,8 +56,8 @@ impl Peer {
     }
 
     pub(super) async fn local_status(&self, key: &PinKey) -> Result<LocalPinStatus, ApiError> {
-        // Read the running request before the row: if the request ends in between, the row already has its result. In
-        // the other order, the pin would look queued again.
+        // Look up the in-flight IPFS request before reading the stored tracker state. In the opposite order, a request
+        // finishing between the two reads would make the pin appear queued again.
         let request = self.parts().in_flight.get(key);
         let (mut pin, mut row) = self.rows_of(key).await?;
         if self.verify(key, pin.as_ref(), row.as_ref()).await {
@@ -125,7 +125,7 @@ impl Peer {
                 return Ok(None);
             }
             let keys: Vec<PinKey> = page.into_iter().map(|tracked| tracked.key).collect();
-            // Submit them all at once, so that the store can write many of them together.
+            // Submit all state transitions before awaiting any, so that the datastore can batch the writes.
             let transitions: Vec<_> = keys
                 .iter()
                 .map(|key| runtime.spawn(tracker.transition(TrackerInput::Recover { key: key.clone() })))

@@ -25,7 +25,7 @@ const DAEMON_LIMIT: Duration = Duration::from_secs(5);
 const REPO_LIMIT: Duration = Duration::from_secs(15);
 
 impl Peer {
-    /// Describes this peer, with a live query to the IPFS daemon.
+    /// Returns this peer's `PeerInfo`, querying the IPFS daemon for its current identity.
     pub(super) async fn describe(&self) -> PeerInfo {
         let ipfs = self.parts().ipfs.id();
         let late = |_| Err(format!("the IPFS daemon has not answered for {}s", DAEMON_LIMIT.as_secs()));
@@ -126,7 +126,8 @@ impl MembershipApi for Peer {
     fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
             if let Some(members) = &self.parts().members {
-                // First take away the peer's vote in Raft: if that fails, the request ends before any pin has moved.
+                // Demote the peer to a Raft non-voter first, so that if this fails, none of its pins have been
+                // reallocated yet.
                 match members.change(MemberChange::Demote(peer)).await {
                     Ok(()) | Err(MembershipError::NotMember { .. }) => {}
                     Err(error) => return Err(error.into()),

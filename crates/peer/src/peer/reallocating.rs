@@ -41,7 +41,7 @@ impl Loss {
 /// The outcome of reallocating a lost peer's pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Reallocated {
-    /// The number of pins that went to other peers.
+    /// The number of pins reallocated to other peers.
     pub(super) moved: u64,
     /// The number of pins that still have too few peers for their replication factor.
     pub(super) short: u64,
@@ -143,10 +143,10 @@ impl Peer {
 }
 
 enum Outcome {
-    /// Other peers hold the pin now.
+    /// The pin was reallocated to other peers.
     Moved,
-    /// The pin has too few peers.
+    /// Too few peers are available to meet the pin's replication factor.
     Short,
-    /// The pin has enough peers, or is no longer a pin of the lost peer.
+    /// No reallocation was needed: the pin has enough replicas, or is no longer allocated to the lost peer.
     Unchanged,
 }

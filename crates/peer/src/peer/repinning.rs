@@ -1,5 +1,5 @@
-//! Repinning: reallocates the pins of silent peers. Which peer does this is decided as in Go IPFS Cluster
-//! (reference/behaviour.md#repinning-and-expiry).
+//! Repinning: reallocates the pins of peers that have stopped sending pings. The peer responsible for each pin is
+//! chosen as in Go IPFS Cluster (reference/behaviour.md#repinning-and-expiry).
 
 use super::{Peer, reallocating::Loss};
 use crate::turns::{TurnDelay, Turns};
@@ -43,7 +43,7 @@ impl Peer {
                 }
                 _ = ticks.tick(), if !silent.is_empty() => {}
             }
-            // Use the metrics here: with Raft, the consensus still lists a silent peer as a member.
+            // Determine the live peers from their pings, because Raft's member list also includes peers that are down.
             let heard = self.parts().metrics.members();
             silent.retain(|silent| {
                 !heard.contains(&silent.peer) && !self.parts().trust.is_forgotten(&silent.peer)

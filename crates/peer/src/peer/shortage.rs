@@ -8,7 +8,7 @@ use cluster_core::{
 };
 
 impl Peer {
-    /// Logs why a pin was refused, if too few peers were the reason.
+    /// Logs an explanation if `error` means that too few peers were available to allocate the pin.
     pub(super) fn explain(&self, cid: &Cid, error: &SubmitError) {
         if let SubmitError::Rejected(Rejection::NotEnoughPeers { needed, available, .. }) = error {
             tracing::warn!(
@@ -19,7 +19,7 @@ impl Peer {
         }
     }
 
-    /// Says how many peers send each of the metrics in `allocate_by`.
+    /// Returns diagnostic text listing how many peers broadcast each metric in `allocate_by`.
     pub(super) fn senders(&self) -> String {
         let count = |name: &String| match self.parts().metrics.metrics(name).len() {
             0 => format!("{name}: nobody"),

@@ -1,4 +1,4 @@
-//! How many pins there are, read from the counters that the store keeps.
+//! Computes pin totals from the counters maintained in the datastore.
 
 use cluster_core::{
     PinKind, TrackerStatus,
@@ -11,7 +11,7 @@ use cluster_core::{
     tracker::InFlight,
 };
 
-/// Counts the pins by kind, status and peer. Pins with a running request count as running, not as waiting.
+/// Counts the pins by kind, status and peer. A pin with an in-flight IPFS request counts as in progress, not as queued.
 ///
 /// # Errors
 /// When the store fails.

@@ -16,7 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 /// Limit on the pins in a page.
 const PAGE: usize = 1024;
 
-/// How many pages may wait for the tracker. While that many wait, no more are read from the daemon.
+/// Number of pages buffered for the tracker. Reading from the IPFS daemon pauses while the buffer is full.
 const PAGES_AHEAD: usize = 2;
 
 /// Number of listed pins to buffer and sort by key at a time. The IPFS daemon lists pins in arbitrary order, but the
@@ -25,7 +25,7 @@ const SORTED: usize = 32 * PAGE;
 
 type Page = Result<Vec<IpfsPin>, IpfsError>;
 
-/// The current listing of the daemon's pins, if one runs.
+/// Manages the background request, if any, that lists all pins on the IPFS daemon.
 pub(super) struct Listing {
     ipfs: Arc<dyn IpfsConnector>,
     running: Option<Running>,

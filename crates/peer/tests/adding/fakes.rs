@@ -42,12 +42,12 @@ pub(crate) enum Behaviour {
     FailsAfter(usize),
 }
 
-/// A peer with its daemon.
+/// A fake peer and IPFS daemon that records the blocks it receives.
 #[derive(Debug, Default)]
 pub(crate) struct Receiver {
     pub(crate) behaviour: Mutex<Behaviour>,
     pub(crate) blocks: Mutex<Vec<ContentBlock>>,
-    /// Streams that ended without an error.
+    /// Number of block streams that completed successfully.
     pub(crate) ended: Mutex<usize>,
     /// The streams whose blocks are protected from garbage collection.
     pub(crate) kept: Mutex<Vec<KeptStream>>,
@@ -211,7 +211,7 @@ impl IpfsConnector for Receiver {
     }
 }
 
-/// The other peers.
+/// The fake remote peers, by peer ID.
 pub(crate) struct Others(pub(crate) HashMap<PeerId, Arc<Receiver>>);
 
 impl Rpc for Others {

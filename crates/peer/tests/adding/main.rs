@@ -134,7 +134,7 @@ fn factors(min: i32, max: i32) -> AddWish {
     AddWish { pin: PinOptions { replication, ..PinOptions::default() }, ..AddWish::default() }
 }
 
-/// A file whose bytes do not repeat, in pieces as they arrive from a client.
+/// Generates a file with non-repeating content, split into pieces like a client's upload.
 fn long_file(mebibytes: usize) -> Vec<AddPiece> {
     let attributes = EntryAttributes::default();
     let pieces = (0..mebibytes * 16).map(|piece| {

@@ -39,7 +39,7 @@ pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
     }
 }
 
-/// Makes and writes some answers. Returns false if they could not be sent.
+/// Builds and sends one batch of responses to the peer's pending wants. Returns `false` if sending failed.
 async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut OutStream) -> bool {
     let Some(dialect) = open(shared, session, stream).await else { return false };
     let Ok(permit) = shared.reads.acquire().await else { return false };

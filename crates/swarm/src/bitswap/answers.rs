@@ -20,7 +20,7 @@ const MAX_BLOCK_FOR_HAVE: usize = 1024;
 /// pending messages hold this much in total, they are written before more wants are answered.
 const MAX_ANSWER: usize = 512 * 1024;
 
-/// At most this many wants are answered before the messages are written.
+/// Maximum number of wants answered in one batch of response messages.
 const MAX_ANSWERED: usize = 1024;
 
 /// Pending messages are flushed after this many bytes have been read from the store. [`MAX_ANSWER`] alone does not

@@ -7,7 +7,7 @@ use cid::Cid;
 /// Maximum cache size in bytes, including [`OVERHEAD`] per block. The oldest blocks are evicted first.
 pub(super) const MAX_CACHE: usize = 4 * 1024 * 1024;
 
-/// Bytes that are counted for each block in addition to its length.
+/// Estimated bookkeeping overhead per cached block, in bytes. It counts towards the cache's size limit.
 const OVERHEAD: usize = 256;
 
 /// A FIFO cache of blocks, bounded by total size.

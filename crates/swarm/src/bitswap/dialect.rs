@@ -2,11 +2,11 @@
 
 use libp2p::StreamProtocol;
 
-/// Names of the protocols, best first (reference/wire-protocol.md#protocols).
+/// The Bitswap protocol IDs, in order of preference (reference/wire-protocol.md#protocols).
 pub(crate) const IDS: [&str; 4] =
     ["/ipfs/bitswap/1.2.0", "/ipfs/bitswap/1.1.0", "/ipfs/bitswap/1.0.0", "/ipfs/bitswap"];
 
-/// The protocols, best first.
+/// The supported Bitswap protocols, in order of preference.
 pub static PROTOCOLS: [StreamProtocol; 4] = [
     StreamProtocol::new(IDS[0]),
     StreamProtocol::new(IDS[1]),
@@ -14,8 +14,7 @@ pub static PROTOCOLS: [StreamProtocol; 4] = [
     StreamProtocol::new(IDS[3]),
 ];
 
-/// A version of the protocol. It only decides how messages are written: when reading, the fields of all versions are
-/// understood.
+/// A Bitswap protocol version. It affects only encoding; the decoder accepts the fields of all versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Dialect {
     /// Bitswap 1.0: blocks are sent without a CID prefix, and WANT_HAVE is not supported.

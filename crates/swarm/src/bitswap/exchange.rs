@@ -44,8 +44,8 @@ impl Bitswap {
         Self { shared }
     }
 
-    /// Must be called with every event about a peer. Only between `Connected` and `Disconnected` does the exchange
-    /// request blocks from the peer, answer its requests and accept its streams.
+    /// Must be called for every `PeerEvent`. Blocks are exchanged with a peer, and its streams accepted, only between
+    /// its `Connected` and `Disconnected` events.
     pub fn on_peer(&self, event: &PeerEvent) {
         match *event {
             PeerEvent::Connected(peer) => self.on_connected(peer),
@@ -159,13 +159,13 @@ impl Drop for Waiting<'_> {
     }
 }
 
-/// Runs a task until its session ends.
+/// Spawns a task that is cancelled when the session's peer disconnects or Bitswap stops.
 fn spawn_for(session: &Session, task: impl Future<Output = ()> + Send + 'static) {
     let gone = session.gone.clone();
     tokio::spawn(async move { gone.run_until_cancelled_owned(task).await });
 }
 
-/// Sends [`WantInput::Tick`] to the want list whenever one of its alarms is due.
+/// Sends [`WantInput::Tick`] to the want list each time its next deadline is reached.
 async fn run_timer(shared: Arc<Shared>) {
     loop {
         let now = now();

@@ -1,4 +1,4 @@
-//! The fetches that wait for blocks, and the want list, which requests these blocks from other peers.
+//! Tracks pending block fetches and drives the want list that requests their blocks from other peers.
 
 use super::{
     block_cache::BlockCache,
@@ -9,7 +9,7 @@ use cluster_core::{PeerId, ports::swarm::FetchError};
 use std::{collections::HashMap, time::Instant};
 use tokio::sync::oneshot;
 
-/// Limit on the fetches that wait at the same time. Further ones are refused with [`FetchError::Full`].
+/// Maximum number of pending fetches. Additional fetches fail with [`FetchError::Full`].
 pub(super) const MAX_FETCHES: usize = 8192;
 
 /// The result of [`Fetches::start`]: either the block, or a channel on which it will arrive.
@@ -37,12 +37,12 @@ pub(super) struct Taken {
     pub(super) unwanted: usize,
 }
 
-/// The state of the client's half of bitswap, behind one lock.
+/// The client-side Bitswap state: pending fetches, the want list and the block cache. One lock guards all three.
 #[derive(Debug, Default)]
 pub(super) struct Fetches {
     /// Decides which peers get which wants.
     pub(super) list: WantList,
-    /// When the timer wakes up next. The timer must be notified if something is due earlier.
+    /// The deadline that the timer task is sleeping until. The task must be woken if an earlier deadline is added.
     pub(super) armed: Option<Instant>,
     waiting: HashMap<Cid, Vec<Waiting>>,
     count: usize,
@@ -52,7 +52,7 @@ pub(super) struct Fetches {
 }
 
 impl Taken {
-    /// Returns the number of blocks that fetches were waiting for.
+    /// Returns how many of the received blocks had been requested by a pending fetch.
     pub(super) fn wanted(&self) -> usize {
         self.wanted.len()
     }
@@ -102,8 +102,7 @@ impl Fetches {
         Ok(Started::Waiting(number, receiver))
     }
 
-    /// Removes a fetch whose caller no longer waits. Does nothing if the fetch has got its block. Returns the peers
-    /// that must be sent a cancel.
+    /// Cancels the fetch with ID `number` if it is still pending. Returns the peers that must be sent a Bitswap cancel.
     pub(super) fn end(&mut self, cid: &Cid, number: u64, now: Instant) -> Vec<PeerId> {
         let Some(waiting) = self.waiting.get_mut(cid) else { return Vec::new() };
         let before = waiting.len();

@@ -100,7 +100,8 @@ pub(super) fn put_header(out: &mut Vec<u8>, field: u64, length: usize) {
     encode_varint(length as u64, out);
 }
 
-/// Returns the encoded size of a bytes field whose number is below 16.
+/// Returns the encoded size of a protobuf field holding `length` bytes, assuming a one-byte tag (field number below
+/// 16).
 pub(super) fn bytes_len(length: usize) -> usize {
     1 + encoded_len_varint(length as u64) + length
 }

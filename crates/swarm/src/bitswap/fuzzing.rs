@@ -1,4 +1,4 @@
-//! Entry point of the fuzzer into the block exchange.
+//! The fuzz target for Bitswap.
 
 use super::{
     dialect::Dialect,

@@ -12,8 +12,7 @@ use cid::Cid;
 use cluster_core::PeerId;
 use std::collections::HashMap;
 
-/// Limit on the wants of one peer that wait for an answer. Further ones are dropped and counted; the peer sends them
-/// again.
+/// Maximum number of unanswered wants per peer. Excess wants are dropped and counted; the peer will resend them.
 pub(super) const MAX_DUE: usize = 8192;
 
 /// Per-peer limit on remembered wants for blocks that we do not have. The oldest want is evicted first.
@@ -46,17 +45,18 @@ pub(super) enum LedgerInput<'a> {
     /// A local block is about to be announced. It is pushed to all ipfs-cluster-rs peers right away, to save them
     /// requesting it.
     Offered(Cid),
-    /// A peer does not read its answers: its wants are forgotten.
+    /// A peer has stopped reading our responses, so its wants are discarded.
     Stuck(PeerId),
     /// The caller has looked up every want that [`Ledger::next`] returned for this peer. If too many wants remain
     /// unsatisfied, the peer's oldest are evicted.
     Answered(PeerId),
 }
 
-/// What the caller must do after an event: wake the writers of answers, and count the dropped wants.
+/// The result of [`Ledger::handle`]. The caller must wake the writer task of each `ready` peer and add `dropped` to its
+/// counter.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct LedgerOutput {
-    /// Peers that have answers due.
+    /// Peers with wants that are ready to be answered.
     pub(super) ready: Vec<PeerId>,
     /// Number of wants dropped.
     pub(super) dropped: usize,
@@ -136,7 +136,7 @@ impl Ledger {
         output
     }
 
-    /// Says whether answers are due to a peer.
+    /// Returns whether the peer has wants that are ready to be answered.
     pub(super) fn has_due(&self, peer: &PeerId) -> bool {
         self.accounts.get(peer).is_some_and(|account| !account.due.is_empty())
     }

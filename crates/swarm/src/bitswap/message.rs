@@ -32,7 +32,7 @@ pub(super) enum WantKind {
     Block,
     /// Only whether the peer has the block.
     Have,
-    /// Nothing. It cancels an earlier want.
+    /// Cancels an earlier want for the block.
     Cancel,
 }
 
@@ -49,7 +49,7 @@ pub(super) struct Want {
     pub(super) dont_have: bool,
 }
 
-/// A message. The CID of each block was computed from its bytes.
+/// A Bitswap message. Block CIDs are not sent on the wire; the decoder computes them by hashing the blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Message {
     /// Whether the wants replace all earlier ones.
@@ -124,7 +124,7 @@ impl Message {
         Ok(())
     }
 
-    /// Counts the bytes that a block of the DAG adds to a message.
+    /// Returns the encoded size of a block within a Bitswap message.
     pub(super) fn block_len(data: &[u8]) -> usize {
         bytes_len(bytes_len(4) + bytes_len(data.len()))
     }

@@ -19,12 +19,12 @@ pub(super) enum WriteError {
     /// The stream broke.
     #[error("the stream broke")]
     Broken,
-    /// The peer does not read.
+    /// The write timed out because the peer is not reading.
     #[error("sending a message to the remote peer timed out after {} s", WRITE_DEADLINE.as_secs())]
     Stuck,
 }
 
-/// The stream, if one is open.
+/// A lazily opened outbound Bitswap stream to one peer.
 #[derive(Default)]
 pub(super) struct OutStream {
     open: Option<(Dialect, BoxedStream)>,

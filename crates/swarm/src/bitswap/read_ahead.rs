@@ -13,7 +13,7 @@ pub(super) const MAX_STRIDE_BYTES: usize = 256 * 1024;
 /// Initial number of read-ahead blocks, used when a peer starts traversing the DAG.
 const MIN_STRIDE: usize = 4;
 
-/// Number of blocks remembered as sent. Older ones may be sent ahead again.
+/// Number of recently sent CIDs to remember, so that read-ahead does not send the same block twice.
 const MAX_SENT: usize = 8192;
 
 /// Maximum number of CIDs remembered as a peer's likely next requests. Only a request for a remembered CID triggers
@@ -39,7 +39,7 @@ impl Default for ReadAhead {
 }
 
 impl ReadAhead {
-    /// Records that the peer requested a block and gets it. Returns how many further blocks to send ahead.
+    /// Records that a requested block is being sent. Returns how many additional, unrequested blocks to send with it.
     pub(super) fn on_answer(&mut self, cid: Cid) -> usize {
         let walks = self.expected.remove(&cid).is_some();
         self.on_sent(cid);
@@ -52,7 +52,7 @@ impl ReadAhead {
         }
     }
 
-    /// Says whether the block is remembered as sent to the peer.
+    /// Returns whether the block was recently sent to the peer.
     pub(super) fn was_sent(&self, cid: &Cid) -> bool {
         self.sent.contains(cid)
     }

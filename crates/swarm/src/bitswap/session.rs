@@ -8,15 +8,15 @@ use std::sync::{
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
-/// Limit on the inbound streams of one peer. Further ones are dropped and counted. A Go peer opens a stream for each
-/// answer, and up to five at the same time.
+/// Maximum number of concurrent inbound streams per peer; excess streams are dropped and counted. Go peers open one
+/// stream per response, up to five at a time.
 pub(super) const MAX_STREAMS: usize = 64;
 
 /// Per-peer memory budget for inbound messages, in bytes. Small messages are exempt. A message that does not fit waits,
 /// and its stream is closed if the wait times out.
 const MAX_INBOUND_BYTES: usize = 8 * 1024 * 1024;
 
-/// A connected peer, from connect to disconnect.
+/// The Bitswap state for one peer, kept for as long as the peer stays connected.
 #[derive(Debug)]
 pub(super) struct Session {
     pub(super) peer: PeerId,
@@ -26,9 +26,9 @@ pub(super) struct Session {
     pub(super) wants_ready: Notify,
     /// Wakes the task that answers this peer's wants.
     pub(super) answers_ready: Notify,
-    /// A permit for each inbound stream that may be open.
+    /// Limits the peer's concurrent inbound streams, with one permit per stream.
     pub(super) streams: Arc<Semaphore>,
-    /// A permit for each byte that long inbound messages may take up in memory.
+    /// Limits the memory used by the peer's large inbound messages, with one permit per byte.
     pub(super) bytes: Arc<Semaphore>,
     runs_this_suite: AtomicBool,
 }

@@ -1,5 +1,5 @@
-//! The state that the exchange and its tasks share: the two state machines and the sessions. It also wakes the tasks
-//! that have work.
+//! State shared by all Bitswap tasks: our want list, the ledger of other peers' wants, and the per-peer sessions.
+//! Updating it wakes the affected tasks.
 
 use super::{
     counters::BitswapCounters,
@@ -83,8 +83,8 @@ impl Shared {
         self.lock_fetches().list.has_outgoing(&session.peer)
     }
 
-    /// Takes the wants and cancels to be sent to a peer. Takes nothing once the session has ended: they are left for
-    /// the peer's next session.
+    /// Dequeues up to `most` wants and cancels for the peer. Returns nothing if `session` has ended, because any queued
+    /// entries then belong to the peer's new connection.
     pub(super) fn take_outgoing_wants(&self, session: &Session, most: usize) -> Vec<(Cid, WantKind)> {
         let mut fetches = self.lock_fetches();
         if session.gone.is_cancelled() { Vec::new() } else { fetches.list.take_outgoing(&session.peer, most) }
@@ -150,8 +150,8 @@ impl Shared {
 
     pub(super) fn end_session(&self, peer: PeerId) {
         let Some(session) = self.lock_sessions().remove(&peer) else { return };
-        // Cancel the session before the state machines forget the peer. Otherwise a late task of this session could
-        // change the wants of the next one.
+        // Cancel the session's tasks before removing the peer from the ledger and want list. Otherwise a leftover task
+        // could modify the peer's wants after it reconnects.
         session.gone.cancel();
         self.ledger(LedgerInput::Disconnected(peer));
         let ready = self.lock_fetches().list.handle(WantInput::Disconnected(peer), now());

@@ -19,13 +19,13 @@ use std::{
 /// How long to wait for a block's expected provider before asking other peers.
 pub(super) const FIRST_PEER_WAIT: Duration = Duration::from_secs(1);
 
-/// How long to wait for a peer that said HAVE before the block is requested from the next one.
+/// How long a peer that replied HAVE has to deliver the block before we request it from another peer.
 pub(super) const PROVIDER_WAIT: Duration = Duration::from_secs(5);
 
-/// Time after which a want is sent again to the peers that did not serve it.
+/// Interval at which an unfulfilled want is resent to peers.
 pub(super) const ROUND: Duration = Duration::from_secs(10);
 
-/// Number of further peers that get the want in one round, as many as in Go.
+/// Maximum number of additional peers asked for a block in each [`ROUND`]. Go uses the same limit.
 pub(super) const PEERS_PER_ROUND: usize = 64;
 
 /// Backoff before resending wants to a peer whose stream broke.
@@ -45,7 +45,7 @@ pub(super) enum WantInput {
     Release {
         /// The block's CID.
         cid: Cid,
-        /// The peer that sent the block: it needs no cancel.
+        /// The peer that delivered the block, if any. No cancel is sent to this peer.
         from: Option<PeerId>,
     },
     /// A peer is connected.
@@ -63,9 +63,9 @@ pub(super) enum WantInput {
         /// True for HAVE, false for DONT_HAVE.
         have: bool,
     },
-    /// The stream of wants to a peer broke: the last wants written may be lost.
+    /// Our outbound stream to a peer broke, so the most recently sent wants may not have arrived.
     StreamLost(PeerId),
-    /// No stream of wants to a peer could be opened.
+    /// Opening an outbound stream to a peer failed.
     Unreachable(PeerId),
     /// A peer does not speak bitswap.
     Unsupported(PeerId),
@@ -248,7 +248,7 @@ impl WantList {
         }
     }
 
-    /// Removes a peer from all wants.
+    /// Forgets all outstanding block requests to a peer.
     fn drop_requests_to(&mut self, id: &PeerId, now: Instant, ready: &mut Vec<PeerId>) {
         if let Some(peer) = self.peers.get_mut(id) {
             peer.outbox.clear();
@@ -336,8 +336,8 @@ impl WantList {
         }
     }
 
-    /// Takes the next step for a want: starts a new round, requests the block from the next peer that has it, or waits.
-    /// Then sets the alarm for the step after that.
+    /// Advances the search for a block: starts a new round of asking peers, requests the block from the next peer that
+    /// has it, or keeps waiting. Then schedules the want's next timeout.
     fn advance(&mut self, cid: Cid, now: Instant, ready: &mut Vec<PeerId>) {
         let Some(want) = self.wants.get_mut(&cid) else { return };
         self.alarms.remove(&(want.alarm, Alarm::Want(cid)));

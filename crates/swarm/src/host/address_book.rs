@@ -5,9 +5,8 @@ use cluster_core::{Multiaddr, PeerId, ports::swarm::KnownPeer};
 use libp2p::multiaddr::Protocol;
 use std::collections::{HashMap, HashSet};
 
-/// How many peers the book holds. If the book is full, a new peer replaces the one that was not seen for the longest
-/// time. Connected, configured and protected peers are never replaced. A peer that connects is added even to a full
-/// book, because other limits bound the number of connections.
+/// Capacity of the address book. When it is full, the least recently seen peer is evicted, unless it is connected,
+/// configured or protected. Connected peers may exceed the capacity, since the connection limits bound their number.
 const MAX_PEERS: usize = 1000;
 
 /// Maximum number of addresses dialled per peer. Also caps each stored list: the first N addresses that the peer
@@ -118,7 +117,7 @@ impl AddressBook {
         }
     }
 
-    /// Ranks an unreachable peer last, unless it is configured or protected.
+    /// Gives an unreachable peer the lowest dial priority, unless it is configured or protected.
     pub(super) fn rank_last(&mut self, peer: &PeerId) {
         let protected = self.protected.contains(peer);
         if let Some(entry) = self.peers.get_mut(peer)
@@ -144,7 +143,7 @@ impl AddressBook {
         }
     }
 
-    /// Protects these peers: they stay in the book, their connections stay open, and they rank first.
+    /// Marks peers as protected: they are dialled first, and are exempt from eviction and connection trimming.
     pub(super) fn protect(&mut self, peers: Vec<PeerId>) {
         for peer in &peers {
             if let Some(entry) = self.peers.get_mut(peer) {
@@ -200,7 +199,7 @@ impl AddressBook {
         known
     }
 
-    /// Lists the peers with addresses, lowest rank first.
+    /// Lists the peers that have a known address, in dialling order.
     pub(super) fn ranked(&self) -> Vec<PeerId> {
         let mut ranked: Vec<(u32, Vec<u8>, PeerId)> = self
             .peers

@@ -18,8 +18,8 @@ const LIBRARY: &str = "libp2p";
 /// How often the rates are updated.
 pub(super) const TICK: Duration = Duration::from_secs(1);
 
-/// Weight of the newest second in a rate, which is an exponential moving average. After a second of silence about a
-/// third of the rate is left.
+/// Smoothing factor of the transfer rates, which are exponential moving averages updated every second. One idle second
+/// reduces a rate to about a third.
 const SMOOTHING: f64 = 0.632;
 
 /// The byte counts since the start, and the current rates.
@@ -52,7 +52,7 @@ impl Bandwidth {
     /// Returns the byte counter for the streams of one of our protocols.
     pub(super) fn counter_of(&self, protocol: &StreamProtocol) -> Arc<ByteCounter> {
         let known = self.own.iter().find(|(own, _)| *own == protocol);
-        // Only tests use protocols that are not listed. The bytes of these are counted only in the sum of all streams.
+        // An unknown protocol (used only in tests) gets a throwaway counter. Its traffic still counts towards `all`.
         known.map_or_else(Arc::default, |(_, counter)| counter.clone())
     }
 
@@ -61,7 +61,8 @@ impl Bandwidth {
         (peer, StreamMuxerBox::new(CountedMuxer::new(muxer, self.all.clone())))
     }
 
-    /// Returns the total bytes of libp2p's own traffic, then those of each of our protocols, with their names.
+    /// Returns `(name, [received, sent])` byte totals: first for libp2p's built-in protocols combined, then for each of
+    /// ours.
     fn totals(&self) -> Vec<(&str, [u64; 2])> {
         // libp2p's own traffic is the grand total minus our protocols' totals. Read the grand total last, so that
         // concurrent traffic cannot make the difference negative.
@@ -81,7 +82,7 @@ impl Bandwidth {
             for ((smooth, now), before) in rate.rates.iter_mut().zip(totals).zip(rate.totals) {
                 let new = now.saturating_sub(before) as f64 / TICK.as_secs_f64();
                 *smooth += (new - *smooth) * SMOOTHING;
-                // Otherwise the rate would shrink for ever without reaching zero.
+                // Round tiny rates down to zero, which the moving average would otherwise never reach.
                 if *smooth < 0.01 {
                     *smooth = 0.0;
                 }
@@ -90,7 +91,7 @@ impl Bandwidth {
         }
     }
 
-    /// Returns the traffic of every protocol that had some.
+    /// Returns traffic statistics per protocol, omitting protocols with no traffic.
     pub(super) fn traffic(&self) -> Vec<(String, Traffic)> {
         let rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let all = self.totals().into_iter().zip(rates);

@@ -47,7 +47,7 @@ pub struct SwarmConfig {
 }
 
 impl SwarmConfig {
-    /// Makes settings for tests: a free port of the loopback interface, and no search for other peers.
+    /// Returns a test configuration that listens on a free loopback port, with peer discovery disabled.
     pub fn on_loopback(keypair: Keypair, secret: Option<ClusterSecret>) -> Self {
         Self {
             keypair,
@@ -88,22 +88,22 @@ impl Default for ConnectionManagerConfig {
     }
 }
 
-/// Above these limits, the host refuses incoming connections.
+/// Resource limits above which the host refuses incoming connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ResourceLimits {
     /// Memory limit for the process in bytes, excluding `store_bytes`; 0 means a quarter of the machine's memory.
     pub memory_bytes: u64,
     /// Memory allowed for the datastore in bytes, on top of `memory_bytes`.
     pub store_bytes: u64,
-    /// Limit on the incoming connections, because each needs a file descriptor; 0 means half of the files that the
-    /// process may open.
+    /// Number of file descriptors available to incoming connections (one each); 0 means half the process's open-file
+    /// limit.
     pub file_descriptors: u64,
 }
 
 /// Parameters of the gossip (reference/wire-protocol.md#gossip).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PubsubConfig {
-    /// How long a message is remembered, so that repetitions are ignored.
+    /// How long gossipsub remembers a message in order to ignore duplicates.
     pub seen_messages_ttl: Duration,
     /// Time between two heartbeats, in which the gossip maintains its mesh.
     pub heartbeat_interval: Duration,

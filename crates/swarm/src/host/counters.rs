@@ -24,9 +24,9 @@ pub struct SwarmCounters {
     pub dropped_inbound_streams: Counter,
     /// Outbound streams that were not opened because too many were open or being opened.
     pub refused_outbound_streams: Counter,
-    /// Messages on the topic of heads that were rejected.
+    /// Rejected gossip messages on the topic that announces CRDT heads.
     pub rejected_heads: Counter,
-    /// Messages on the topic of metrics that were rejected.
+    /// Rejected gossip messages on the metrics topic.
     pub rejected_metrics: Counter,
     /// Gossip that was neither accepted nor rejected, for example because a queue was full.
     pub ignored_gossip: Counter,
@@ -34,7 +34,7 @@ pub struct SwarmCounters {
     pub dropped_publishes: Counter,
     /// Peers found by mDNS that were dropped because the host was busy.
     pub dropped_discoveries: Counter,
-    /// Direct connections, made by hole punching, to peers that were reached through a relay.
+    /// Relayed connections upgraded to direct connections by hole punching.
     pub punched_holes: Counter,
     pub(super) bandwidth: Bandwidth,
 }

@@ -7,7 +7,7 @@ use libp2p::multiaddr::Protocol;
 use std::{collections::HashSet, time::Duration};
 use tokio::time::timeout;
 
-/// How long one lookup may take, with all its queries.
+/// Timeout for resolving a `/dnsaddr/` address, including all nested DNS queries.
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// Maximum number of DNS queries per lookup. Records can refer to other domains, and may form a cycle.

@@ -13,7 +13,7 @@ pub(super) struct Domains(Vec<Domain>);
 
 #[derive(Debug)]
 struct Domain {
-    /// Begins with `/dnsaddr/<domain>`.
+    /// The domain's multiaddress, starting with `/dnsaddr/<domain>`.
     address: Multiaddr,
     configured: bool,
     named: PeerAddresses,
@@ -40,7 +40,7 @@ impl Domains {
         }
     }
 
-    /// Returns the addresses that the domains give for a peer.
+    /// Returns the addresses found for `peer` by resolving the known `/dnsaddr/` domains.
     pub(super) fn dial_addresses<'a>(&'a self, peer: &'a PeerId) -> impl Iterator<Item = &'a Multiaddr> {
         let named = self.0.iter().flat_map(|domain| &domain.named);
         named.filter(move |(named, _)| named == peer).map(|(_, place)| place).take(MAX_ADDRESSES)
@@ -72,7 +72,7 @@ impl Domains {
         self.0.iter().filter(due).map(|domain| domain.address.clone()).collect()
     }
 
-    /// Lists the domains for the peerstore file. Configured ones are left out: the configuration has them.
+    /// Returns the `/dnsaddr/` addresses to save in the peerstore file, omitting any that come from the configuration.
     pub(super) fn peerstore_lines(&self) -> Vec<String> {
         self.0.iter().filter(|domain| !domain.configured).map(|domain| domain.address.to_string()).collect()
     }

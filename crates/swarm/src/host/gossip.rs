@@ -21,7 +21,7 @@ pub(super) const METRICS_TOPIC: &str = "monitor.metrics";
 /// Largest gossip frame in bytes, in both directions.
 pub(super) const MAX_FRAME: usize = 1 << 20;
 
-/// Limit on the messages that wait for one slow peer. Further ones are not sent to that peer.
+/// Capacity of each peer's send queue. A slow peer misses messages while its queue is full.
 const QUEUE_PER_PEER: usize = 128;
 
 /// Limit on the subscriptions in one frame. A frame with more is ignored.

@@ -27,7 +27,7 @@ use tokio::sync::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long a caller waits for a stream. The negotiation has its own, shorter deadline; this one matters only when the
+/// Overall timeout for opening a stream. Protocol negotiation normally times out first, so this expires only if the
 /// host is overloaded.
 const OPEN_LIMIT: Duration = NEGOTIATION_TIMEOUT.saturating_add(Duration::from_secs(2));
 
@@ -75,7 +75,7 @@ impl Host {
         self.shared.own
     }
 
-    /// Returns the addresses that accept connections, one for each interface, without `/p2p/`.
+    /// Returns the addresses that the host listens on, one per interface, without the `/p2p/` suffix.
     pub fn listen_addresses(&self) -> Vec<Multiaddr> {
         self.shared.state().listening.clone()
     }
@@ -162,7 +162,7 @@ impl Network for Host {
                 is_new
             };
             if is_new {
-                // If the queue is full, the domain is saved when the file is written next.
+                // A full command queue is harmless: the next write of the peerstore file will include the domain.
                 _ = self.commands.try_send(Command::Save);
             }
             if others.is_empty() {

@@ -33,10 +33,10 @@ const PROTOCOLS: &[StreamProtocol] = &[HTTP_PROTOCOL];
 /// Limit on the incoming connections from all peers together. Further ones are refused.
 const MAX_CONNECTIONS: u32 = 256;
 
-/// Length of the queue of requests for streams. While it is full, further callers wait.
+/// Capacity of the queue of requests to open a stream. Callers wait while it is full.
 const COMMAND_QUEUE: usize = 64;
 
-/// How long an address may take to accept a connection.
+/// Timeout for dialling one address.
 const DIAL_LIMIT: Duration = Duration::from_secs(10);
 
 /// Time between two pings. They keep data flowing, so that TCP notices when the other side has vanished, and the
@@ -80,7 +80,7 @@ struct HttpBehaviour {
     ping: ping::Behaviour,
 }
 
-/// Accepts no streams: a client only opens them.
+/// The inbound stream handler for client-only hosts. It accepts no streams.
 struct NoInbound;
 
 impl InboundStreams for NoInbound {
@@ -205,7 +205,7 @@ impl HttpHost {
 struct Worker {
     swarm: libp2p::Swarm<HttpBehaviour>,
     requests: mpsc::Receiver<Open>,
-    /// The callers that wait for a connection, by peer.
+    /// The callers waiting to open a stream once the dial to their peer completes.
     waiting: HashMap<PeerId, Vec<oneshot::Sender<Opened>>>,
 }
 

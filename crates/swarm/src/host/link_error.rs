@@ -9,25 +9,25 @@ use std::{fmt::Display, io, time::Duration};
 /// Without this limit, a peer with a secret and one without would wait for each other for ever.
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How far a connection got before it failed.
+/// A connection failure, classified by the stage at which it occurred.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LinkError {
     /// Nobody answered at the address.
     #[error("{0}")]
     Unreachable(String),
-    /// The other side hung up before it sent anything, as probes of load balancers do.
+    /// The remote closed the connection without sending anything, as load balancer health checks do.
     #[error("the other side closed the connection before the handshake")]
     Probe,
-    /// Somebody answered, but the handshake failed.
+    /// The connection was established, but the handshake failed.
     #[error("{0}")]
     HandshakeFailed(String),
-    /// Somebody answered, but the handshake did not end in time.
+    /// The connection was established, but the handshake timed out.
     #[error("the other side did not finish the handshake within {}s", HANDSHAKE_TIMEOUT.as_secs())]
     Silent,
 }
 
 impl LinkError {
-    /// Finds the link error in an error of the transport; `None` for failures of other kinds.
+    /// Extracts the `LinkError` wrapped in a libp2p transport error, if there is one.
     pub(super) fn of(error: &TransportError<io::Error>) -> Option<&Self> {
         match error {
             TransportError::Other(error) => error.get_ref()?.downcast_ref(),

@@ -28,7 +28,7 @@ const PORT: u16 = 5353;
 /// Largest packet in bytes. A larger one is cut off, cannot be parsed and is ignored.
 const MAX_PACKET: usize = 9000;
 
-/// The pause after the first query. It grows fourfold with each query, up to the longest pause.
+/// Initial interval between mDNS queries. It quadruples after each query, up to [`LONGEST_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
@@ -99,7 +99,7 @@ struct Discovery {
 }
 
 impl Discovery {
-    /// Joins the multicast group on every interface that accepts connections.
+    /// Joins the mDNS multicast group on every non-loopback IPv4 interface that the host listens on.
     fn join(&mut self) {
         let listening = self.shared.state().listening.clone();
         self.interfaces = listening

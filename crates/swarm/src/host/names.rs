@@ -18,8 +18,8 @@ use std::{
 /// changes with the network.
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
-/// The settings that were read last, with the text of [`RESOLV_CONF`] at that time. When the text changes, the settings
-/// are read again.
+/// The cached resolver settings and the contents of [`RESOLV_CONF`] that they came from. The settings are reloaded when
+/// the file changes.
 static CACHE: Mutex<Option<(Option<Vec<u8>>, Settings)>> = Mutex::new(None);
 
 type Settings = (ResolverConfig, ResolverOpts);

@@ -37,7 +37,7 @@ impl OwnAddresses {
         }
     }
 
-    /// Returns the addresses that accept connections.
+    /// Returns the addresses that the host listens on.
     pub(super) fn listening(&self) -> &[Multiaddr] {
         &self.listening
     }

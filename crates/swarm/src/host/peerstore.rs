@@ -39,7 +39,8 @@ pub(super) fn domains(text: &str) -> Vec<Multiaddr> {
         .collect()
 }
 
-/// Returns the text of the file: the domains, then all peers but this one, in the order in which to dial them.
+/// Formats the peerstore file: first the `/dnsaddr/` domains, then the addresses of all peers except `own`, in dialling
+/// order.
 pub(super) fn format(book: &AddressBook, own: &PeerId, domains: &[String]) -> String {
     let mut text: String = domains.iter().flat_map(|line| [line.as_str(), "\n"]).collect();
     for peer in book.ranked().iter().filter(|peer| *peer != own) {
@@ -110,7 +111,7 @@ mod tests {
         let text = format!("\u{feff}/ip4/1.2.3.4/tcp/1/p2p/{peer}\r\n");
         fs::write(&path, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
         assert_eq!(parse(&read(&path).unwrap()).len(), 1);
-        // A comment in a legacy code page does no harm.
+        // A comment that is not valid UTF-8 must not prevent the file from being read.
         fs::write(&path, [b"# Zo\xeb\n/ip4/1.2.3.4/tcp/1/p2p/", peer.to_string().as_bytes()].concat())
             .unwrap();
         assert_eq!(parse(&read(&path).unwrap()).len(), 1);

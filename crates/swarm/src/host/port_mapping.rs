@@ -91,8 +91,8 @@ struct Listener {
 }
 
 impl Mapper {
-    /// Lists the ports that the router should map. There are none if there is no router, or if others can connect
-    /// without its help.
+    /// Returns the listeners that need a port mapping. Empty if there is no router or this peer is reachable without
+    /// one.
     fn wanted(&self) -> Vec<Listener> {
         let listening = self.shared.state().listening.clone();
         if !listening.iter().any(is_behind_a_router) {
@@ -139,7 +139,7 @@ impl Mapper {
         pause
     }
 
-    /// Logs a failure. The advice to operators is logged only for the first failure after a success.
+    /// Logs a port mapping failure. Of consecutive failures, only the first includes troubleshooting advice.
     fn log_failure(&mut self, listener: &Listener, error: &MappingError) {
         tracing::debug!(
             target: "swarm", address = %listener.address, %error,

@@ -1,5 +1,5 @@
-//! The innermost layer of each connection: only peers with the same cluster secret understand each other
-//! (reference/wire-protocol.md#the-cluster-secret).
+//! The private network (pnet) layer. It encrypts each raw connection with the cluster secret, so that only peers
+//! sharing the secret can communicate (reference/wire-protocol.md#the-cluster-secret).
 
 use cluster_core::ClusterSecret;
 use cluster_xsalsa20::{NONCE_SIZE, XSalsa20};
@@ -11,7 +11,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-/// Limit on the bytes that are encrypted ahead of the socket.
+/// Maximum number of encrypted bytes buffered for writing to the socket.
 const MAX_WAITING: usize = 128 << 10;
 
 /// The most that Noise, the layer above, reads at a time.
@@ -25,7 +25,7 @@ pub(super) struct PrivateStream<S> {
     socket: S,
     reading: XSalsa20,
     writing: XSalsa20,
-    /// Encrypted bytes for the socket, of which `sent` are written.
+    /// The write buffer, already encrypted. Its first `sent` bytes have been written to the socket.
     waiting: Vec<u8>,
     sent: usize,
     /// Room for reading ahead. It is empty until the first large read, so quiet connections need none.
@@ -100,7 +100,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for PrivateStream<S> {
         let this = &mut *self;
         this.waiting.extend_from_slice(taken);
         this.writing.apply(&mut this.waiting);
-        // The bytes are taken, whatever the socket can do now.
+        // The bytes are now encrypted and buffered, so report them as written even if the socket returns `Pending`.
         if let Poll::Ready(Err(error)) = this.poll_send(cx) {
             return Poll::Ready(Err(error));
         }

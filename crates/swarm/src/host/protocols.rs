@@ -9,13 +9,13 @@ pub const RPC_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfscluster/1.0/r
 /// The RPC protocol between ipfs-cluster-rs peers. It has additional methods that Go peers do not support.
 pub const OWN_RPC_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/rpc/1.0.0");
 
-/// Raft's heartbeats and votes, and their answers.
+/// The protocol for Raft heartbeats and vote requests.
 pub const RAFT_CONTROL_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/control/1.0.0");
 
-/// Raft's entries and proposals, and their answers.
+/// The protocol for replicating Raft log entries and forwarding proposals.
 pub const RAFT_LOG_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/log/1.0.0");
 
-/// Raft's snapshots, and the answers to them.
+/// The protocol for transferring Raft snapshots.
 pub const RAFT_SNAPSHOT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/snapshot/1.0.0");
 
 /// All our stream protocols: first Raft's, then [`OWN_RPC_PROTOCOL`], then those that Go peers speak too

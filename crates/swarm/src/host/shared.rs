@@ -24,7 +24,7 @@ pub(super) struct Shared {
     state: Mutex<State>,
 }
 
-/// The state behind the lock, which is held only for moments.
+/// The mutable state shared by the worker and the `Host` handles. Hold its lock only briefly.
 #[derive(Debug, Default)]
 pub(super) struct State {
     pub(super) book: AddressBook,

@@ -27,11 +27,11 @@ use std::{
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-/// How many requests may wait for the worker. When the queue is full, requests for connections and streams are refused,
-/// and messages are dropped.
+/// Capacity of the worker's command queue. When it is full, requests to connect or open a stream fail, and broadcasts
+/// are dropped.
 const COMMAND_QUEUE: usize = 1024;
 
-/// Limit on the streams of one connection that negotiate their protocol at the same time. Further ones are reset.
+/// Maximum number of concurrent protocol negotiations per connection. Excess streams are reset.
 const MAX_NEGOTIATING: usize = 128;
 
 /// An effectively infinite idle timeout, so that idle connections stay open.
@@ -165,7 +165,7 @@ fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, Sw
     Ok(usable)
 }
 
-/// Listens on the address for a moment, to find out whether that is possible.
+/// Checks that the address is available by briefly binding to it.
 fn check_free(address: &Multiaddr) -> io::Result<()> {
     let mut parts = address.iter();
     let ip: IpAddr = match parts.next() {

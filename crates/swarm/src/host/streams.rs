@@ -1,4 +1,4 @@
-//! The behaviour of all our stream protocols: calls between peers, bitswap and Raft.
+//! The libp2p `NetworkBehaviour` that opens and accepts streams for RPC, Bitswap and Raft.
 //!
 //! Inbound streams go straight from the connection's task to the code that serves them, so nothing queues here. Open
 //! streams are counted, and bounded per peer and in total.

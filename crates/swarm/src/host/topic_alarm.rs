@@ -15,10 +15,12 @@ const SUBSCRIBE_LIMIT: Duration = Duration::from_secs(10);
 /// Maximum number of peers to warn about. More lines would tell the operator nothing new.
 const MAX_WARNINGS: usize = 100;
 
-/// Warns once about each peer that subscribes to metrics, but not to the heads of this cluster.
+/// Warns once about each peer that subscribes to the metrics topic but not to our CRDT heads topic, which suggests a
+/// different cluster name.
 #[derive(Debug)]
 pub(super) struct TopicAlarm {
-    /// Peers that subscribed to metrics and are still to be checked, with the time of their subscription.
+    /// When each peer subscribed to the metrics topic, for peers whose subscription to the heads topic has yet to be
+    /// checked.
     waiting: HashMap<PeerId, Instant>,
     warned_of: HashSet<PeerId>,
     counters: Arc<SwarmCounters>,
@@ -50,7 +52,7 @@ impl TopicAlarm {
             .collect()
     }
 
-    /// Warns about a peer that did not subscribe to our heads.
+    /// Warns that `peer` has not subscribed to this cluster's CRDT heads topic.
     pub(super) fn warn(&mut self, peer: PeerId) {
         if self.warned_of.len() < MAX_WARNINGS && self.warned_of.insert(peer) {
             self.counters.foreign_topics.increase();

@@ -85,7 +85,7 @@ pub(super) struct Worker {
     refusal_alarm: RefusalAlarm,
     topic_alarm: TopicAlarm,
     peerstore: Option<PathBuf>,
-    /// The running write of the peerstore file.
+    /// The task currently writing the peerstore file, if any.
     saving: Option<JoinHandle<()>>,
     /// Whether the peerstore file must be written again, because something changed during the running write.
     unsaved: bool,

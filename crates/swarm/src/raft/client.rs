@@ -45,7 +45,7 @@ impl RaftClient {
         }
     }
 
-    /// Must be called when a peer has disconnected. The requests that it has not answered are lost.
+    /// Must be called when a peer disconnects. Fails all pending requests to that peer.
     pub(crate) fn on_disconnected(&self, peer: PeerId) {
         let lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
         for lane in RaftLane::ALL {
@@ -90,8 +90,7 @@ impl RaftCalls for RaftClient {
     }
 }
 
-/// A request that waits for its answer. If this value is dropped before the request was sent, the request is never
-/// sent.
+/// A handle to a pending Raft request. Dropping it cancels the request if it has not been sent yet.
 struct Waiting {
     number: u64,
     answer: tokio::sync::oneshot::Receiver<CallResult>,

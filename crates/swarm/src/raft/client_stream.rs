@@ -70,7 +70,7 @@ async fn use_stream(
     of: RaftLane,
     lane: &Lane,
 ) -> Result<std::convert::Infallible, StreamEnd> {
-    // Register before opening the stream, so that a disconnect in the meantime is not missed.
+    // Subscribe to disconnect notifications first, so that a disconnect while the stream is opening is not missed.
     let gone = lane.gone.notified();
     let (_, stream) = opener.open(peer, protocol_of(of)).await?;
     let (read, write) = stream.split();

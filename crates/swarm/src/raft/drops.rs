@@ -4,7 +4,7 @@ use crate::counter::Counter;
 
 #[derive(Debug, Default)]
 pub(crate) struct RaftDrops {
-    /// Requests of peers that are not members.
+    /// Requests refused because the sender is not a Raft member.
     pub(crate) refused: Counter,
     /// Streams closed because of a protocol violation.
     pub(crate) garbage: Counter,

@@ -1,4 +1,4 @@
-//! Entry point of the fuzzer into Raft's streams.
+//! The fuzz target for Raft's stream protocol.
 
 use super::{
     client_stream,
@@ -21,7 +21,7 @@ use std::sync::PoisonError;
 /// Number of requests that the client has sent before the fuzzer's bytes arrive as answers.
 const SENT_REQUESTS: usize = 8;
 
-/// Reads the bytes as frames, as a stream of requests, and as a stream of answers.
+/// Feeds the bytes to the frame decoder, to the server as requests, and to the client as responses.
 pub(crate) fn frames(bytes: &[u8]) {
     let whole = read(bytes);
     run(requests(bytes, whole));

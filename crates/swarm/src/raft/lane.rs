@@ -16,10 +16,10 @@ use tokio::{
     time::Instant,
 };
 
-/// Limit on the requests that wait to be sent. Further ones fail.
+/// Maximum number of requests in the send queue. New requests fail while it is full.
 const MAX_WAITING: usize = 16 * 1024;
 
-/// Limit on the bytes of all requests that wait to be sent. Further requests fail.
+/// Maximum total size of the send queue, in bytes. New requests fail while it is full.
 const MAX_WAITING_BYTES: usize = 64 * 1024 * 1024;
 
 pub(super) type CallResult = Result<Vec<u8>, RaftCallError>;
@@ -33,7 +33,8 @@ pub(super) fn not_sent(cause: impl ToString) -> RaftCallError {
 pub(super) struct Lane {
     queue: Mutex<Queue>,
     max_in_flight_bytes: usize,
-    /// Notified when a request was queued, or when an answer lets the next one be sent.
+    /// Wakes the writer task when a request is queued, or when a response frees up capacity for another in-flight
+    /// request.
     pub(super) sendable: Notify,
     /// Notified when the peer disconnects. The stream does not always report an error in that case, for example if we
     /// closed the connection ourselves.
@@ -142,7 +143,7 @@ impl Lane {
         self.lock().in_flight.contains_key(&number)
     }
 
-    /// Passes an answer to its caller. Returns `false` if there is no such unanswered request.
+    /// Delivers `result` to the caller waiting on request `number`. Returns `false` if that request is not in flight.
     pub(super) fn answer(&self, number: u64, result: CallResult) -> bool {
         let mut queue = self.lock();
         let Some(InFlight { bytes, reply }) = queue.in_flight.remove(&number) else { return false };

@@ -1,4 +1,4 @@
-//! Buffers answers until the stream takes them.
+//! Buffers outgoing Raft responses until they can be written to the stream.
 
 use super::{
     STALL_LIMIT, WRITE_SIZE,

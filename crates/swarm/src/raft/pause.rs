@@ -15,12 +15,12 @@ pub(super) struct Pause {
 }
 
 impl Pause {
-    /// Ends the pause and forgets the failures, because the peer can be reached.
+    /// Resets the backoff once the peer is reachable again.
     pub(super) fn end(&mut self) {
         *self = Self::default();
     }
 
-    /// Begins a pause after a failure. Each failure in a row makes it longer.
+    /// Starts a backoff period, which grows with each consecutive failure.
     pub(super) fn grow(&mut self, now: Instant) {
         self.failures = self.failures.saturating_add(1);
         self.until = Some(now + RETRIES.after(self.failures));

@@ -21,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 /// The active inbound stream for one peer and lane (control, log or snapshot).
 struct Current {
     end: CancellationToken,
-    /// Locked while the stream is served. The peer's next stream in this lane waits for the lock, so that the two are
-    /// never served at the same time.
+    /// Held while the stream is being served. If the peer opens a replacement stream, the new stream waits for this
+    /// lock, so the two are never served concurrently.
     turn: Arc<tokio::sync::Mutex<()>>,
     generation: u64,
 }
@@ -50,11 +50,11 @@ impl RaftServer {
 
     /// Sets the request handler. Only the first call has an effect.
     pub(crate) fn serve(&self, answers: Arc<dyn RaftAnswers>) {
-        // This fails only at a second call, which would be a bug in the code that assembles the peer.
+        // `set` fails only if `serve` is called twice, which would be a bug.
         let _ = self.answers.set(answers);
     }
 
-    /// Says whether requests are answered.
+    /// Returns whether [`RaftServer::serve`] has been called.
     pub(crate) fn is_serving(&self) -> bool {
         self.answers.get().is_some()
     }

@@ -32,7 +32,7 @@ pub(super) enum ServeError {
     /// The bytes are not a request.
     #[error(transparent)]
     Garbage(FrameError),
-    /// A request's number is not above the previous one.
+    /// A request's sequence number is not greater than that of the previous request.
     #[error("the peer sent its requests out of order")]
     OutOfOrder,
     #[error("a request took longer than {} s to arrive", FRAME_LIMIT.as_secs())]
@@ -71,7 +71,7 @@ struct Room {
     _bytes: Option<OwnedSemaphorePermit>,
 }
 
-/// A request with its answer.
+/// A handled request whose response is ready to be written.
 struct Done {
     number: u64,
     answer: Result<Vec<u8>, RaftRefusal>,
@@ -157,7 +157,7 @@ async fn read_requests<'a>(
 }
 
 async fn take(of: &Arc<Semaphore>, count: usize) -> Option<OwnedSemaphorePermit> {
-    // `None` cannot occur: the length is limited, and the semaphore is never closed.
+    // This never returns `None`: `count` always fits in a `u32`, and the semaphore is never closed.
     of.clone().acquire_many_owned(u32::try_from(count).ok()?).await.ok()
 }
 
@@ -165,8 +165,7 @@ async fn in_time<T>(work: impl Future<Output = Result<T, FrameError>>) -> Result
     Ok(timeout(FRAME_LIMIT, work).await.map_err(|_| ServeError::Slow)??)
 }
 
-/// Writes answers as they become ready. While the peer reads none, further answers are collected until the outbox is
-/// full.
+/// Writes responses as they become ready. If the peer stops reading, they are buffered until the `Outbox` is full.
 async fn write_answers(
     mut jobs: mpsc::Receiver<Job<'_>>,
     mut stream: impl AsyncWrite + Unpin,

@@ -63,7 +63,7 @@ impl Go {
     }
 }
 
-/// Makes the local peer that answers calls of the Go peer, with a status for each CID that will be pinned.
+/// Builds the fake that answers the Go peer's RPCs. It reports a status for each CID in `pins`.
 fn local_peer(own: PeerId, go: PeerId, address: &Multiaddr, pins: &[(Cid, &str)]) -> FakePeer {
     let mut local = FakePeer::new();
     local.info.id = own;
@@ -89,7 +89,7 @@ fn local_peer(own: PeerId, go: PeerId, address: &Multiaddr, pins: &[(Cid, &str)]
     local
 }
 
-/// Makes the element of a delta that pins a CID on all peers.
+/// Builds a CRDT delta element that pins `cid` on all peers.
 fn element(cid: Cid, name: &str, note: &str, now: UnixMillis) -> Element {
     let mut pin = Pin::new(cid);
     pin.options.name = name.to_owned();
@@ -117,7 +117,7 @@ fn start_go(bin: &Path, folder: &Path, secret: &ClusterSecret, ipfs: &Kubo) -> (
     (Go { ctl: bin.join("ipfs-cluster-ctl"), peer }, id)
 }
 
-/// Makes every call that a Go peer answers. Returns the resulting head of the pinset, and its priority.
+/// Calls every RPC method that the Go peer serves. Returns the resulting head of the CRDT DAG and its priority.
 async fn call_go(
     ours: &mut LivePeer,
     own: PeerId,

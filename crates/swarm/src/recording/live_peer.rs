@@ -25,7 +25,7 @@ use tokio::{sync::mpsc, time::timeout};
 /// The cluster name, which is also Go's default.
 const CLUSTER: &str = "ipfs-cluster";
 
-/// How long to wait for something to happen at the Go peer. That may take until its next round of gossip.
+/// Timeout when waiting for the Go peer, long enough to include its next periodic broadcast.
 pub(super) const LIMIT: Duration = Duration::from_secs(60);
 
 /// The payloads of received metrics. This is a global because the decoding callback is a plain `fn`, which cannot
@@ -40,7 +40,7 @@ fn tap_metric(payload: &[u8]) -> Option<Metric> {
 /// A received gossip message or a connection event.
 pub(super) enum Event {
     Heads(Vec<BlockId>),
-    /// The metric's name.
+    /// A metric with this name was received.
     Metric(String),
     Peer(PeerEvent),
 }
@@ -118,7 +118,7 @@ impl LivePeer {
         timeout(LIMIT, picked).await.unwrap_or_else(|_| panic!("{what} did not come in time"))
     }
 
-    /// Waits for a new head, which must be the only one, and fetches its block from its author.
+    /// Waits for an announcement of a single new CRDT head, then fetches that block from `author`.
     pub(super) async fn next_block(&mut self, author: PeerId) -> (BlockId, Block) {
         let known = self.known.clone();
         let heads = self.wait_for("heads", |event| match event {

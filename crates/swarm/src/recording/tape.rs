@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 #[derive(Clone)]
 pub(super) struct StreamRecord {
     pub(super) protocol: StreamProtocol,
-    /// Whether this peer opened it.
+    /// Whether the stream was opened by this peer rather than by the remote.
     pub(super) by_us: bool,
     pub(super) sent: Vec<u8>,
     pub(super) received: Vec<u8>,

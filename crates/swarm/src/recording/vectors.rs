@@ -10,7 +10,7 @@ use cluster_core::PeerId;
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, fs, path::Path};
 
-/// How many metrics of the same name and author are kept. Messages with heads are all kept.
+/// Maximum number of metric messages saved per metric name and author. Announcements of heads are not limited.
 const OF_ONE_KIND: usize = 2;
 
 /// Writes the traffic between the peers `ours` and `go` to three files in `folder`. Repeated calls and messages are

@@ -40,7 +40,7 @@ pub(super) enum ReadError {
 pub(super) struct CallStream {
     stream: BoxedStream,
     scanner: Scanner,
-    /// Holds at most one value and one chunk.
+    /// The read buffer. It never exceeds the size of one msgpack value plus [`CHUNK`] bytes.
     buffer: Vec<u8>,
     /// Position of the next value in the buffer.
     start: usize,

@@ -116,8 +116,8 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    /// Reads a CID; `None` if it is empty. Refuses trailing bytes, so that the CID stands for exactly the bytes that
-    /// were sent.
+    /// Reads a CID; `None` if the field is empty. Trailing bytes after the CID are an error rather than being silently
+    /// dropped.
     pub(super) fn cid(&mut self) -> Result<Option<Cid>, DecodeError> {
         let bytes = self.raw()?;
         if bytes.is_empty() {
@@ -252,7 +252,7 @@ impl<'a> Decoder<'a> {
         Ok(())
     }
 
-    /// Reads a header and the bytes that belong to it, but not the elements of an array or map.
+    /// Consumes a msgpack header and its payload. The elements of an array or map are left unread.
     fn take(&mut self) -> Result<(Head, &'a [u8]), DecodeError> {
         let head = Head::read(self.rest)
             .map_err(|_| DecodeError::Unexpected { wanted: "a value", found: 0xc1 })?

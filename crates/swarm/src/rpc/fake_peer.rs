@@ -1,4 +1,4 @@
-//! A local peer whose answers the tests choose.
+//! A fake `PeerCalls` implementation with configurable replies, for tests.
 
 use super::fixtures::{TIME, address_1, address_2, peer_a, peer_b};
 use cluster_core::{

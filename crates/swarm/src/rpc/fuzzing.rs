@@ -42,8 +42,8 @@ pub(crate) fn metric(bytes: &[u8]) {
     }
 }
 
-/// Serves `bytes` as the call of a trusted peer, on Go's protocol and on ours. The local peer fails every call, so each
-/// reply must be an error, in a form that Go peers can read.
+/// Feeds `bytes` to the RPC server as a request from a trusted peer, once per RPC protocol. The handler fails every
+/// call, so each reply must be an error that Go peers can decode.
 pub(crate) fn call(bytes: &[u8]) {
     for protocol in [GO_PROTOCOL, OUR_PROTOCOL] {
         let server = RpcServer::new(Arc::new(Fails), Arc::new(|_| true), false);
@@ -61,7 +61,8 @@ pub(crate) fn call(bytes: &[u8]) {
     }
 }
 
-/// Calls a method and reads the reply. `bytes` contains both: first the names of service and method, then the reply.
+/// Fuzzes the RPC client. `bytes` starts with the service and method to call; the rest is fed to the client as the
+/// reply.
 pub(crate) fn reply(bytes: &[u8]) {
     let Ok(Some(length)) = Scanner::default().advance(bytes, Limits::SERVICE_ID) else { return };
     let (names, answer) = bytes.split_at(length);

@@ -3,7 +3,7 @@
 /// How deep the arrays and maps in a value may be nested.
 pub(super) const MAX_DEPTH: usize = 16;
 
-/// Limits of one value. A value that exceeds them is refused before it is buffered.
+/// Size limits for one msgpack value. An oversized value is rejected before it is buffered.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     /// Limit on the size in bytes, including all headers.
@@ -13,21 +13,21 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    /// The names of a service and method.
+    /// Limits for the service and method names that start a request.
     pub(super) const SERVICE_ID: Self = Self { bytes: 1 << 10, elements: 16 };
-    /// An argument that is a CID, a peer ID, a number or empty.
+    /// Limits for an argument that is a CID, a peer ID, a number or empty.
     pub(super) const SMALL_ARGUMENT: Self = Self { bytes: 1 << 10, elements: 16 };
-    /// A pin as an argument. The pinset does not store larger pins.
+    /// Limits for a pin argument. The pinset would not store a larger pin anyway.
     pub(super) const PIN: Self = Self { bytes: 1 << 20, elements: 1 << 16 };
-    /// A block of content as an argument.
+    /// Limits for a content block argument.
     pub(super) const BLOCK: Self = Self { bytes: 8 << 20, elements: 16 };
-    /// The header of a reply, which may hold a long error text.
+    /// Limits for a reply header, which may hold a long error message.
     pub(super) const RESPONSE: Self = Self { bytes: 64 << 10, elements: 64 };
-    /// All other values.
+    /// Limits for values that have no more specific limits.
     pub(super) const VALUE: Self = Self { bytes: 8 << 20, elements: 1 << 20 };
     /// Limits for a garbage collection result, which lists all removed blocks in one value. Each entry takes 45 bytes
     /// and three msgpack elements.
     pub(super) const GARBAGE: Self = Self { bytes: 64 << 20, elements: 8 << 20 };
-    /// A metric.
+    /// Limits for a metric received by gossip.
     pub(super) const METRIC: Self = Self { bytes: 64 << 10, elements: 64 };
 }

@@ -178,12 +178,12 @@ impl Method {
         }
     }
 
-    /// Says whether only peers of ipfs-cluster-rs have the method.
+    /// Returns whether the method is an ipfs-cluster-rs extension that Go peers lack.
     pub(super) fn is_own(self) -> bool {
         matches!(self, Self::CrdtExchangeHeads | Self::TrackerStatusAllAfter)
     }
 
-    /// Returns the names as they are sent.
+    /// Returns the service and method names used on the wire.
     pub(super) fn service_id(self) -> ServiceId<'static> {
         let (name, method) = self.names();
         ServiceId { name: Cow::Borrowed(name), method: Cow::Borrowed(method) }

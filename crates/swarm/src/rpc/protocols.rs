@@ -1,12 +1,12 @@
-//! The two protocols for calls: that of ipfs-cluster-rs, and that of Go.
+//! The two RPC protocol IDs: Go IPFS Cluster's, and the extended one of ipfs-cluster-rs.
 
 pub(crate) use crate::host::{OWN_RPC_PROTOCOL as OUR_PROTOCOL, RPC_PROTOCOL as GO_PROTOCOL};
 use libp2p::StreamProtocol;
 
-/// The protocols that this peer answers, best first.
+/// The RPC protocols that this peer serves, in order of preference.
 pub(crate) static PROTOCOLS: [StreamProtocol; 2] = [OUR_PROTOCOL, GO_PROTOCOL];
 
-/// The protocol to offer for calls that Go peers know too. Every peer answers it.
+/// The protocol to negotiate for standard methods. Both Go and ipfs-cluster-rs peers support it.
 pub(super) static GO_ONLY: [StreamProtocol; 1] = [GO_PROTOCOL];
 
 /// The protocol to offer for calls that only peers of ipfs-cluster-rs know.

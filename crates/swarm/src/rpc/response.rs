@@ -6,7 +6,7 @@ use super::{
     service_id::ServiceId,
 };
 
-/// Error texts are cut off after this many bytes, because those of an IPFS daemon may quote a whole response.
+/// Error messages are truncated to this many bytes, because an IPFS daemon error may quote an entire HTTP response.
 const MAX_ERROR: usize = 16 << 10;
 
 /// What caused an error (reference/wire-protocol.md#rpc-errors).
@@ -55,8 +55,8 @@ pub(super) fn write_success(to: &mut Encoder, service: &ServiceId<'_>) {
     to.structure(|fields| service.write(fields.value("Service")));
 }
 
-/// Writes a complete error reply. An empty error text is replaced: a Go peer would take a reply without a text for a
-/// success, and crash on the nil that follows.
+/// Writes a complete error reply. An empty `error` becomes "unknown error", because a Go peer would treat an empty
+/// message as success and crash on the nil value that follows.
 pub(super) fn write_failure(to: &mut Encoder, service: Option<&ServiceId<'_>>, error: &str, kind: ErrorType) {
     let error = if error.is_empty() { "unknown error" } else { error };
     to.structure(|fields| {

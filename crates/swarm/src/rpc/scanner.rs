@@ -24,7 +24,7 @@ pub(super) enum ScanError {
     /// More bytes than the limit.
     #[error("a value in the RPC message is larger than {max} bytes")]
     TooLarge { max: usize },
-    /// More elements in all arrays and maps together than the limit.
+    /// The total number of array and map elements exceeds the limit.
     #[error("the RPC message has more than {max} elements in its arrays and maps")]
     TooMany { max: usize },
 }

@@ -41,7 +41,7 @@ use unary_call::UnaryCall;
 /// How long a caller may take to send its request.
 const REQUEST_LIMIT: Duration = Duration::from_secs(10);
 
-/// Items of a stream are sent in pieces of about this size, in bytes.
+/// Streaming replies are buffered and written in chunks of about this many bytes.
 const SEND_SIZE: usize = 64 << 10;
 
 /// Answers calls of other peers by passing them to the local peer.
@@ -134,8 +134,8 @@ impl RpcServer {
         }
     }
 
-    /// Runs a method and sends the reply. A caller that closes its side of the stream before the reply no longer waits
-    /// for it, so the method is stopped.
+    /// Runs a unary method and sends the reply. If the caller closes its side of the stream first, it has given up, and
+    /// the method is cancelled.
     async fn answer_unary(
         &self,
         peer: PeerId,
@@ -163,7 +163,7 @@ impl RpcServer {
     }
 }
 
-/// Runs work for a call. Returns a timeout if it exceeds the method's time limit.
+/// Awaits a method's handler, failing with a timeout error if it exceeds the method's time limit.
 async fn in_time<T>(
     method: Method,
     work: impl Future<Output = Result<T, CallError>>,

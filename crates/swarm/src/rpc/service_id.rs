@@ -1,4 +1,4 @@
-//! The names of a service and method, as sent.
+//! The service and method names that identify an RPC on the wire.
 
 use super::{
     decoder::{DecodeError, Decoder},

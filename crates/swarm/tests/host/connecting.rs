@@ -147,7 +147,8 @@ async fn two_peers_on_one_port_of_a_machine_cause_no_warning() {
     }
 }
 
-/// Returns a host whose only peer has stopped, and the settings that start that peer again at the same address.
+/// Connects two hosts and stops one. Returns the running host, and a config for restarting the other at the same
+/// address.
 async fn host_whose_peer_stopped() -> (Host, SwarmConfig) {
     let mut settings = config();
     let (a, b) = (Host::start(config()).await, Host::start(settings.clone()).await);

@@ -1,4 +1,4 @@
-//! Peers that are found without a given address.
+//! Tests discovery of peers whose addresses are not configured.
 
 use crate::{
     harness::{Heard, Host, LIMIT, config},
@@ -31,7 +31,7 @@ async fn namespace_child() {
     let met = |heard: &Heard| matches!(heard, Heard::Peer(PeerEvent::Identified { .. }));
     host.heard.wait("a peer of the local network", met).await;
     println!("\nfound");
-    // Keep running for the other host, until the parent ends this process.
+    // Stay up so that the other host can discover this one. The parent test process kills this process.
     timeout(LIMIT, host.tasks.failed()).await.ok();
 }
 

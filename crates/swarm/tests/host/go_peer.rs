@@ -52,7 +52,7 @@ async fn serve_ipfs(listener: TcpListener) {
     }
 }
 
-/// Starts a Go daemon with a folder of its own; `command` makes the command that runs its program.
+/// Starts a Go peer in a new temporary directory. `command` builds a `Command` for the Go binary.
 async fn start(mut command: impl FnMut() -> Command, listen: &str, mdns: &str) -> (Child, PeerId, TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let ipfs = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

@@ -23,7 +23,7 @@ use tokio::{runtime::Handle, sync::Notify};
 /// How long a test waits for one event.
 pub(crate) const LIMIT: Duration = Duration::from_secs(20);
 
-/// The protocols of calls between peers, ipfs-cluster-rs's first.
+/// The RPC protocols to offer, with the ipfs-cluster-rs protocol preferred over Go's.
 pub(crate) const RPC: &[StreamProtocol] = &[OWN_RPC_PROTOCOL, RPC_PROTOCOL];
 
 /// A gossip message or peer event received by a host.

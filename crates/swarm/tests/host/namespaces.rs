@@ -9,10 +9,10 @@ use tokio::{
     time::timeout,
 };
 
-/// The environment variable that tells a test program on which machine it runs.
+/// The environment variable that tells a child test process which simulated machine (network namespace) it runs on.
 pub(crate) const MACHINE: &str = "CLUSTER_SWARM_TEST_MACHINE";
 
-/// Makes a command that runs a program on a machine.
+/// Builds a command that runs `program` in the network namespace of a simulated machine.
 pub(crate) fn command(machines: &TwoSides, machine: u8, program: &Path) -> Command {
     let launcher = machines.launcher(machine);
     let mut command = Command::new(&launcher[0]);
@@ -40,7 +40,7 @@ impl Lines {
         Self { lines: BufReader::new(child.stdout.take().unwrap()).lines(), others: String::new() }
     }
 
-    /// Waits until the program prints a line.
+    /// Waits until the child process prints the line `wanted`.
     pub(crate) async fn wait(&mut self, wanted: &str) {
         let reading = async {
             while let Some(line) = self.lines.next_line().await.unwrap() {

@@ -38,7 +38,7 @@ async fn addresses_given_by_a_caller_are_written_at_once() {
     settings.peerstore_file = Some(path.clone());
     let a = Host::start(settings).await;
     a.swarm.connect(b.id(), vec![b.address()]).await.unwrap();
-    // An orderly stop waits for the write.
+    // `stop` returns only after the peerstore file has been written.
     a.swarm.stop().await;
     assert_eq!(fs::read_to_string(&path).unwrap(), format!("{}\n", b.address().with(Protocol::P2p(b.id()))));
 }

@@ -19,7 +19,7 @@ use tokio::process::Child;
 const PEER: u8 = 0;
 const ROUTER: u8 = 1;
 
-/// The environment variable that gives the router its protocol and its address.
+/// The environment variable that tells the fake router process which port mapping protocol and address to use.
 const SPEAKS: &str = "CLUSTER_TEST_ROUTER";
 
 /// The port that the peer listens at.

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 /// The simulated network's prefix. It is a public range, so that the peers believe they are on the internet.
 const NETWORK: [u8; 3] = [5, 5, 5];
 
-/// The machines, in the order of their addresses: two that relay, and two behind firewalls.
+/// Indices of the simulated machines: two relays, followed by two peers behind firewalls.
 const RELAYS: [u8; 2] = [0, 1];
 const NEAR: u8 = 2;
 const FAR: u8 = 3;
@@ -51,13 +51,13 @@ fn address(machine: u8) -> Multiaddr {
     format!("/ip4/{}/tcp/{PORT}", ip(machine)).parse().unwrap()
 }
 
-/// Starts the host of this machine.
+/// Starts the libp2p host for the given simulated machine.
 async fn start(machine: u8) -> Host {
     let settings = SwarmConfig { keypair: keypair(machine), listen: vec![address(machine)], ..config() };
     Host::start(settings).await
 }
 
-/// Connects to the relays as soon as they run.
+/// Connects `host` to the relays, retrying until they are up.
 async fn meet_relays(host: &Host) {
     for relay in RELAYS.into_iter().filter(|relay| id(*relay) != host.id()) {
         let connecting = async {

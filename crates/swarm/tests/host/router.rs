@@ -23,7 +23,7 @@ fn number(bytes: &[u8]) -> u16 {
     u16::from_be_bytes([bytes[0], bytes[1]])
 }
 
-/// Answers requests over one protocol for ever.
+/// Runs the fake router forever, answering port mapping requests in the given protocol.
 pub(crate) fn run(protocol: &str, inside: Ipv4Addr) {
     match protocol {
         "upnp" => upnp(inside),

@@ -60,7 +60,7 @@ impl Member {
         Self { peer, store, node, pinset, writer }
     }
 
-    /// Pins `count` CIDs that no other member pins, many at the same time; returns the errors.
+    /// Concurrently submits pins for `count` CIDs unique to this member, and returns any errors.
     async fn submit(&self, from: u32, count: u32) -> Vec<SubmitError> {
         let consensus = RaftConsensus::new(self.node.clone());
         let mark = self.peer.id.to_bytes().pop().unwrap();

@@ -96,14 +96,14 @@ impl Peer {
         self.swarm.network().connect(other.id, vec![other.address()]).await.unwrap();
     }
 
-    /// Stops the swarm; returns the settings that start it again at the same address.
+    /// Stops the swarm and returns a config for restarting it at the same address.
     pub(crate) async fn stop(self) -> SwarmConfig {
         let listen = vec![self.address()];
         self.swarm.stop().await;
         SwarmConfig { listen, ..self.config }
     }
 
-    /// Starts a swarm that was stopped. Its port may be in use for a moment longer.
+    /// Restarts a stopped swarm, first waiting for its port to be released.
     pub(crate) async fn again(config: SwarmConfig) -> Self {
         eventually("the port is free", || {
             let mut address = config.listen[0].clone();
@@ -128,7 +128,7 @@ pub(crate) struct Members {
     requests: Mutex<Vec<(PeerId, Vec<u8>)>>,
     /// Peers that are refused because they are not members.
     pub(crate) strangers: Mutex<HashSet<PeerId>>,
-    /// The permits for slow answers.
+    /// Lets the test hold back responses: each request that starts with `slow` waits for a permit.
     pub(crate) slow: Semaphore,
     /// How many requests wait for a permit.
     pub(crate) waiting: AtomicUsize,

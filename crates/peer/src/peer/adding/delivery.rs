@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// A slow peer may stall an upload for `1 / SHARE` of the upload's elapsed time, on top of [`PATIENCE`].
 const SHARE: u32 = 4;
 
-/// The cause to report for a peer that ended its call without an error, but before the last block.
+/// The error message used when a peer's block-stream RPC returns success before all blocks were sent.
 const ENDED_EARLY: &str = "it stopped taking blocks";
 
 /// Streams the blocks of one upload to the destination peers.
@@ -29,7 +29,7 @@ pub(super) struct Delivery {
     receivers: Vec<Receiver>,
     /// One streaming RPC per destination peer.
     calls: JoinMap<PeerId, Result<(), CallError>>,
-    /// The least number of peers that must get all blocks.
+    /// Minimum number of peers that must receive every block for the upload to succeed.
     wanted: usize,
     began: Instant,
     /// The latest failure: the peer and the reason.
@@ -66,7 +66,7 @@ impl Delivery {
     pub(super) async fn send(&mut self, block: &ContentBlock) -> Result<(), ApiError> {
         let mut at = 0;
         while at < self.receivers.len() {
-            // If there would be too few copies without this peer, wait for it without a limit.
+            // A slow peer is normally dropped. Wait for it indefinitely if dropping it would leave too few replicas.
             let is_needed = self.receivers.len() <= self.wanted;
             let receiver = &mut self.receivers[at];
             let mut offered = receiver.window.offer(block);
@@ -118,7 +118,7 @@ impl Delivery {
         if complete < self.wanted { Err(self.too_few(complete)) } else { Ok(complete) }
     }
 
-    /// Returns an error if fewer than `wanted` peers still take blocks.
+    /// Returns an error if fewer than `wanted` peers are still receiving blocks.
     async fn check_enough(&mut self) -> Result<(), ApiError> {
         if self.receivers.len() >= self.wanted {
             return Ok(());

@@ -12,7 +12,7 @@ use cluster_core::{
     },
 };
 
-/// The peers that get the blocks and the pin.
+/// The peers chosen to receive an upload's blocks and to pin it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Destinations {
     /// Peers that the blocks are sent to.
@@ -21,7 +21,7 @@ pub(super) struct Destinations {
     pub(super) allocations: Vec<PeerId>,
     /// Whether all peers will hold the pin, including those that join later.
     pub(super) everywhere: bool,
-    /// The least number of receivers that must get all blocks.
+    /// Minimum number of `receivers` that must receive every block for the upload to succeed.
     pub(super) wanted: usize,
 }
 

@@ -16,7 +16,7 @@ pub(super) struct Folders {
     tree: Tree,
 }
 
-/// A block or a finished folder.
+/// An item produced while building an upload's directory tree: an encoded block or a completed folder.
 pub(super) enum Made {
     Block(Block),
     Folder(FinishedFolder),

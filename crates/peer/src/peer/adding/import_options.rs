@@ -7,12 +7,12 @@ use cluster_unixfs::{AddFlags, Attributes, Options, OptionsError, Profile};
 #[derive(Debug, Clone)]
 pub(super) struct ImportOptions {
     pub(super) plain: Options,
-    /// For entries with permissions or a modification time, which raw leaves cannot store.
+    /// The options for entries that have permissions or a modification time. Raw leaves cannot store this metadata.
     with_attributes: Result<Options, OptionsError>,
 }
 
 impl ImportOptions {
-    /// Combines the choices with the import profile.
+    /// Builds the UnixFS options by applying the client's explicit `choices` on top of the import profile's defaults.
     ///
     /// # Errors
     /// If the choices contradict each other. The error has the same text as Kubo's.

@@ -1,4 +1,4 @@
-//! The error of an upload that cannot be read.
+//! The error returned for a malformed upload.
 
 use cluster_core::ports::{add_api::AddInputError, cluster_api::ApiError};
 

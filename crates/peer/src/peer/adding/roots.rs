@@ -13,8 +13,8 @@ use cluster_core::{
 };
 
 impl Peer {
-    /// Pins every root with the options in `wish`, on the peers that have the blocks. If one cannot be pinned, the
-    /// roots that were pinned before it are unpinned again, unless they were in the pinset already.
+    /// Pins the upload's roots with the options in `wish`, on the peers that received the blocks. On failure, rolls
+    /// back the pins made so far, except for roots that were already pinned before the upload.
     pub(super) async fn pin_roots(
         &self,
         roots: &[Cid],

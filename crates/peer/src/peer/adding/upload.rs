@@ -38,12 +38,13 @@ pub(super) struct Upload {
     /// The peers that get the blocks and the pin, chosen lazily on first use.
     destinations: Option<Destinations>,
     delivery: Option<Delivery>,
-    /// The last two blocks that were sent. If one of them comes up again, it is skipped: a file of zeros, for instance,
-    /// repeats one block many times.
+    /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
+    /// block many times.
     sent: [Option<Cid>; 2],
     /// The roots of all top-level entries.
     pub(super) roots: Vec<LongCid>,
-    /// The last entry. It is held back because it reports the number of copies, which is known only at the end.
+    /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,
+    /// which is known only when the upload ends.
     last: Option<AddedEntry>,
 }
 
@@ -53,7 +54,7 @@ impl Upload {
         Self { peer, wish, reports, destinations: None, delivery: None, sent, roots, last: None }
     }
 
-    /// Adds everything and pins it.
+    /// Imports the uploaded content and pins its roots.
     pub(super) async fn run(mut self, options: ImportOptions, pieces: Pieces) -> Result<(), ApiError> {
         match self.wish.format {
             AddFormat::Files => self.add_files(&options, pieces).await?,

@@ -18,12 +18,12 @@ const HASHING: usize = 2 << 20;
 /// A file that is being read.
 pub(super) struct UploadedFile {
     pub(super) path: Vec<u8>,
-    /// Bytes of the file so far.
+    /// Number of bytes of the file read so far.
     pub(super) read: u64,
     chunks: ChunkBuffer,
     leaves: LeafFormat,
     tree: FileTree,
-    /// Leaves in the order of the file, each with the size of its chunk.
+    /// The pending hashing jobs, in file order. Each yields a leaf block and the size of its chunk.
     hashing: FuturesOrdered<BoxFuture<'static, Result<(Leaf, usize), ApiError>>>,
     hashing_bytes: usize,
     ready: VecDeque<Block>,
@@ -43,8 +43,8 @@ impl UploadedFile {
         }
     }
 
-    /// Takes bytes from the front of `data`. This may complete blocks: take them with [`UploadedFile::next_block`]
-    /// before the next call.
+    /// Consumes bytes from the front of `data`. Drain any completed blocks with [`UploadedFile::next_block`] before
+    /// calling this again.
     pub(super) async fn write(&mut self, data: &mut Bytes) -> Result<(), ApiError> {
         let taken = self.chunks.write(data);
         data.advance(taken);

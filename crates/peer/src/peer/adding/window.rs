@@ -28,7 +28,7 @@ pub(super) enum Offered {
     Taken,
     /// The queue is full, or stayed full until the timeout.
     Full,
-    /// The peer takes no more blocks.
+    /// The receiving peer has stopped accepting blocks.
     Closed,
 }
 
@@ -45,7 +45,7 @@ impl Window {
         (Self { sender, room: Arc::new(Semaphore::new(BYTES)) }, blocks.boxed())
     }
 
-    /// Puts a block in if there is room for it.
+    /// Queues a block for the peer without waiting, unless the queue is full or closed.
     pub(super) fn offer(&self, block: &ContentBlock) -> Offered {
         if self.sender.is_closed() {
             return Offered::Closed;
@@ -58,7 +58,7 @@ impl Window {
         }
     }
 
-    /// Waits for room for a block, but no longer than `limit`.
+    /// Queues a block for the peer, waiting up to `limit` for space in the queue.
     pub(super) async fn wait(&self, block: &ContentBlock, limit: Duration) -> Offered {
         let put = async {
             let room = tokio::select! {

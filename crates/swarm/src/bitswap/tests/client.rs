@@ -33,7 +33,7 @@ async fn a_block_is_fetched_from_the_named_peer() {
     }
     assert_eq!(bystander.counters().blocks_sent.get(), 0);
     assert_eq!(bitswap.counters().want_messages_sent.get(), 2);
-    // One stream in each direction carries everything.
+    // All messages were sent over a single stream in each direction.
     assert_eq!((network.opened(one), network.opened(me)), (1, 1));
 }
 
@@ -62,7 +62,7 @@ async fn if_the_named_peer_is_silent_another_one_is_asked_soon() {
     let (me, bitswap) = network.start(&Store::of(&[]));
     network.connect(me, silent.me);
     network.connect(me, other);
-    // By now the timer is asleep, so the fetch must wake it.
+    // Let the timer task go to sleep first, to check that starting a fetch wakes it.
     tokio::time::sleep(Duration::from_millis(1)).await;
     let fetched = bitswap.fetch(wanted.0, Some(silent.me), LIMIT).await.unwrap();
     assert_eq!(fetched, wanted.1);

@@ -27,13 +27,13 @@ use std::{
 use tokio::sync::mpsc;
 use tokio_util::{compat::TokioAsyncReadCompatExt, sync::CancellationToken};
 
-/// Bytes that a stream holds before its writer has to wait for its reader.
+/// Buffer size of an in-memory stream, in bytes.
 const PIPE: usize = 64 * 1024;
 
 /// How long a test waits for something that must happen. Most tests pause the clock, so this costs no real time.
 const DEADLINE: Duration = Duration::from_secs(300);
 
-/// The blocks of a peer.
+/// A test peer's in-memory block store.
 #[derive(Default)]
 pub(super) struct Store {
     blocks: Mutex<HashMap<Cid, Vec<u8>>>,
@@ -151,7 +151,7 @@ impl Network {
         Arc::default()
     }
 
-    /// Starts a real peer.
+    /// Starts a peer that runs the real `Bitswap` implementation.
     pub(super) fn start(self: &Arc<Self>, store: &Arc<Store>) -> (PeerId, Bitswap) {
         self.start_until(store, CancellationToken::new())
     }
@@ -199,7 +199,7 @@ impl Network {
         self.notify(one, other, PeerEvent::Connected);
     }
 
-    /// Connects two peers of ipfs-cluster-rs.
+    /// Connects two peers and tells each that the other runs ipfs-cluster-rs.
     pub(super) fn connect_ours(&self, one: PeerId, other: PeerId) {
         self.connect(one, other);
         self.notify(one, other, |peer| PeerEvent::Identified { peer, runs_this_suite: true });
@@ -278,7 +278,7 @@ impl Played {
         self.reader = None;
     }
 
-    /// Opens a stream to a real peer.
+    /// Opens a stream from this scripted peer to the `Bitswap` instance of peer `to`.
     pub(super) fn open(&self, to: PeerId) -> BoxedStream {
         self.network.open(self.me, to).unwrap().1
     }

@@ -79,7 +79,8 @@ async fn a_cancelled_want_is_forgotten() {
     peer.send_wants(me, &[dropped.0, kept.0], WantKind::Block).await;
     assert_eq!(peer.receive().await.unwrap().presences.len(), 2);
     peer.send_wants(me, &[dropped.0], WantKind::Cancel).await;
-    // The cancel is on another stream than the wants, so wait until it was handled.
+    // The cancel and the wants use different streams and may be reordered, so wait until the server has processed the
+    // cancel.
     until(|| server.is_forgotten(&peer.me, &dropped.0)).await;
     for block in [&dropped, &kept] {
         store.put(block);
@@ -232,7 +233,7 @@ async fn a_late_read_of_an_ended_session_does_not_change_the_next_one() {
     assert_eq!(peer.receive().await.unwrap().blocks, [wanted]);
 }
 
-/// Waits until a condition holds, in tests where the clock cannot move.
+/// Waits for a condition without sleeping, for tests in which the paused clock cannot advance.
 async fn until_now(what: impl Fn() -> bool) {
     while !what() {
         tokio::task::yield_now().await;

@@ -168,7 +168,7 @@ fn only_peers_that_may_know_of_a_want_get_its_cancel() {
     bench.want(1, Some(0));
     assert_eq!(bench.sent_to(0), Some(WantKind::Block));
     bench.release(1, None);
-    // The block is wanted and released again before the cancel is sent: the cancel is still needed.
+    // Request and release the block again while the first cancel is still queued. A cancel must still be sent.
     bench.want(1, Some(0));
     bench.release(1, None);
     assert_eq!(bench.sent_to(0), Some(WantKind::Cancel));

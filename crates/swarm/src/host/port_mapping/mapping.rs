@@ -17,8 +17,8 @@ use std::{
 };
 use tokio::time::timeout;
 
-/// The lifetime that is requested for a mapping. A mapping is renewed after half its lifetime. Permanent ones are
-/// renewed as often, because a router that restarted may have forgotten them.
+/// The lease duration requested from the router. Mappings are renewed halfway through the lease. Permanent mappings are
+/// renewed on the same schedule, in case the router has restarted and lost them.
 const LIFETIME: Duration = Duration::from_secs(20 * 60);
 
 /// How many times to repeat a PCP or NAT-PMP request that gets no reply, and how long to wait before the first
@@ -29,8 +29,7 @@ const RETRIES: TimeoutConfig =
 /// How long the search for a UPnP router may take.
 const SEARCH_LIMIT: Duration = Duration::from_secs(4);
 
-/// How long all requests of one attempt to map a port may take. The first attempt uses PCP and NAT-PMP, the second
-/// UPnP.
+/// Timeout for mapping a port. It applies separately to PCP/NAT-PMP and to the UPnP fallback.
 const LIMIT: Duration = Duration::from_secs(15);
 
 /// The name of the mapping in the router's list.
@@ -39,7 +38,7 @@ const DESCRIPTION: &str = "IPFS Cluster";
 /// Why a port was not mapped.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MappingError {
-    /// Both ways to map a port failed.
+    /// Both PCP/NAT-PMP and UPnP failed.
     #[error("port forwarding failed with PCP and NAT-PMP ({direct}) and with UPnP ({upnp})")]
     BothFailed {
         /// The error of PCP and NAT-PMP.
@@ -91,7 +90,7 @@ enum Protocol {
 }
 
 impl Mapping {
-    /// Requests a mapping, if possible with the same port outside. Tries PCP, NAT-PMP and UPnP in turn.
+    /// Asks the router to forward `port`, preferably from the same external port. Tries PCP, NAT-PMP and UPnP in turn.
     pub(super) async fn request(route: Route, port: NonZeroU16) -> Result<Self, MappingError> {
         match within_limit(Self::request_directly(route, port)).await {
             Ok(mapping) => Ok(mapping),

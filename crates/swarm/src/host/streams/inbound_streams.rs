@@ -12,7 +12,7 @@ pub trait InboundStreams: Send + Sync + 'static {
         STREAM_PROTOCOLS
     }
 
-    /// Takes a stream. Called on the connection's own task: must neither block nor take long. Dropping the stream
-    /// resets it. Until then, it counts towards the limit on the peer's streams.
+    /// Handles a new inbound stream. This runs on the connection's task, so it must return quickly. The stream counts
+    /// towards the peer's stream limit until it is dropped, which resets it.
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream);
 }

@@ -12,7 +12,7 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// How long one attempt to connect may take with all its addresses and lookups.
+/// Overall timeout for connecting to a peer, covering all dials and address lookups.
 pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(14);
 
 /// Identifies the LAN or the WAN DHT.
@@ -27,7 +27,8 @@ pub(super) type Reply = oneshot::Sender<Result<(), ConnectError>>;
 
 pub(super) struct Attempt {
     pub(super) since: Instant,
-    /// The callers that wait for the outcome. A background attempt has none until a caller asks for the same peer.
+    /// The callers waiting for this connection attempt. Empty for a background dial, unless a caller later asks to
+    /// connect to the same peer.
     pub(super) waiters: Vec<Reply>,
     /// Addresses to try besides the known ones, in this attempt only.
     pub(super) found: Vec<Multiaddr>,
@@ -66,7 +67,7 @@ impl Attempt {
         }
     }
 
-    /// Returns why the attempt failed, and the callers to tell.
+    /// Consumes a failed attempt, returning its error and the reply channels of the waiting callers.
     pub(super) fn error(self, peer: PeerId) -> (ConnectError, Vec<Reply>) {
         let error = match self.secret_suspicion {
             Some(cause) => ConnectError::Secret { peer, cause },

@@ -10,15 +10,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Limit on the attempts to connect that run at the same time. Beyond that, a request to connect is refused, and a
-/// discovered peer is ignored.
+/// Maximum number of concurrent connection attempts. At the limit, connect requests fail and newly discovered peers are
+/// ignored.
 const MAX_ATTEMPTS: usize = 256;
 
 /// Concurrency limit for background dials (dials that no caller is waiting for) at startup. It is low to give the
 /// best-ranked peers a head start, and applies until this many attempts have finished.
 const FIRST_DIALS: usize = 3;
 
-/// Limit on the background dials that run at the same time, once [`FIRST_DIALS`] attempts have ended.
+/// Maximum number of concurrent background dials after startup, that is, after the first [`FIRST_DIALS`] attempts have
+/// finished.
 const BACKGROUND_DIALS: usize = 8;
 
 /// How often known peers are dialled while there are few connections.
@@ -27,24 +28,25 @@ const BOOTSTRAP_EVERY: Duration = Duration::from_secs(30);
 /// Interval at which one disconnected peer from the configuration is dialled.
 const CONFIGURED_EVERY: Duration = Duration::from_secs(5 * 60);
 
-/// Pauses before a peer whose connection was lost is dialled again.
+/// Backoff for redialling a peer after its connection was lost.
 const REDIALS: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 
-/// How many times a lost peer is dialled again. After that it is treated like any known peer.
+/// Maximum number of redials after a connection is lost. Afterwards, only the periodic dialling of known peers retries
+/// the peer.
 const MAX_REDIALS: u32 = 6;
 
 /// Maximum number of disconnected peers scheduled for a quick redial. The rest are left to the periodic dialling of all
 /// known peers.
 const MAX_LOST: usize = 256;
 
-/// The attempts under way, and the peers to be dialled when there is room.
+/// The connection attempts in progress, and the queue of peers waiting to be dialled.
 pub(super) struct DialPlan {
     pub(super) attempts: HashMap<PeerId, Attempt>,
     /// The queue of peers to dial. It has no duplicates, so the number of known peers bounds its length.
     backlog: VecDeque<PeerId>,
     /// Peers to redial after a lost connection, each with its next attempt number and due time.
     lost: HashMap<PeerId, (u32, Instant)>,
-    /// Attempts that ended since the start.
+    /// Number of connection attempts finished since startup.
     ended: usize,
     next_bootstrap: Instant,
     next_configured: Instant,
@@ -91,7 +93,7 @@ impl DialPlan {
         self.enqueue(peers);
     }
 
-    /// Says whether no further attempt may begin.
+    /// Returns whether the limit on concurrent connection attempts has been reached.
     pub(super) fn is_full(&self) -> bool {
         self.attempts.len() >= MAX_ATTEMPTS
     }
@@ -106,7 +108,7 @@ impl DialPlan {
         if busy < room { self.backlog.pop_front() } else { None }
     }
 
-    /// Ends an attempt, if there is one.
+    /// Removes and returns the pending connection attempt for `peer`, if any.
     pub(super) fn end(&mut self, peer: &PeerId) -> Option<Attempt> {
         let attempt = self.attempts.remove(peer)?;
         self.ended = self.ended.saturating_add(1);

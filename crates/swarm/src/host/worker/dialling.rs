@@ -22,7 +22,7 @@ use libp2p::{
 };
 use std::{collections::HashSet, time::Instant};
 
-/// Describes a dial error with its cause, which the library's own text leaves out.
+/// Formats a dial error including its underlying cause, which libp2p's `Display` output omits.
 fn describe(error: &DialError) -> String {
     match error {
         DialError::Denied { cause } => match std::error::Error::source(cause) {
@@ -78,13 +78,13 @@ impl Worker {
         }
     }
 
-    /// Queues every known peer, the best ones first.
+    /// Queues all known peers for dialling, in priority order.
     pub(super) fn dial_all_known(&mut self) {
         let ranked = self.shared.state().book.ranked();
         self.dialling.enqueue(ranked);
     }
 
-    /// Dials queued peers while there is room.
+    /// Dials queued peers until the limit on concurrent dials is reached.
     pub(super) fn dial_next(&mut self) {
         while let Some(peer) = self.dialling.next() {
             self.dial_in_background(peer, Vec::new());
@@ -252,7 +252,7 @@ impl Worker {
         self.advance(peer);
     }
 
-    /// Ends an attempt, if there is one, and sends the outcome to the callers that wait.
+    /// Completes the pending connection attempt for `peer`, if any, and sends `result` to all callers waiting for it.
     pub(super) fn finish_dialling(&mut self, peer: PeerId, result: Result<(), ConnectError>) {
         for reply in self.dialling.end(&peer).into_iter().flat_map(|attempt| attempt.waiters) {
             _ = reply.send(result.clone());

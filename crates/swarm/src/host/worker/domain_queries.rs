@@ -17,7 +17,7 @@ pub(super) struct DomainQueries {
     /// For each domain being resolved, whether to dial all the peers in the result.
     pub(super) dial_all: HashMap<Multiaddr, bool>,
     pub(super) next: Instant,
-    /// Domains whose failure was logged. It is not logged again until a query succeeds.
+    /// Domains whose DNS lookup failure has been logged. Further failures are not logged until a lookup succeeds.
     pub(super) logged: HashSet<Multiaddr>,
 }
 

@@ -70,7 +70,8 @@ impl Worker {
         }
     }
 
-    /// Warns about peers that subscribed to metrics a while ago, but still not to our heads.
+    /// Warns about peers that subscribed to the metrics topic a while ago but have not subscribed to our CRDT heads
+    /// topic.
     pub(super) fn check_topics(&mut self, now: Instant) {
         let due = self.topic_alarm.due(now);
         if due.is_empty() {

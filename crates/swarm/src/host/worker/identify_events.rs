@@ -1,4 +1,4 @@
-//! Handles what peers say about themselves in identify.
+//! Handles events from libp2p's Identify protocol.
 
 use super::Worker;
 use crate::host::{

@@ -43,7 +43,7 @@ impl Worker {
         self.relaying.candidates.remove(peer);
     }
 
-    /// Starts to use relays when others cannot connect to this peer, and stops when they can.
+    /// Starts or stops using relays. They are `needed` while other peers cannot dial this peer directly.
     pub(super) fn set_relays_needed(&mut self, needed: bool) {
         self.relaying.needed = needed;
         if needed {

@@ -10,7 +10,7 @@ use std::{
 /// At most this many relays are used at the same time.
 const MAX_RELAYS: usize = 2;
 
-/// Time before a relay that refused or was lost is tried again.
+/// Delay before retrying a relay that refused a reservation or disconnected.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub(super) struct Relays {
 pub(super) struct Candidate {
     /// The relay's address, without `/p2p/`.
     pub(super) address: Multiaddr,
-    /// When the relay may be tried again. Set after it refused or was lost.
+    /// The earliest time to retry the relay after it refused a reservation or disconnected.
     pub(super) not_before: Option<Instant>,
 }
 

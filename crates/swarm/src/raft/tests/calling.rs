@@ -225,7 +225,7 @@ async fn after_a_refusal_the_stream_stays_open() {
     assert_eq!(wire.opened.load(Ordering::Relaxed), 1);
 }
 
-/// Passes the far end of each stream to the test.
+/// A fake stream opener that hands the remote end of each stream to the test.
 struct FarEnds(mpsc::UnboundedSender<DuplexStream>);
 
 impl OpenStreams for FarEnds {

@@ -37,7 +37,7 @@ fn request(number: u64, body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Waits until the server has closed the stream. Returns what it sent before.
+/// Reads until the server closes the stream, and returns the bytes received.
 async fn rest(mut stream: DuplexStream) -> Vec<u8> {
     let mut received = Vec::new();
     timeout(A_WHILE, stream.read_to_end(&mut received)).await.unwrap().unwrap();

@@ -35,7 +35,7 @@ pub(super) struct Members {
     pub(super) requests: Mutex<Vec<Vec<u8>>>,
     request_came: Notify,
     pub(super) strangers: Mutex<HashSet<PeerId>>,
-    /// A permit for each answer.
+    /// Lets the test hold back responses: each response needs one permit.
     pub(super) answers: Semaphore,
     /// Number of requests that wait for a permit.
     pub(super) waiting: AtomicUsize,
@@ -100,7 +100,7 @@ impl RaftAnswers for Members {
 pub(super) struct Wire {
     pub(super) from: PeerId,
     pub(super) server: Arc<RaftServer>,
-    /// A peer to which streams are never opened: the attempt hangs.
+    /// If set, opening a stream to this peer hangs forever.
     pub(super) silent: Mutex<Option<PeerId>>,
     pub(super) broken: AtomicBool,
     pub(super) opened: AtomicUsize,

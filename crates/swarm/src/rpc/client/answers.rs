@@ -12,15 +12,15 @@ use cluster_core::ports::rpc::CallError;
 use opentelemetry::Context;
 use std::fmt::Display;
 
-/// The stream of a call, and how far its replies were read.
+/// Reads the replies to one RPC from its stream.
 pub(super) struct Answers {
     pub(super) stream: CallStream,
     method: Method,
-    /// Whether the header of the next value was already read.
+    /// Whether the current reply's header has been read, so that its value comes next.
     header_read: bool,
     /// Size of all values read so far, in bytes.
     pub(super) bytes_read: usize,
-    /// The span of the call in a trace. It ends when the `Answers` are dropped.
+    /// The call's tracing span, which ends when this struct is dropped.
     _span: Context,
 }
 
@@ -43,7 +43,7 @@ impl Answers {
             let Some(header) = header else { return Ok(None) };
             let response = Response::read(&mut Decoder::new(header)).map_err(|e| bad_answer(*method, e))?;
             if response.is_failure() {
-                // After an error, the value that follows has no meaning, so do not read it.
+                // An error header is followed only by a placeholder value, which need not be read.
                 return Err(failure(*method, response));
             }
             *header_read = true;

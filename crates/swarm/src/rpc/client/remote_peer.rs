@@ -33,7 +33,7 @@ use tokio::time::timeout;
 /// Timeout for the reply to a unary call.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
-/// How long to wait for garbage collection, which takes as long as the IPFS daemon needs.
+/// Timeout for the garbage collection RPC. It is very long because the IPFS daemon may need hours.
 const GARBAGE_LIMIT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// How long to wait, after the last block was sent, until all blocks are stored.
@@ -65,7 +65,7 @@ pub(super) struct RemotePeer {
 struct Call {
     method: Method,
     protocols: &'static [StreamProtocol],
-    /// The names of service and method, and the argument, encoded.
+    /// The encoded request: the service and method names, followed by the argument.
     bytes: Vec<u8>,
     /// The span of the call in a trace (reference/observability.md#traces). It is empty if no traces are collected.
     span: Context,
@@ -98,12 +98,12 @@ impl Call {
         Self { method, protocols, bytes: to.into_bytes(), span: Context::current_with_span(span) }
     }
 
-    /// Makes a call whose argument is the empty struct.
+    /// Builds a request whose argument is Go's empty struct, `struct{}`.
     fn with_empty_struct(method: Method) -> Self {
         Self::new(method, |to| ().write(to))
     }
 
-    /// Makes a streaming call without an argument.
+    /// Builds a request for a streaming method that takes no argument.
     fn without_argument(method: Method) -> Self {
         Self::new(method, |_| ())
     }

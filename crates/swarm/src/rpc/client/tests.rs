@@ -38,7 +38,7 @@ fn calls_to(peer: PeerId) -> (Arc<dyn PeerCalls>, UnboundedReceiver<Opened>) {
     (RpcClient::new(opener, peer_b()).peer(peer), ends)
 }
 
-/// Plays a peer that takes one call, sends the given reply and closes. Returns what the client sent.
+/// Acts as the server for one call: reads the request, sends `reply` and closes the stream. Returns the request bytes.
 async fn answer_with(ends: &mut UnboundedReceiver<Opened>, method: &str, reply: &[u8]) -> Vec<u8> {
     let mut far = ends.recv().await.unwrap().far;
     let streaming = Method::ALL.iter().any(|m| m.full_name() == method && m.kind() == MethodKind::Streaming);
@@ -123,7 +123,7 @@ async fn called(calls: &dyn PeerCalls, recording: &Recording) -> Result<Vec<Vec<
     }
 }
 
-/// Says whether the client never makes this call, or cannot make it with the recorded argument.
+/// Returns whether our client cannot reproduce the recorded call, because it never uses that method or argument.
 fn is_foreign(recording: &Recording) -> bool {
     const FOREIGN: [&str; 9] = [
         "Cluster.ID",
@@ -311,7 +311,7 @@ async fn invalid_replies_get_a_specific_error() {
     let reply_of_good = with(&good);
     let (outcome, _) = tokio::join!(calls.id(), answer_with(&mut ends, "Cluster.IDStream", &reply_of_good));
     assert_eq!(outcome.unwrap().id, peer_a());
-    // A peer may only send its own statuses.
+    // The client rejects statuses whose peer ID is not that of the peer it called.
     let lie = reply(Method::TrackerStatusAll, &[encoded(&status(1))]);
     let (calls, mut ends) = calls_to(another_peer());
     let pages = calls.status_all(StatusFilter::ALL).try_collect::<Vec<_>>();
@@ -409,7 +409,7 @@ async fn pages_hold_what_has_arrived() {
     assert_eq!(rest.last(), Some(&Err(CallError::Failed { message: "boom".to_owned() })));
 }
 
-/// Makes a handle for calls that a real server answers.
+/// Returns an RPC client connected to a real `RpcServer` backed by `peer`.
 fn connected(peer: FakePeer, trusted: bool) -> Arc<dyn PeerCalls> {
     let (calls, mut ends) = calls_to(peer_a());
     let server = Arc::new(RpcServer::new(Arc::new(peer), Arc::new(move |_| trusted), false));

@@ -24,7 +24,7 @@ use tokio::{sync::mpsc, time::timeout};
 /// IPFS daemon.
 const BLOCK_LIMIT: Duration = Duration::from_secs(10 * 60);
 
-/// Limit on the blocks of one call that wait for the IPFS daemon. While that many wait, the stream is not read.
+/// Number of blocks buffered per call for the IPFS daemon. Reading from the stream pauses while the buffer is full.
 const MAX_WAITING: usize = 1;
 
 /// Why reading blocks ended early.

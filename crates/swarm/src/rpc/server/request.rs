@@ -41,7 +41,8 @@ pub(super) enum Refusal {
     Broken(io::Error),
 }
 
-/// Reads a request. Checks `allows` before it reads the argument, so that a peer without permission cannot send much.
+/// Reads a request. Authorization (`allows`) is checked before the argument is read, so that an unauthorized peer
+/// cannot make us buffer a large argument.
 pub(super) async fn read_request(
     peer: &PeerId,
     ours: bool,
@@ -85,7 +86,7 @@ pub(super) async fn read_request(
         });
     }
     let Some(read_argument) = read_argument else {
-        // A Go peer may close its side without sending an argument. That means 0, which matches every status.
+        // A Go peer may close the stream without sending a filter. Treat that as filter 0, which matches every status.
         let bits = argument.map_or(Ok(0), |argument| Decoder::new(argument).int());
         return Ok(Request::StatusAll(filter_of(bits.map_err(|error| bad(&error))?)));
     };

@@ -135,7 +135,7 @@ async fn recorded_calls_of_go_get_the_recorded_replies() {
     assert_eq!(seen, 17 + LIVE_CALLS_OF_GO);
 }
 
-/// Lets `peer` answer a call, with a trusted caller.
+/// Sends `call` as a trusted caller to a server backed by `peer`, and returns the reply bytes.
 async fn answer_by(peer: &Arc<FakePeer>, call: &[u8]) -> Vec<u8> {
     let server = RpcServer::new(peer.clone(), Arc::new(|_| true), false);
     exchange(&server, GO_PROTOCOL, call, true).await
@@ -188,7 +188,7 @@ async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
         let (error, kind) = error_of(&answer_by(&peer, &call("IPFSConnector.BlockStream", argument)).await);
         assert!(error.contains(text) && kind == 1, "{argument}: {error} {kind}");
     }
-    // When the caller disconnects, the local peer's work for it ends.
+    // When the caller disconnects, the running handler is cancelled.
     let hanging = FakePeer { behaviour: Behaviour::Hangs, ..FakePeer::new() };
     let abandoned = hanging.abandoned.clone();
     let server = server(hanging);
@@ -234,7 +234,7 @@ async fn arguments_reach_the_local_peer() {
         "status_all 0".to_owned(),
     ];
     assert_eq!(calls, expected);
-    // Unknown status bits match nothing, whereas no bits mean no filter.
+    // A filter with only unknown status bits matches nothing, whereas a filter of 0 matches everything.
     assert!(reply_to(&server, "PinTracker.StatusAll", "01").await.is_empty());
     assert!(peer.calls.lock().unwrap().is_empty());
 }

@@ -32,7 +32,7 @@ pub(super) enum UnaryCall {
 }
 
 impl UnaryCall {
-    /// Returns the function that reads a method's argument; `None` if the method is not one of these calls.
+    /// Returns the decoder for a method's argument; `None` if the method has no `UnaryCall` variant.
     pub(super) fn reader(method: Method) -> Option<ReadArgument> {
         Some(match method {
             Method::ClusterId => |_| Ok(Self::Id),

@@ -34,8 +34,8 @@ impl Wire for Pin {
         });
     }
 
-    /// Reads a pin. The field of the mode is ignored, because the mode follows from the depth. A pin without a type
-    /// gets [`PinKind::Bad`].
+    /// Decodes a pin. The mode field is ignored, because the depth determines the mode. A missing type becomes
+    /// [`PinKind::Bad`].
     fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         let mut pin = Self { kind: PinKind::Bad, depth: PinDepth::DIRECT, ..Self::new(Cid::default()) };
         let mut cid = None;

@@ -48,7 +48,7 @@ fn an_id_without_ipfs_matches_the_reference() {
     let read_back: PeerInfo = read(&value).unwrap();
     assert_eq!(read_back.ipfs.as_ref().unwrap_err(), "ipfs down");
     assert_eq!(encoded(&read_back), value);
-    // A peer that failed sends its ID and the error.
+    // The `PeerInfo` for a failed peer contains only its ID and an error message.
     let failed: PeerInfo = read(&bytes("82 a169 da0026<B> a165 a178")).unwrap();
     assert_eq!((failed.id, failed.error.as_deref(), failed.ipfs.is_err()), (peer_b(), Some("x"), true));
     same(&encoded(&failed), &bytes("82 a169 da0026<B> a165 a178"));
@@ -131,7 +131,7 @@ fn a_pin_with_every_field_survives_a_round_trip() {
     pin.options.pin_update = Some(cid_1());
     pin.options.origins = vec![address_2()];
     assert_eq!(read(&encoded(&pin)), Ok(pin.clone()));
-    // A direct pin is marked twice: by its depth and by its mode. A recursive pin has no mode field.
+    // A direct pin is encoded with a mode field (`o`) as well as its depth. A recursive pin omits the mode.
     assert_eq!(Plain::read_all(&encoded(&pin))[0].field("o"), Some(&Plain::Number(1)));
     assert_eq!(read::<Pin>(&bytes("81 a163 da0024<C1>")).unwrap().kind, PinKind::Bad);
     assert_eq!(read::<Pin>(&bytes("82 a163 da0024<C1> a17402")).unwrap().depth, PinDepth::DIRECT);

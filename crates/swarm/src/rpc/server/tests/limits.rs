@@ -34,7 +34,7 @@ async fn if_the_local_peer_hangs_callers_get_a_timeout_before_they_give_up() {
         assert_eq!(error_of(&answer), late(method, Duration::from_secs(14)));
         assert!(start.elapsed() < CALLER_LIMIT, "{name}");
     }
-    // A method that calls another peer has a little more time. Garbage collection has a day.
+    // Methods that call other peers have a slightly longer timeout. Garbage collection times out after a day.
     let answer = reply_to(&server, "Cluster.PeerAdd", "da0026<B>").await;
     assert_eq!(error_of(&answer), late(Method::ClusterPeerAdd, Duration::from_secs(20)));
     assert!(Method::ClusterRepoGcLocal.time_limit() >= Duration::from_secs(24 * 60 * 60));
