@@ -72,7 +72,7 @@ mod tests {
         let p = peers(5);
         let (current, alive) = (&p[..2], &p[1..]);
         let between = |min, max| ReplicationPolicy::Between { min, max };
-        // One of the two current peers is a candidate. That is enough for a minimum of one, so nothing changes.
+        // One of the two allocated peers is still alive. That satisfies a minimum of one, so the allocation is kept.
         assert_eq!(allocate(between(1, 3), current, alive).unwrap(), p[..2]);
         // With a minimum of two, the current peer that is not a candidate is replaced, and peers are added up to the
         // maximum.

@@ -1,4 +1,4 @@
-//! How long to wait before a retry.
+//! Exponential backoff between retries.
 
 use std::time::Duration;
 
@@ -21,12 +21,12 @@ impl Backoff {
     /// Like [`Backoff::after`], but with ±25% jitter derived from `random`, so that requests that failed together are
     /// not all retried together.
     pub fn spread_after(&self, failures: u32, random: u64) -> Duration {
-        // 75 % to 125 %, in steps of a thousandth.
+        // Pick a jitter factor between 75% and 125%, in thousandths.
         let permille = 750 + u32::try_from(random % 501).unwrap_or(0);
         self.after(failures).saturating_mul(permille) / 1000
     }
 
-    /// Returns the pause that follows `pause`, for callers that remember the last pause and not the number of failures.
+    /// Doubles `pause`, up to `max`. For callers that track the previous delay instead of a failure count.
     pub fn longer(&self, pause: Duration) -> Duration {
         pause.saturating_mul(2).min(self.max)
     }

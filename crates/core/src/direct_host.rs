@@ -8,7 +8,7 @@ pub fn is_reached_directly(host: &str) -> bool {
     let host = host.trim_matches(['[', ']']).trim_end_matches('.').to_ascii_lowercase();
     match host.parse::<IpAddr>() {
         Ok(ip) => is_near(ip),
-        // Names that end in `.localhost` are this machine as well (RFC 6761, section 6.3).
+        // Subdomains of `localhost` are loopback names too (RFC 6761, section 6.3).
         Err(_) => host == "localhost" || host.ends_with(".localhost"),
     }
 }

@@ -9,7 +9,7 @@ pub enum ErrorKind {
     NotFound,
     /// The requested resource existed, but has been discarded.
     Gone,
-    /// The current state forbids the change: a precondition failed, or a rule of the pinset rejects it.
+    /// The change conflicts with the current state: a precondition failed, or pinset validation rejected it.
     Conflict,
     /// An idempotency key was reused for a different request.
     Mismatch,
@@ -17,15 +17,15 @@ pub enum ErrorKind {
     Forbidden,
     /// A resource is exhausted or temporarily read-only; the caller should retry later.
     Busy,
-    /// Something this peer depends on does not answer.
+    /// A service that this peer depends on, such as the IPFS daemon, is not responding.
     Unavailable,
     /// A deadline passed and nothing was changed.
     Timeout,
     /// The outcome is not known: the change may have been made.
     Unknown,
-    /// This version cannot do what was requested.
+    /// The requested operation is not supported.
     Unsupported,
-    /// The process cannot go on.
+    /// An unrecoverable error: the process cannot continue.
     Fatal,
     /// A bug, or a failure that fits no other class.
     Internal,

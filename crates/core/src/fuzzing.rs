@@ -5,7 +5,7 @@ use crate::{Pin, PinKey};
 /// A fuzz target's name and entry point.
 pub type Target = (&'static str, fn(&[u8]));
 
-/// All targets.
+/// All fuzz targets in this crate.
 pub const TARGETS: [Target; 1] = [("pin", pin)];
 
 /// Fuzzes the decoder for pins that arrive in other peers' CRDT deltas (reference/wire-protocol.md#pins-as-values).
@@ -13,7 +13,8 @@ pub fn pin(bytes: &[u8]) {
     let Ok(key) = PinKey::from_datastore_key("/AFKQAAA") else { return };
     let _ = Pin::decode_lossy(&key, bytes);
     if let Ok(pin) = Pin::decode(&key, bytes) {
-        // The first encoding drops unknown fields. After that, decoding and encoding must not change a byte.
+        // `written` may differ from the input, since unknown fields are dropped. A second round trip must reproduce
+        // `written` exactly.
         let written = pin.encode();
         let again = Pin::decode(&key, &written).map(|pin| pin.encode());
         assert_eq!(again.ok().as_ref(), Some(&written), "encoding and decoding changed the pin");

@@ -11,15 +11,15 @@ pub enum DurationError {
     /// The duration is below zero.
     #[error("a duration cannot be negative")]
     Negative,
-    /// The duration is longer than Go can hold.
+    /// The duration overflows Go's `time.Duration`.
     #[error("a duration cannot be longer than 292 years")]
     TooLong,
 }
 
-/// The longest duration that Go can hold: its nanoseconds fit a signed 64-bit number.
+/// The maximum value of Go's `time.Duration`, which is an `i64` count of nanoseconds.
 const LONGEST_NANOS: u128 = i64::MAX as u128;
 
-/// Reads a duration: signed decimal numbers, each with a unit, one after the other. A lone `0` needs no unit.
+/// Parses a Go duration string such as `1h30m` or `1.5s`. Every number needs a unit, except for a plain `0`.
 ///
 /// # Errors
 /// When `text` is malformed, out of range or negative. No setting accepts a negative duration.
@@ -53,7 +53,7 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
     u64::try_from(nanos).map(Duration::from_nanos).map_err(|_| DurationError::TooLong)
 }
 
-/// Returns the nanoseconds of one number with its unit. Fractions of a nanosecond are dropped.
+/// Converts one component of a duration, such as the `30m` in `1h30m`, to nanoseconds, rounding down.
 fn part_nanos(number: &str, unit: &str) -> Result<u128, DurationError> {
     let scale: u128 = match unit {
         "ns" => 1,
@@ -73,7 +73,7 @@ fn part_nanos(number: &str, unit: &str) -> Result<u128, DurationError> {
         digits => digits.parse().map_err(|_| DurationError::TooLong)?,
     };
     let mut nanos = whole.checked_mul(scale).ok_or(DurationError::TooLong)?;
-    // The largest unit, an hour, has 3.6e12 ns. So digits of the fraction after the 18th add less than a nanosecond.
+    // Ignore digits beyond 18 decimal places: even for hours, the largest unit, they amount to less than 1 ns.
     let digits = &fraction[..fraction.len().min(18)];
     if !digits.is_empty() {
         let value: u128 = digits.parse().map_err(|_| DurationError::Form)?;
@@ -82,7 +82,7 @@ fn part_nanos(number: &str, unit: &str) -> Result<u128, DurationError> {
     Ok(nanos)
 }
 
-/// Prints a duration as Go does, such as `24h0m0s` or `200ms`.
+/// Formats a duration as Go does, such as `24h0m0s` or `200ms`.
 pub fn print(duration: Duration) -> String {
     let nanos = duration.as_nanos();
     if nanos == 0 {
@@ -105,7 +105,7 @@ pub fn print(duration: Duration) -> String {
     }
 }
 
-/// Prints `nanos / scale` without trailing zeroes in the fraction.
+/// Formats `nanos / scale` as a decimal number without trailing zeros.
 fn decimal(nanos: u128, scale: u128) -> String {
     let (whole, fraction) = (nanos / scale, nanos % scale);
     if fraction == 0 {

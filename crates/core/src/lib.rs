@@ -1,5 +1,5 @@
-//! Pins, the pinset and its one writer, the state machines (allocation, monitor, tracker), and all ports: the traits
-//! through which one crate calls another.
+//! The core logic of a cluster peer: pin types, the pinset and its single writer, and the allocation, monitor and
+//! tracker state machines. Also defines the *ports*, the traits through which the crates call each other.
 //!
 //! Nothing here performs I/O: there is no clock, thread, socket or file. Callers pass time and random numbers as
 //! arguments. The state machines read the store through a port, and return what the caller must do.

@@ -7,7 +7,7 @@ use libp2p_identity::PeerId;
 /// Name of the heartbeat metric. With the Merkle-CRDT, a peer is a cluster member as long as its latest ping is valid.
 pub const PING: &str = "ping";
 
-/// Nanoseconds since the Unix epoch, as metrics carry them.
+/// Nanoseconds since the Unix epoch, the timestamp format used in metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct UnixNanos(pub i64);
 
@@ -23,12 +23,12 @@ impl UnixNanos {
     }
 }
 
-/// One measurement of one peer.
+/// A value that a peer reports about itself, such as its free disk space.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Metric {
     /// The name, such as `ping`, `freespace` or `tag:group`.
     pub name: String,
-    /// The peer that measured itself and broadcast the metric.
+    /// The peer that the metric describes, which is also its sender.
     pub peer: PeerId,
     /// The measured value, as a string. Its meaning depends on `name`.
     pub value: String,

@@ -1,4 +1,4 @@
-//! The health of all peers: their last metrics, and alerts about metrics that expired
+//! Monitors peer health: stores each peer's latest metrics, and raises an alert when a metric expires
 //! (reference/behaviour.md#metrics-of-peers).
 //!
 //! The monitor has no clock: callers pass the time. All memory is bounded, since any peer of the swarm may send
@@ -30,14 +30,14 @@ pub const MAX_FAILED_CHECKS: u16 = 300;
 /// that a dead peer does not appear alive for too long.
 pub const FARTHEST_EXPIRY: Duration = Duration::from_secs(24 * 3600);
 
-/// How an accepted metric was stored.
+/// The result of successfully inserting a metric into the monitor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Taken {
     /// The metric was stored unchanged: it had not expired, and its expiry was within [`FARTHEST_EXPIRY`].
     Fresh,
     /// The metric's expiry was clamped to [`FARTHEST_EXPIRY`], because the sender's clock is ahead of ours.
     Shortened,
-    /// The metric had expired when it arrived: the clock of its peer is behind ours, or the metric took long to arrive.
+    /// The metric had already expired on arrival, because the sender's clock is behind ours or delivery was slow.
     Late,
 }
 
@@ -48,14 +48,14 @@ pub struct MonitorCounts {
     pub refused: u64,
     /// Metrics whose expiry was clamped ([`Taken::Shortened`]).
     pub shortened: u64,
-    /// Metrics that had expired when they arrived ([`Taken::Late`]).
+    /// Number of metrics that had already expired on arrival ([`Taken::Late`]).
     pub late: u64,
 }
 
 /// Keeps each peer's latest metric of each name, and raises an alert when a metric expires.
 #[derive(Debug, Clone, Default)]
 pub struct Monitor {
-    /// Sorted by binary peer ID.
+    /// The latest metrics, keyed by peer ID and then by metric name.
     peers: BTreeMap<PeerId, BTreeMap<String, Entry>>,
     /// Memory taken by all metrics, in bytes.
     total_len: usize,
@@ -117,12 +117,12 @@ impl Monitor {
         if total_len > MAX_TOTAL_LEN { Err(MetricRefusal::NoRoom) } else { Ok(total_len) }
     }
 
-    /// Returns the last metric called `name` of each peer, if it is valid now, sorted by binary peer ID.
+    /// Returns each peer's latest `name` metric, sorted by binary peer ID. Skips invalid and expired metrics.
     pub fn latest(&self, name: &str, now: UnixMillis) -> Vec<Metric> {
         self.counting(name, now).cloned().collect()
     }
 
-    /// Returns the peers with a ping that is valid now, sorted by binary peer ID.
+    /// Returns the peers that have a valid, unexpired `ping` metric, sorted by binary peer ID.
     pub fn members(&self, now: UnixMillis) -> Vec<PeerId> {
         self.counting(PING, now).map(|ping| ping.peer).collect()
     }
@@ -143,7 +143,7 @@ impl Monitor {
         names.into_iter().cloned().collect()
     }
 
-    /// Forgets the metrics of a peer, so that there are no alerts about it.
+    /// Drops all of `peer`'s metrics, so that their expiry raises no alerts.
     pub fn forget(&mut self, peer: &PeerId) {
         let names = self.peers.remove(peer).unwrap_or_default();
         self.total_len -= names.values().map(Entry::len).sum::<usize>();

@@ -4,10 +4,10 @@
 //! only the test kit enables, `active` is always false and is optimized away, so the bugs cannot be enabled in
 //! production builds.
 
-/// Defines [`Defect`] from a list of defects and their names on the command line.
+/// Generates the [`Defect`] enum from a list of `Variant = "command-line-name"` pairs.
 macro_rules! defects {
     ($($(#[$doc:meta])* $variant:ident = $name:literal,)* ; raft: $($(#[$raft_doc:meta])* $raft:ident = $raft_name:literal,)*) => {
-        /// One deliberate defect.
+        /// A bug that can be injected for mutation testing.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Defect {
             $($(#[$doc])* $variant,)*
@@ -15,10 +15,10 @@ macro_rules! defects {
         }
 
         impl Defect {
-            /// Every defect that the simulator of the Merkle-CRDT notices, in the order in which they are declared.
+            /// The defects that the Merkle-CRDT simulator is expected to detect, in declaration order.
             pub const ALL: &[Self] = &[$(Self::$variant,)*];
 
-            /// Every defect that the simulator of Raft notices.
+            /// The defects that the Raft simulator is expected to detect.
             pub const RAFT: &[Self] = &[$(Self::$raft,)* Self::ForgetRequest, Self::IgnorePrecondition];
 
             /// Returns the name that the command line uses.
@@ -33,13 +33,13 @@ macro_rules! defects {
 }
 
 defects! {
-    /// An operation is acknowledged before its batch is flushed.
+    /// An operation is acknowledged to its caller before it is flushed to disk.
     AcknowledgeBeforeFlush = "acknowledge-before-flush",
-    /// An operation is visible before its batch is flushed.
+    /// An operation becomes visible to readers before it is flushed to disk.
     ShowBeforeFlush = "show-before-flush",
     /// Work that should follow a commit, such as announcing a head, is done although the commit failed.
     AnnounceBeforeCommit = "announce-before-commit",
-    /// The outcome of a request with an id is not stored.
+    /// A request's outcome is not stored under its idempotency key, so a retry is applied again.
     ForgetRequest = "forget-request",
     /// Preconditions are not checked.
     IgnorePrecondition = "ignore-precondition",
@@ -47,14 +47,14 @@ defects! {
     DropTombstone = "drop-tombstone",
     /// A CRDT element (a version of a pin) is added even though its tombstone arrived first.
     MergeTombstoned = "merge-tombstoned",
-    /// An announcement with a single head is ignored.
+    /// Another peer's announcement of its DAG heads is ignored if it lists only one head.
     SkipHead = "skip-head",
     /// Merging a remote block resurrects a pin whose local removal has not been packed into a delta yet.
     IgnoreObserved = "ignore-observed",
     /// A local removal fails to tombstone an older element (version) of the pin that is fetched before the removal is
     /// packed into a delta.
     LeaveFound = "leave-found",
-    /// As [`Self::LeaveFound`], but the element is fetched after the removal was packed into a delta.
+    /// Like [`Self::LeaveFound`], but the older version of the pin arrives after the removal was packed into a delta.
     CloseRemoval = "close-removal",
     /// Removing a pin tombstones all but one of its CRDT elements (versions).
     ObserveTooLittle = "observe-too-little",
@@ -62,19 +62,19 @@ defects! {
     OverwritePendingAdd = "overwrite-pending-add",
     /// A priority tie between two values of a pin goes to the smaller value instead of the larger.
     WrongTieBreak = "wrong-tie-break",
-    /// An operation stays in `pending` after it was packed into a delta.
+    /// A local operation stays in the `pending` queue after it has been packed into a CRDT delta.
     KeepPending = "keep-pending",
-    /// When this peer packs a delta, the new head is not stored.
+    /// When this peer adds a block to the DAG, the block is not stored as the new head.
     ForgetHead = "forget-head",
     /// A DAG block created by this peer is not stored.
     ForgetBlock = "forget-block",
-    /// The store does not record which blocks are missing.
+    /// The store does not record which DAG blocks still have to be fetched.
     SkipFrontierRow = "skip-frontier-row",
     /// A new delta reuses the highest priority seen so far instead of incrementing it.
     RepeatPriority = "repeat-priority",
     /// When a pin has conflicting values, the losing value is discarded although its CRDT element is still live.
     LoseParkedValue = "lose-parked-value",
-    /// A walk of the DAG ends while blocks are missing.
+    /// A DAG walk finishes before it has fetched all missing blocks.
     EndWalkEarly = "end-walk-early",
     /// A DAG walk finishes while another walk that it depends on is still missing blocks.
     IgnoreOtherWalks = "ignore-other-walks",
@@ -86,7 +86,7 @@ defects! {
     TrustBytes = "trust-bytes",
     ;
     raft:
-    /// The leader counts a member that does not answer as if it had stored the entries.
+    /// The leader counts an unresponsive member as having replicated the log entries.
     CountUnanswered = "count-unanswered",
     /// A strongly consistent read is answered without querying a majority.
     ReadWithoutQuorum = "read-without-quorum",
@@ -94,13 +94,13 @@ defects! {
     ReadBeforeApplied = "read-before-applied",
     /// A strongly consistent read reuses a quorum check that started before the read did.
     JoinOldRound = "join-old-round",
-    /// A peer gives its vote before the vote is flushed.
+    /// A peer grants a vote before flushing the vote to disk.
     SkipVoteFlush = "skip-vote-flush",
-    /// Entries are acknowledged without a flush.
+    /// Log entries are acknowledged without being flushed to disk.
     SkipEntriesFlush = "skip-entries-flush",
-    /// Entries are applied before they are flushed.
+    /// Log entries are applied to the pinset before they are flushed to disk.
     ApplyBeforeFlush = "apply-before-flush",
-    /// Entries stay on the disk although another leader's entries replace them.
+    /// Log entries that conflict with a new leader's log are left on disk instead of being truncated.
     KeepTruncated = "keep-truncated",
     /// A peer votes for a candidate whose copy of Raft's log is shorter than its own.
     VoteForShorterLog = "vote-for-shorter-log",
@@ -110,25 +110,25 @@ defects! {
     DateWhereApplied = "date-where-applied",
     /// A proposal that was appended to Raft's log after its `last_term` is applied, although it may have been retried.
     CarryOutLate = "carry-out-late",
-    /// Two submissions of one batch get each other's outcome.
+    /// The results of two operations in the same batch are swapped.
     MixUpOutcomes = "mix-up-outcomes",
-    /// A change that was sent to the leader and not answered is sent again.
+    /// A change forwarded to the leader is resent if no reply arrives, so it may be applied twice.
     ProposeAgain = "propose-again",
-    /// A change with an unknown outcome is reported as not made.
+    /// The caller is told that a change was not applied, when in fact it may have been.
     DenyUnknown = "deny-unknown",
     /// A snapshot omits the stored outcomes of requests with an idempotency key.
     SnapshotWithoutRequests = "snapshot-without-requests",
-    /// A snapshot claims to include one entry more than it does.
+    /// A snapshot reports a last log index that is too high by one.
     SnapshotAhead = "snapshot-ahead",
     /// When a snapshot is installed, old rows that it does not contain are not deleted.
     KeepSurplusRows = "keep-surplus-rows",
-    /// A snapshot is acknowledged without a flush.
+    /// A snapshot from the leader is acknowledged without being flushed to disk.
     SkipInstallFlush = "skip-install-flush",
     /// The pinset is readable while a snapshot is only partly installed.
     ShowHalfInstalled = "show-half-installed",
-    /// A peer whose store is empty votes.
+    /// A peer votes in elections even though its store is empty.
     VoteWithNothing = "vote-with-nothing",
-    /// A voter that lost its store stays a voter when it comes back.
+    /// A voter that lost its data keeps its voting rights when it rejoins.
     EnterWithVote = "enter-with-vote",
     /// A peer answers reads as soon as it runs, before it has caught up.
     ReadyAtOnce = "ready-at-once",
@@ -156,7 +156,7 @@ mod selected {
         SELECTED.load(Ordering::Relaxed) == defect as usize + 1
     }
 
-    /// Selects one defect for the whole process, or none.
+    /// Enables `defect` process-wide, replacing the previous selection. `None` disables all defects.
     pub fn select(defect: Option<Defect>) {
         SELECTED.store(defect.map_or(0, |d| d as usize + 1), Ordering::Relaxed);
     }

@@ -6,7 +6,7 @@ use multiaddr::{Multiaddr, Protocol};
 /// The target of a multiaddress: a single peer, or a domain that lists peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Named {
-    /// The peer at the end of the address: `/ip4/192.0.2.1/tcp/9096/p2p/<peer ID>`.
+    /// The address ends in a peer ID, as in `/ip4/192.0.2.1/tcp/9096/p2p/<peer ID>`.
     Peer(PeerId),
     /// The peers listed in the `_dnsaddr.<domain>` TXT records: `/dnsaddr/<domain>`.
     Domain,

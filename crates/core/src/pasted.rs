@@ -2,10 +2,10 @@
 
 use zeroize::Zeroizing;
 
-/// Quotes around a copied value: plain ones, and the curly ones of word processors.
+/// Opening and closing quotes that may surround a pasted value, including word processors' curly quotes.
 const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’')];
 
-/// Returns the text between quotes; `None` unless one pair surrounds the whole text and no further quote is inside.
+/// Strips the quotes surrounding `text`. Returns `None` if `text` is not quoted, or has more quotes inside.
 pub fn unquoted(text: &str) -> Option<&str> {
     QUOTES.iter().find_map(|(open, close)| {
         let inner = text.strip_prefix(*open)?.strip_suffix(*close)?;

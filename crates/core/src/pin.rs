@@ -1,4 +1,4 @@
-//! A pin, with its options and its stored form.
+//! The pin type, its options and its serialization.
 
 mod codec;
 mod depth;

@@ -13,7 +13,7 @@ pub enum SecretError {
     /// The input is not 64 characters long.
     #[error("found {found} characters, but a cluster secret is 64 hexadecimal digits (32 bytes)")]
     Length {
-        /// Characters found.
+        /// Number of characters in the input.
         found: usize,
     },
     /// Some character is not a hexadecimal digit.
@@ -21,13 +21,13 @@ pub enum SecretError {
         "character {position} is not a hexadecimal digit; a cluster secret is 64 hexadecimal digits (32 bytes)"
     )]
     Digit {
-        /// Position of the first wrong character, from 1.
+        /// The 1-based position of the first invalid character.
         position: usize,
     },
 }
 
 impl ClusterSecret {
-    /// Makes a secret of its 32 bytes.
+    /// Creates a secret from raw bytes.
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(Zeroizing::new(bytes))
     }
@@ -54,7 +54,7 @@ impl ClusterSecret {
         &self.0
     }
 
-    /// Returns the secret as lower-case hexadecimal digits, for the configuration file only.
+    /// Returns the secret in lowercase hex. Use this only to write the configuration file.
     pub fn expose_hex(&self) -> Zeroizing<String> {
         Zeroizing::new(data_encoding::HEXLOWER.encode(&*self.0))
     }

@@ -33,7 +33,7 @@ pub enum TrackerStatus {
 }
 
 impl TrackerStatus {
-    /// Every status except `Undefined`, in the order of the bits.
+    /// All statuses except `Undefined`, in ascending order of bit value.
     pub const ALL: [Self; 12] = [
         Self::ClusterError,
         Self::PinError,
@@ -49,7 +49,7 @@ impl TrackerStatus {
         Self::UnexpectedlyUnpinned,
     ];
 
-    /// Returns the number of the status (reference/objects.md#statuses).
+    /// Returns this status's bit value, as used in status filters (reference/objects.md#statuses).
     pub fn bit(self) -> u16 {
         self as u16
     }
@@ -93,8 +93,8 @@ impl StatusFilter {
         Self(statuses.iter().fold(0, |bits, s| bits | s.bit()))
     }
 
-    /// Parses a comma-separated list of status names and of the groups `error` and `queued`
-    /// (reference/objects.md#statuses). Also returns the unknown words; the caller decides whether they are an error.
+    /// Parses a comma-separated list of status names, which may include the group names `error` and `queued`
+    /// (reference/objects.md#statuses). Returns the filter and any unrecognized names, which the caller may reject.
     pub fn parse(text: &str) -> (Self, Vec<String>) {
         let mut bits = 0;
         let mut unknown = Vec::new();
@@ -115,12 +115,12 @@ impl StatusFilter {
         (Self(bits), unknown)
     }
 
-    /// Returns whether every status passes.
+    /// Returns whether the filter is empty, and so matches every status.
     pub fn is_all(self) -> bool {
         self.0 == 0
     }
 
-    /// Returns whether `status` passes the filter. An undefined status always does.
+    /// Returns whether `status` matches the filter. `Undefined` matches every filter.
     pub fn matches(self, status: TrackerStatus) -> bool {
         self.0 == 0 || status.bit() == 0 || self.0 & status.bit() != 0
     }

@@ -34,7 +34,7 @@ pub enum NotText {
     Gzip,
 }
 
-/// Decodes a whole file, without its byte-order mark.
+/// Decodes a file's entire contents, stripping the byte-order mark if there is one.
 ///
 /// # Errors
 /// When the bytes are not text in a supported encoding.

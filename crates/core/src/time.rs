@@ -6,17 +6,17 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct UnixMillis(pub u64);
 
-/// Whole seconds since the Unix epoch. Stored pins have their times in this unit.
+/// Whole seconds since the Unix epoch, the timestamp format used in stored pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct UnixSeconds(pub u64);
 
 impl UnixMillis {
-    /// Returns the time `d` later, saturating.
+    /// Returns `self + d`, saturating on overflow.
     pub fn plus(self, d: Duration) -> Self {
         Self(self.0.saturating_add(u64::try_from(d.as_millis()).unwrap_or(u64::MAX)))
     }
 
-    /// Returns how long ago `earlier` was; zero when it lies in the future.
+    /// Returns the time elapsed from `earlier` to `self`, or zero if `earlier` is after `self`.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_millis(self.0.saturating_sub(earlier.0))
     }

@@ -8,7 +8,7 @@ use std::{
     sync::{PoisonError, RwLock},
 };
 
-/// The peers that the configuration trusts: their changes of the pinset are accepted.
+/// The configured set of trusted peers, whose changes to the pinset this peer accepts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
     /// All peers.

@@ -1,4 +1,4 @@
-//! Tests of the pinset's writer, without its thread: rules, derived rows, outcomes and failures.
+//! Tests that call the pinset writer directly, covering validation, indexes and counters, results and store failures.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
@@ -211,7 +211,7 @@ fn preconditions_and_request_ids_are_evaluated_in_order() {
     assert!(again.repeated && again.pin.options.expire_at == once.pin.options.expire_at);
     let longer = Operation { expires_in: Some(Duration::from_secs(61)), ..living(end) };
     assert_eq!(f.rejected(longer), Rejection::RequestMismatch);
-    // The outcomes of requests survive a restart.
+    // Idempotency keys are persisted, so a retried request is still recognized after a restart.
     f.writer = open(f.store.clone(), f.local);
     assert!(f.submit(keyed(add(pin(2)))).unwrap().repeated);
 }
@@ -325,7 +325,7 @@ fn a_store_of_format_1_is_migrated_in_place_and_resumably_and_a_newer_one_refuse
         }
     }
     store.commit(batch, Durability::Flushed).unwrap();
-    // The commit fails, as if the peer had stopped in the middle. The next start continues the migration.
+    // Fail a commit to simulate a crash during the migration. The next `ensure` call must resume the migration.
     store.fail_next_commit(FailMode::Refused);
     assert!(format::ensure(&store, path).is_err());
     store.recover().unwrap();

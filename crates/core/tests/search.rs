@@ -67,7 +67,7 @@ impl World {
         Self { writer: open(&store, local), store, local, rng: ChaCha8Rng::seed_from_u64(seed) }
     }
 
-    /// Adds, replaces or removes `count` pins, some seconds apart.
+    /// Commits `count` random pin and unpin operations with random timestamps. `of` is the number of CIDs to pick from.
     fn change(&mut self, count: u32, of: u32) {
         for _ in 0..count {
             let n = self.rng.random_range(0..of);

@@ -1,4 +1,4 @@
-//! Tests of the tracker's machine together with the real writer, without an IPFS daemon.
+//! Tests the tracker's state machine against the real pinset writer, without an IPFS daemon.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{

@@ -31,7 +31,7 @@ pub(crate) struct ImportLine {
     pub(crate) message: Option<String>,
 }
 
-/// Totals in [`ImportLine`].
+/// The statistics that `dag/import` reports in an [`ImportLine`].
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct ImportStats {
@@ -49,7 +49,7 @@ pub(crate) struct BlockPutAnswer {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct PinRmAnswer {
-    /// Nothing uses this value. The field is here so that an answer without `Pins` is refused.
+    /// Never read. Declared so that a response without `Pins` fails to deserialize.
     #[serde(rename = "Pins")]
     pub(crate) _pins: Vec<String>,
 }
@@ -112,7 +112,7 @@ pub(crate) struct GcLine {
     pub(crate) message: Option<String>,
 }
 
-/// A CID as DAG-JSON writes it.
+/// A CID in DAG-JSON link form: `{"/":"<cid>"}`.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Link {
     #[serde(rename = "/")]

@@ -1,4 +1,4 @@
-//! The secret that a daemon with `API.Authorizations` expects in each call.
+//! Credentials for a Kubo daemon whose RPC API is protected by the `API.Authorizations` setting.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use http::HeaderValue;
@@ -17,7 +17,7 @@ pub struct ApiSecret(HeaderValue);
 pub struct NotAnApiSecret;
 
 impl ApiSecret {
-    /// Reads a secret.
+    /// Parses a secret in Kubo's `AuthSecret` format.
     ///
     /// # Errors
     /// If the text is in none of the notations of [`ApiSecret`], or cannot be sent in a header.

@@ -15,7 +15,7 @@ pub struct KuboConfig {
     ///
     /// TLS trusts the certificates that the system trusts, or those that `SSL_CERT_FILE` and `SSL_CERT_DIR` name.
     pub node: Multiaddr,
-    /// The secret for a daemon with `API.Authorizations`.
+    /// The credentials to send if the daemon's RPC API is protected by Kubo's `API.Authorizations` setting.
     pub api_secret: Option<ApiSecret>,
     /// Timeout for quick calls such as `id`, and idle timeout for a streamed pin listing.
     pub ipfs_request_timeout: Duration,
@@ -26,7 +26,7 @@ pub struct KuboConfig {
     pub unpin_timeout: Duration,
     /// Timeout for a garbage collection.
     pub repogc_timeout: Duration,
-    /// Whether every unpin is refused.
+    /// If `true`, the connector rejects all unpin requests.
     pub unpin_disable: bool,
     /// Maximum number of connections to the daemon; at least [`KuboConfig::MIN_CONNECTIONS`]. Half are reserved for
     /// pinning. On top of this limit, garbage collection uses one connection, and block uploads up to 25% more.
@@ -74,7 +74,7 @@ impl KuboConfig {
     }
 }
 
-/// Why a configuration cannot work.
+/// An error caused by an invalid [`KuboConfig`].
 #[derive(Debug, thiserror::Error)]
 pub enum KuboConfigError {
     /// The address is not one this connector can use.

@@ -5,7 +5,7 @@ use multiaddr::{Multiaddr, Protocol};
 use reqwest::Url;
 use std::path::PathBuf;
 
-/// Where a daemon's RPC listens.
+/// The address of an IPFS daemon's RPC API.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Endpoint {
     /// `http://host:port/api/v0/` or `https://host:port/api/v0/`.
@@ -16,9 +16,9 @@ pub(crate) struct Endpoint {
 /// How a daemon is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Route {
-    /// A port on this machine or on the same network link: never through a proxy.
+    /// A TCP port on this machine or at a link-local address. HTTP proxies are bypassed.
     Direct,
-    /// A port on any other machine: through a proxy if one is configured.
+    /// A TCP port on a remote host, reached through the HTTP proxy if one is configured.
     Remote,
     /// A Unix socket. The host in the URL is only a placeholder.
     Socket(PathBuf),

@@ -35,7 +35,7 @@ use serde::de::DeserializeOwned;
 use std::{path::PathBuf, time::Duration};
 use tokio::sync::{SemaphorePermit, broadcast};
 
-/// A Kubo daemon behind its HTTP RPC (reference/behaviour.md#calls-to-ipfs).
+/// A client for a Kubo daemon's HTTP RPC API (reference/behaviour.md#calls-to-ipfs).
 ///
 /// Pins, unpins, queries, listings and `swarm/connect` calls each have their own connection quota, so that stuck pins
 /// never delay a status check. Connections are opened lazily.

@@ -1,24 +1,25 @@
-//! Limits how many calls of each class may run at the same time.
+//! Limits the number of concurrent requests to the IPFS daemon, separately for each kind of request.
 
 use crate::rpc::Deadline;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// A class of calls with its own share of the connections, so that stuck calls of one class never starve another.
+/// A category of requests to the daemon. Each has its own connection quota, so that stuck requests in one category
+/// cannot starve the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lane {
     /// `pin/add`: takes minutes to days.
     Pin,
     /// `pin/rm`: takes up to hours while the daemon collects garbage.
     Unpin,
-    /// Calls that should answer at once.
+    /// Quick queries, which the daemon should answer immediately.
     Query,
     /// `pin/ls` of all pins: stays open until the consumer has read every line.
     Listing,
-    /// `swarm/connect`: takes long if the other daemon is gone.
+    /// `swarm/connect`: can be slow if the target node is unreachable.
     Background,
     /// `repo/gc`: takes up to a day.
     Garbage,
-    /// `dag/import`: sends a few MiB of blocks at a time, while somebody adds content.
+    /// `dag/import`: uploads the blocks of newly added content, a few MiB per request.
     Blocks,
 }
 
@@ -35,8 +36,8 @@ pub(crate) struct Lanes {
 }
 
 impl Lanes {
-    /// Divides `connections`: about half for pins, a quarter for queries, and the rest for unpins, listings and
-    /// connections to other daemons.
+    /// Splits the `connections` budget among the lanes: about half for pins, a quarter for queries, and the rest for
+    /// unpins, pin listings and `swarm/connect` calls.
     ///
     /// Two rarely used lanes get extra connections beyond `connections`: `Garbage` gets one, since the daemon runs one
     /// collection at a time, and `Blocks` gets as many as `Query`.

@@ -1,5 +1,4 @@
-//! The connector to an IPFS daemon: Kubo's HTTP RPC behind the port `IpfsConnector`
-//! (reference/behaviour.md#calls-to-ipfs).
+//! Implements the `IpfsConnector` trait on top of Kubo's HTTP RPC API (reference/behaviour.md#calls-to-ipfs).
 
 mod answer;
 mod api_secret;

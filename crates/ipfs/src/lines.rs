@@ -6,7 +6,7 @@ use bytes::{Buf, Bytes, BytesMut};
 /// daemon.
 pub(crate) const MAX_LINE: usize = 1024 * 1024;
 
-/// A line longer than [`MAX_LINE`].
+/// The error returned when a line exceeds [`MAX_LINE`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LineTooLong;
 

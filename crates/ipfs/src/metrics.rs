@@ -31,16 +31,16 @@ const MILLISECONDS: [f64; 20] = [
     10_000_000.0,
 ];
 
-/// The metrics; clones share their values.
+/// The connector's Prometheus metrics. Clones update the same underlying counters.
 #[derive(Debug, Clone)]
 pub struct KuboMetrics {
     /// Pins requested.
     pub(crate) pin_add: IntCounter,
     /// Pins that failed.
     pub(crate) pin_add_errors: IntCounter,
-    /// Streams of blocks sent to the daemon.
+    /// Number of uploads (`put_blocks` calls) to the daemon.
     pub(crate) blocks_put: IntCounter,
-    /// Streams of blocks that the daemon did not store.
+    /// Number of uploads (`put_blocks` calls) that failed.
     pub(crate) blocks_put_errors: IntCounter,
     /// Blocks that the daemon has stored.
     pub(crate) blocks_added: IntCounter,
@@ -92,7 +92,7 @@ impl KuboMetrics {
         Ok(metrics)
     }
 
-    /// Counts a request. `status` is `None` if no answer came.
+    /// Records a request's HTTP status and its latency, `after`. `status` is `None` if no response arrived.
     pub(crate) fn answered(&self, status: Option<u16>, after: Duration) {
         let status = status.map_or_else(|| "error".to_owned(), |status| status.to_string());
         let labels = ["POST", status.as_str()];

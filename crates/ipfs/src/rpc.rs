@@ -1,4 +1,4 @@
-//! One call to the daemon: request, status, streamed body, trailers, and a deadline for all of it.
+//! Sends HTTP requests to the daemon and reads the responses (status, streamed body and trailers) within a deadline.
 
 use crate::{
     answer::ErrorAnswer,
@@ -28,7 +28,7 @@ use tokio::time::Instant;
 /// Maximum number of bytes read from the body of an error response.
 pub(crate) const MAX_ERROR_BODY: usize = 4 * 1024;
 
-/// The largest body of an ordinary call that returns one object, in bytes.
+/// The default size limit, in bytes, for a response that consists of a single JSON object.
 pub(crate) const MAX_BODY: usize = 1024 * 1024;
 
 /// The HTTP trailer in which Kubo reports an error that occurs mid-response.
@@ -37,7 +37,7 @@ const STREAM_ERROR: &str = "x-stream-error";
 /// A call's deadline, and whether missing it is reported as a timeout or as a stall.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Deadline {
-    /// When the call is given up.
+    /// The instant at which the call times out.
     pub(crate) at: Instant,
     after: Duration,
     stall: bool,
@@ -60,13 +60,13 @@ impl Deadline {
     }
 }
 
-/// Returns the time `after` from now, or a century from now if `after` is too long to add.
+/// Returns `now + after`, or a century from now if the addition overflows.
 fn later(after: Duration) -> Instant {
     let now = Instant::now();
     now.checked_add(after).unwrap_or(now + Duration::from_hours(24 * 36_500))
 }
 
-/// The HTTP side of the connector.
+/// The low-level HTTP client for the daemon's RPC API.
 #[derive(Debug)]
 pub(crate) struct Rpc {
     transport: Transport,
@@ -134,7 +134,7 @@ impl Rpc {
         mut headers: HeaderMap,
         body: Body,
     ) -> Result<Answer<'a>, IpfsError> {
-        // Kubo always sends trailers; other servers do so only on request.
+        // Ask for trailers, which carry streaming errors. Kubo always sends them, but other servers need this header.
         headers.insert(TE, HeaderValue::from_static("trailers"));
         headers.extend(self.authorization.clone().map(|secret| (AUTHORIZATION, secret)));
         let span = traced(path, &mut headers);
@@ -207,14 +207,14 @@ fn traced(path: &str, headers: &mut HeaderMap) -> Context {
     context
 }
 
-/// An answer whose status is 200. Dropping it before its end closes the connection.
+/// A streaming `200 OK` response from the daemon. Dropping it before the body is fully read closes the connection.
 #[derive(Debug)]
 pub(crate) struct Answer<'a> {
     rpc: &'a Rpc,
     path: &'a str,
     body: Body,
     lines: Lines,
-    /// Held here so that the trace span ends with the answer.
+    /// Keeps the request's trace span open until the response is dropped.
     _span: Context,
 }
 
@@ -251,7 +251,7 @@ impl Answer<'_> {
         self.rpc.bad_answer(self.path, cause)
     }
 
-    /// Makes the error for a message that the daemon sent after it had already answered with status 200.
+    /// Wraps an error message that the daemon sent mid-stream, after it had already responded with status 200.
     pub(crate) fn api(&self, message: String) -> IpfsError {
         IpfsError::Api { path: self.path.to_owned(), status: StatusCode::OK.as_u16(), message }
     }
@@ -276,7 +276,7 @@ impl Answer<'_> {
         }
     }
 
-    /// Turns an answer with an error status into an error (reference/behaviour.md#calls-to-ipfs).
+    /// Converts an HTTP error response into an `IpfsError` (reference/behaviour.md#calls-to-ipfs).
     async fn refusal(&mut self, status: StatusCode, deadline: Deadline) -> IpfsError {
         let mut start = Vec::new();
         while start.len() < MAX_ERROR_BODY {

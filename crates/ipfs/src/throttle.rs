@@ -1,4 +1,4 @@
-//! Limits the requests to a daemon that cannot be reached (reference/behaviour.md#calls-to-ipfs).
+//! Rate-limits requests while the IPFS daemon is unreachable (reference/behaviour.md#calls-to-ipfs).
 
 use std::{
     sync::{Mutex, MutexGuard, PoisonError},
@@ -12,7 +12,7 @@ use tokio::{
 /// Number of consecutive failures tolerated before requests are throttled.
 const FREE_FAILURES: u32 = 10;
 
-/// Time between two requests to a daemon that cannot be reached.
+/// Minimum interval between requests while the daemon is unreachable.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Limits requests to one per second after more than ten consecutive transport failures. Once the daemon responds
@@ -53,7 +53,7 @@ impl Throttle {
         }
     }
 
-    /// Notes that the transport failed, and why.
+    /// Records a transport failure, and starts throttling after too many consecutive failures.
     pub(crate) fn failed(&self, cause: &str) {
         let mut state = self.lock();
         cause.clone_into(&mut state.cause);
@@ -74,7 +74,7 @@ impl Throttle {
         state.next.map(|_| state.cause.clone())
     }
 
-    /// Notes that the daemon answered, even if with an error.
+    /// Resets the failure count and stops throttling. Called for any response from the daemon, even an error.
     pub(crate) fn answered(&self) {
         let mut state = self.lock();
         state.failures = 0;
@@ -115,7 +115,7 @@ mod tests {
         start.elapsed()
     }
 
-    /// Compares durations up to the precision of the clock.
+    /// Returns whether `duration` is within 100 ms of the expected number of seconds.
     fn about(duration: Duration, seconds: u64) -> bool {
         duration.abs_diff(Duration::from_secs(seconds)) < Duration::from_millis(100)
     }

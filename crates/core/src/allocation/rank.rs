@@ -1,4 +1,4 @@
-//! Ranks the peers that could take a pin (reference/behaviour.md#allocation).
+//! Ranks the candidate peers for a pin's allocation (reference/behaviour.md#allocation).
 
 use crate::Metric;
 use libp2p_identity::PeerId;
@@ -10,7 +10,7 @@ use std::{
 /// Peers to prefer and peers to exclude.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Placement<'a> {
-    /// Peers that the user chose. They come before all others, and are ranked among themselves.
+    /// Peers requested by the user. They rank above all other peers; metrics decide their relative order.
     pub priority: &'a [PeerId],
     /// Peers that must not get the pin.
     pub blacklist: &'a [PeerId],
@@ -19,11 +19,11 @@ pub struct Placement<'a> {
 /// One level of the ranking: each peer's metric for one of the names in the `allocate_by` setting.
 type Level<'a> = BTreeMap<PeerId, &'a Metric>;
 
-/// Ranks the peers that could take a pin, best first.
+/// Ranks the candidate peers for a pin's allocation, best first.
 ///
-/// `metrics` has one list for each name in `allocate_by`, in that order, with the latest valid metric of each peer.
-/// Only peers with a metric in **every** list are ranked, and only those that `admit` accepts. If a list has two
-/// metrics of a peer, the last one in the list counts.
+/// `metrics` holds one list per metric name in the `allocate_by` setting, in the same order. Each list holds every
+/// peer's latest valid metric. A peer is ranked only if it appears in **every** list and `admit` accepts it. If a peer
+/// appears twice in a list, its last entry is used.
 ///
 /// The order is *balanced*: pins are spread over the values of the first metric, such as regions. Peers with the same
 /// value form a partition. Partitions are sorted by weight, peers within one are ranked by the remaining metrics, and
@@ -46,15 +46,16 @@ pub fn rank(
     ranked
 }
 
-/// Peers with the same value of a metric. If the metric does not group peers (see [`Metric::partitionable`]), each peer
-/// is a partition of its own.
+/// A group of peers that report the same value for a metric, such as the same region. If the metric is not
+/// [`Metric::partitionable`], each peer gets its own partition.
 struct Partition {
     /// Sort key: weight for this metric, total weight for this and all later metrics, metric value, first peer ID.
     key: (Reverse<i128>, Reverse<i128>, String, PeerId),
     peers: Vec<PeerId>,
 }
 
-/// Orders `peers` by the metrics of `levels`. The peers must be sorted by ID and have a metric on every level.
+/// Ranks `peers` recursively, using one metric (one entry of `levels`) per step. `peers` must be sorted by ID, and each
+/// peer must appear in every level.
 fn balanced(peers: Vec<PeerId>, levels: &[Level<'_>]) -> Vec<PeerId> {
     let Some((level, below)) = levels.split_first() else { return peers };
     let mut groups: BTreeMap<(Option<PeerId>, &str), Vec<PeerId>> = BTreeMap::new();
@@ -68,7 +69,7 @@ fn balanced(peers: Vec<PeerId>, levels: &[Level<'_>]) -> Vec<PeerId> {
         .filter_map(|((_, value), peers)| {
             let first = *peers.first()?;
             let own = weight(&peers, level);
-            // The aggregated weight is the sum of all weights of the partition's peers, here and on all levels below.
+            // Tie-breaker: the partition's total weight across this metric and all remaining metrics.
             let aggregated = own + below.iter().map(|level| weight(&peers, level)).sum::<i128>();
             let key = (Reverse(own), Reverse(aggregated), value.to_owned(), first);
             Some(Partition { key, peers: balanced(peers, below) })

@@ -2,16 +2,16 @@
 
 use crate::{Metric, UnixMillis, metric::UnixNanos};
 
-/// Limit on the peers whose metrics are kept.
+/// Maximum number of peers for which metrics are stored.
 pub const MAX_PEERS: usize = 10_000;
 
 /// Maximum number of distinct metric names per peer.
 pub const MAX_NAMES: usize = 64;
 
-/// Limit on the name of a metric, in bytes.
+/// Maximum length of a metric's name, in bytes.
 pub const MAX_NAME_LEN: usize = 256;
 
-/// Limit on the value of a metric, in bytes.
+/// Maximum length of a metric's value, in bytes.
 pub const MAX_VALUE_LEN: usize = 64 * 1024;
 
 /// Memory budget for all metrics, in bytes. Each metric is charged the length of its name and value, plus
@@ -21,28 +21,28 @@ pub const MAX_TOTAL_LEN: usize = 64 * 1024 * 1024;
 /// Generous estimate of the per-metric memory overhead in bytes, excluding name and value.
 pub const ENTRY_LEN: usize = 512;
 
-/// Why a metric is not kept.
+/// Why the monitor refused to store a metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MetricRefusal {
     /// The metric's name is empty, or longer than [`MAX_NAME_LEN`] bytes.
     #[error("invalid metric name: it is {len} bytes long, but must be 1 to {MAX_NAME_LEN} bytes")]
     NameLength {
-        /// The refused length, in bytes.
+        /// Length of the name, in bytes.
         len: usize,
     },
     /// The metric's value has more than [`MAX_VALUE_LEN`] bytes.
     #[error("the metric value is too long: {len} bytes, but the limit is {MAX_VALUE_LEN}")]
     ValueLength {
-        /// The refused length, in bytes.
+        /// Length of the value, in bytes.
         len: usize,
     },
-    /// The peer already has [`MAX_NAMES`] metrics with other names.
+    /// The metric has a new name, and its sender has already reached the limit of [`MAX_NAMES`] metric names.
     #[error("cannot store the metric: the limit of {MAX_NAMES} metrics per peer is reached")]
     TooManyNames,
-    /// Metrics of [`MAX_PEERS`] other peers are stored already.
+    /// The metric is from a new peer, and the monitor already tracks [`MAX_PEERS`] peers.
     #[error("cannot store a new peer's metric: already tracking the maximum of {MAX_PEERS} peers")]
     TooManyPeers,
-    /// The metrics of all peers would become larger than [`MAX_TOTAL_LEN`].
+    /// The total size of all stored metrics would exceed [`MAX_TOTAL_LEN`].
     #[error(
         "cannot store the metric: the total size of stored metrics would exceed the limit of {MAX_TOTAL_LEN} bytes"
     )]

@@ -98,7 +98,7 @@ fn one_alert_per_metric_and_again_after_a_valid_one() {
     assert_eq!(names_of(&monitor.check(at(60))), [PING], "that of the other peer");
     let again = monitor.check(at(77));
     assert_eq!((names_of(&again), again[0].metric.peer), (vec![PING], p[0]));
-    // Newest first.
+    // Alerts are listed newest first.
     let all: Vec<UnixMillis> = monitor.alerts().iter().map(|alert| alert.triggered_at).collect();
     assert_eq!(all, [at(77), at(60), at(31), at(31)]);
 }
@@ -188,7 +188,7 @@ fn large_metrics_are_refused_and_the_sum_of_all_is_bounded() {
     };
     assert_eq!((refusal, refusal.is_malformed()), (MetricRefusal::NoRoom, false));
     assert_eq!(held.len(), MAX_TOTAL_LEN / (MAX_VALUE_LEN + 1 + ENTRY_LEN));
-    // A known peer can still replace its metrics, and forgetting a peer makes room.
+    // Although the monitor is full, a known peer can still replace its metrics. `forget` frees up space.
     assert_eq!(monitor.insert(large(held[0], MAX_VALUE_LEN), at(1)), Ok(Taken::Fresh));
     monitor.forget(&held[0]);
     assert_eq!(monitor.insert(large(p, MAX_VALUE_LEN), at(1)), Ok(Taken::Fresh));

@@ -1,4 +1,4 @@
-//! The stored form of a pin: the protobuf of reference/wire-protocol.md#pins-as-values, byte for byte.
+//! Protobuf encoding of pins for storage. The bytes match reference/wire-protocol.md#pins-as-values exactly.
 
 use super::{Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors};
 use crate::time::UnixSeconds;
@@ -56,7 +56,7 @@ struct MetadataMessage {
     value: String,
 }
 
-/// A stored value is not a pin.
+/// The error returned when stored bytes cannot be decoded as a pin.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("cannot decode a stored pin: invalid protobuf data")]
 pub struct PinDecodeError(#[source] prost::DecodeError);
@@ -125,8 +125,8 @@ impl Pin {
         })
     }
 
-    /// Reads a stored value. If it cannot be read, the result is a pin of type [`PinKind::Bad`] without allocations, so
-    /// that one bad value from another peer does not stop a listing.
+    /// Decodes a stored pin, falling back to a [`PinKind::Bad`] placeholder without allocations. This way, one
+    /// malformed pin from another peer does not prevent listing the pinset.
     pub fn decode_lossy(key: &PinKey, value: &[u8]) -> Self {
         Self::decode(key, value).unwrap_or_else(|_| Self { kind: PinKind::Bad, ..Self::new(key.cid()) })
     }

@@ -10,7 +10,7 @@ impl PinDepth {
     /// The root block alone.
     pub const DIRECT: Self = Self(0);
 
-    /// Returns the mode a client sees: 0 is direct, everything else recursive.
+    /// Converts the depth to the pin mode shown to clients: depth 0 is direct, any other depth is recursive.
     pub fn mode(self) -> PinMode {
         if self.0 == 0 { PinMode::Direct } else { PinMode::Recursive }
     }
@@ -35,7 +35,7 @@ impl PinMode {
         }
     }
 
-    /// Reads a name. Every name except `direct` means recursive (reference/objects.md#pin-options).
+    /// Parses a mode name. Anything other than `direct` means recursive (reference/objects.md#pin-options).
     pub fn from_name(name: &str) -> Self {
         if name == "direct" { Self::Direct } else { Self::Recursive }
     }

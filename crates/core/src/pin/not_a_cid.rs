@@ -5,7 +5,7 @@ use cid::{Cid, Version, multibase};
 /// A hint with example CIDs, appended to error messages.
 pub(crate) const LOOKS_LIKE: &str = "a CID looks like \"bafybei…\" or \"Qm…\"";
 
-/// The text is not a CID. The message shows what one looks like.
+/// The error returned when a string is not a valid CID. Its message shows what a valid CID looks like.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("\"{text}\" is not a CID ({cause}); {LOOKS_LIKE}")]
 pub struct NotACid {
@@ -13,7 +13,7 @@ pub struct NotACid {
     cause: String,
 }
 
-/// Reads a CID of any version. Nothing else may be in the text.
+/// Parses a CID of any version. `text` must contain only the CID.
 ///
 /// # Errors
 /// When the text is not a CID. The error quotes it.

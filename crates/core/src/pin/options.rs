@@ -7,7 +7,7 @@ use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use std::collections::BTreeMap;
 
-/// Key-value pairs that the user chose. They are sorted by key, so that equal pins have equal stored forms.
+/// User-defined key-value pairs. The map is sorted so that equal pins serialize to the same bytes.
 pub type Metadata = BTreeMap<String, String>;
 
 /// Options of a pin. The mode (recursive or direct) is not stored here, but derived from `Pin::depth`.
@@ -19,13 +19,13 @@ pub struct PinOptions {
     pub name: String,
     /// Size of a shard in bytes; 0 when not sharded.
     pub shard_size: u64,
-    /// Peers preferred by the user. Not stored.
+    /// Peers that the user would like the pin allocated to. Not persisted with the pin.
     pub user_allocations: Vec<PeerId>,
     /// When to remove the pin; `None` means never.
     pub expire_at: Option<UnixSeconds>,
-    /// Key-value pairs that the user chose.
+    /// User-defined key-value pairs.
     pub metadata: Metadata,
-    /// The pin whose options and allocations were copied to this one.
+    /// For a pin created by `pin update`, the CID of the pin whose options and allocations were copied.
     pub pin_update: Option<Cid>,
     /// Addresses of peers that are known to have the content.
     pub origins: Vec<Multiaddr>,

@@ -2,14 +2,14 @@
 
 use cid::Cid;
 
-/// Identifies an entry of the pinset: the binary CID. CIDs of version 0 and 1 of the same content are different keys.
+/// A pin's key in the pinset: its binary CID. The CIDv0 and CIDv1 of the same content are different keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PinKey(Box<[u8]>);
 
 /// An error from parsing a [`PinKey`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PinKeyError {
-    /// The bytes are not exactly one binary CID.
+    /// The bytes are not a valid binary CID, or have trailing data.
     #[error("a pin's datastore key is not a valid binary CID")]
     NotACid,
     /// The text is not a slash followed by upper-case base32.

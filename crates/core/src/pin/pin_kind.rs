@@ -9,19 +9,19 @@ pub enum PinKind {
     Data,
     /// Root of sharded content, never pinned on IPFS.
     Meta,
-    /// The list of the shards of sharded content.
+    /// For sharded content, the DAG that links to all of the shards.
     ClusterDag,
     /// Root of one shard.
     Shard,
 }
 
 impl PinKind {
-    /// Returns the bit that stands for this type in a filter.
+    /// Returns this pin type's bit in a `PinKindFilter` bitmask.
     pub fn bit(self) -> u8 {
         1 << self.stored()
     }
 
-    /// Returns the number stored in the protobuf.
+    /// Returns the protobuf enum value for this pin type.
     pub fn stored(self) -> u8 {
         match self {
             Self::Bad => 0,
@@ -32,7 +32,7 @@ impl PinKind {
         }
     }
 
-    /// Reads the number stored in the protobuf; unknown ones are `Bad`.
+    /// Converts a protobuf enum value to a pin type. Unknown values map to `Bad`.
     pub fn from_stored(number: i32) -> Self {
         match number {
             1 => Self::Data,
@@ -54,7 +54,7 @@ impl PinKind {
         }
     }
 
-    /// Reads the name used in JSON; unknown ones are `Bad`.
+    /// Parses a pin type's JSON name. Unknown names map to `Bad`.
     pub fn from_name(name: &str) -> Self {
         match name {
             "pin" => Self::Data,
@@ -99,7 +99,7 @@ impl PinKindFilter {
         (Self(bits), unknown)
     }
 
-    /// Returns whether `kind` passes.
+    /// Returns whether the filter accepts pins of type `kind`.
     pub fn matches(self, kind: PinKind) -> bool {
         self.0 & kind.bit() != 0
     }

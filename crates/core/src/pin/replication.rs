@@ -3,16 +3,16 @@
 /// A pin's unvalidated minimum and maximum replication factors. Each is a peer count, −1 for all peers, or 0 for unset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct ReplicationFactors {
-    /// The smallest number of peers.
+    /// Minimum number of peers that must hold the pin.
     pub min: i32,
-    /// The largest number of peers.
+    /// Maximum number of peers that should hold the pin.
     pub max: i32,
 }
 
 /// The validated form of [`ReplicationFactors`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicationPolicy {
-    /// Every peer, those that join later included.
+    /// Pin on every peer, including peers that join later.
     Everywhere,
     /// At least `min`, at most `max` peers.
     Between {
@@ -26,7 +26,7 @@ pub enum ReplicationPolicy {
 /// Why a pair of replication factors is invalid. The messages match Go IPFS Cluster's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicationError {
-    /// One of the factors is 0.
+    /// `min` or `max` is 0, which means unset.
     #[error("cluster.replication_factor_min and max must be set")]
     Unset,
     /// Min is larger than max.
@@ -38,21 +38,21 @@ pub enum ReplicationError {
     /// Max is below −1.
     #[error("cluster.replication_factor_max is wrong")]
     Max,
-    /// Exactly one of the factors is −1.
+    /// Only one of `min` and `max` is −1 ("pin everywhere"); it must be both or neither.
     #[error("cluster.replication_factor_min and max must be -1 when one of them is")]
     HalfEverywhere,
 }
 
 impl ReplicationFactors {
-    /// Every peer.
+    /// The factors that mean "pin on every peer".
     pub const EVERYWHERE: Self = Self { min: -1, max: -1 };
 
-    /// Returns whether both factors are −1.
+    /// Returns whether both factors are −1, which means "pin on every peer".
     pub fn is_everywhere(self) -> bool {
         self == Self::EVERYWHERE
     }
 
-    /// Replaces unset factors by those of `defaults`.
+    /// Fills in each unset (zero) factor from `defaults`.
     #[must_use]
     pub fn or(self, defaults: Self) -> Self {
         Self {

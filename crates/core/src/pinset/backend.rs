@@ -3,14 +3,14 @@
 use super::{counters::Counters, mutation::Mutation, staged::Staged};
 use crate::{PinKey, ports::datastore::StoreError};
 
-/// An accepted change of one pin, as it is handed to the backend.
+/// A validated change to one pin, which the pinset writer passes to the consensus backend.
 #[derive(Debug, Clone, Copy)]
 pub struct Accepted<'a> {
     /// Key of the pin that changes.
     pub key: &'a PinKey,
-    /// The new value; `None` for a removal.
+    /// The new encoded pin; `None` if the pin is being removed.
     pub value: Option<&'a [u8]>,
-    /// The value before, if there was a pin.
+    /// The encoded pin before the change; `None` if the pin did not exist.
     pub previous: Option<&'a [u8]>,
 }
 
@@ -22,7 +22,7 @@ pub struct Accepted<'a> {
 ///   The writer calls `reload` after every failed commit.
 /// * The outputs that `seal` returns are carried out only after the batch is durable.
 pub trait Backend: Send {
-    /// Inputs from the backend's own worker, such as merged blocks.
+    /// A message from the consensus backend's worker to the pinset writer, such as DAG blocks to merge.
     type Input: Send;
     /// Work to do after the commit, such as announcing a head.
     type Output: Send;
@@ -39,7 +39,7 @@ pub trait Backend: Send {
     /// When the store fails.
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError>;
 
-    /// Applies one input of the backend. It may change pins through `mutation`.
+    /// Applies a message from the backend's worker, staging any resulting pin changes through `mutation`.
     ///
     /// # Errors
     /// When the store fails.
@@ -70,7 +70,7 @@ pub trait Backend: Send {
     }
 }
 
-/// A backend without rows of its own, for a pinset that no other peer shares.
+/// A no-op consensus backend, for a pinset that is not replicated to other peers.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct NoBackend;
 

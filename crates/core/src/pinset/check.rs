@@ -18,31 +18,31 @@ use crate::{
 };
 use std::{collections::BTreeSet, fmt};
 
-/// Limit on the mismatches that are listed. Further ones are only counted.
+/// Maximum number of mismatches described in a report. Any further mismatches are only counted.
 const LISTED: usize = 100;
 
 /// Number of rows read at a time.
 const PAGE: usize = 4096;
 
-/// The result of a check.
+/// The result of checking the store's consistency.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CheckReport {
-    /// Pins read.
+    /// Number of pins checked.
     pub pins: u64,
-    /// Tracker rows read.
+    /// Number of rows checked in the `tracker` tree.
     pub tracked: u64,
-    /// The first mismatches, each naming tree and key.
+    /// Descriptions of the first mismatches found, each with the affected tree and key.
     pub mismatches: Vec<String>,
     more: u64,
 }
 
 impl CheckReport {
-    /// Returns the number of all mismatches, listed or not.
+    /// Returns the total number of mismatches, including any that did not fit in `mismatches`.
     pub fn total_mismatches(&self) -> u64 {
         self.mismatches.len() as u64 + self.more
     }
 
-    /// Adds a mismatch at one row.
+    /// Records a mismatch, described by `what`, for the row at `key` in `tree`.
     pub fn add(&mut self, tree: Tree, key: &[u8], what: &str) {
         if self.mismatches.len() < LISTED {
             self.mismatches.push(format!("{tree:?} {}: {what}", data_encoding::HEXLOWER.encode(key)));
@@ -64,8 +64,8 @@ impl fmt::Display for CheckReport {
     }
 }
 
-/// Computes every row that is derived from pins (indexes, totals) again, and compares it with the stored row. Nothing
-/// may write to the store meanwhile.
+/// Recomputes the indexes and counters from the pins, and reports where the stored versions differ. The store must not
+/// be written to during the check.
 ///
 /// # Errors
 /// When the store fails.

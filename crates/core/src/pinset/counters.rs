@@ -17,21 +17,21 @@ use std::collections::{BTreeMap, BTreeSet};
 pub enum Counter {
     /// Pins of one type, identified by [`PinKind::stored`].
     Kind(u8),
-    /// Rows of `tracker` in one state.
+    /// Number of pins that are in the given tracker state on this peer.
     State(TrackedState),
-    /// Pins allocated to one peer.
+    /// Number of pins allocated to the given peer.
     Peer(PeerId),
-    /// Changes kept in `events`.
+    /// Number of changes retained in the change feed (the `events` tree).
     Changes,
-    /// Entries kept in `requests`.
+    /// Number of request outcomes stored by idempotency key (the `requests` tree).
     Requests,
     /// Local operations not yet packed into a CRDT delta.
     Pending,
-    /// Elements that are not tombstoned.
+    /// Number of CRDT elements (pin versions) that have not been tombstoned.
     Elements,
-    /// Tombstones.
+    /// Number of CRDT tombstones.
     Tombstones,
-    /// Blocks merged.
+    /// Number of CRDT blocks merged into the pinset.
     Merged,
 }
 
@@ -123,7 +123,7 @@ pub(super) fn fold_single_rows(store: &dyn Datastore, batch: &mut Batch) -> Resu
     Ok(())
 }
 
-/// All totals, and which of them changed since they were last written.
+/// The in-memory values of all counters. Also tracks which counters need to be written back to the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Counters {
     totals: BTreeMap<Counter, u64>,
@@ -132,7 +132,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Reads all totals.
+    /// Loads all counters from `snapshot`.
     ///
     /// # Errors
     /// When the store fails.
@@ -171,12 +171,12 @@ impl Counters {
         Ok(total.unwrap_or(0))
     }
 
-    /// Returns one total.
+    /// Returns the current value of `counter`.
     pub fn get(&self, counter: Counter) -> u64 {
         self.totals.get(&counter).copied().unwrap_or(0)
     }
 
-    /// Returns the number of pins of every type.
+    /// Returns the total number of pins, summed over all pin types.
     pub fn pins(&self) -> u64 {
         [PinKind::Bad, PinKind::Data, PinKind::Meta, PinKind::ClusterDag, PinKind::Shard]
             .iter()
@@ -184,7 +184,7 @@ impl Counters {
             .sum()
     }
 
-    /// Returns every total that is not zero.
+    /// Iterates over the non-zero counters and their values.
     pub fn iter(&self) -> impl Iterator<Item = (Counter, u64)> + '_ {
         self.totals.iter().map(|(counter, total)| (*counter, *total)).filter(|(_, total)| *total != 0)
     }
@@ -197,7 +197,7 @@ impl Counters {
         self.totals.entry(counter).or_default()
     }
 
-    /// Adds to a total.
+    /// Increases `counter` by the given amount.
     pub fn add(&mut self, counter: Counter, by: u64) {
         if by != 0 {
             *self.change(counter) += by;
@@ -213,7 +213,7 @@ impl Counters {
         }
     }
 
-    /// Stages the rows of the totals that changed.
+    /// Writes the changed counters to `staged`, to be persisted by the next commit.
     pub fn stage(&mut self, staged: &mut Staged) {
         for (key, row) in self.rows() {
             match row {
@@ -223,7 +223,7 @@ impl Counters {
         }
     }
 
-    /// Returns the rows of the totals that changed since the last call; `None` for a row to delete.
+    /// Encodes the counters changed since the last call as key-value rows. A `None` value means "delete the row".
     fn rows(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
         let peers = std::mem::take(&mut self.changed_peers).into_iter();
         let mut rows: Vec<_> = peers

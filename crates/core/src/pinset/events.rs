@@ -17,7 +17,7 @@ use std::{ops::Bound, time::Duration};
 /// Maximum number of changes kept. Beyond this, the oldest are deleted.
 pub const MAX_CHANGES: u64 = 1_000_000;
 
-/// How long a change is kept.
+/// How long entries are retained in the change feed.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
 /// Maximum number of event rows pruned per commit. A larger backlog, as after a long idle period, is spread over
@@ -45,7 +45,7 @@ pub enum ChangeKind {
     UnpinnedHere,
 }
 
-/// One change.
+/// An entry in the change feed, describing a change to one pin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     /// Key of the pin that changed.
@@ -54,7 +54,7 @@ pub struct Change {
     pub kind: ChangeKind,
 }
 
-/// The changes of one batch.
+/// The pin changes that were committed together in one write batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventBatch {
     /// When the changes were written.
@@ -104,7 +104,7 @@ impl EventBatch {
     }
 }
 
-/// Returns the key of a batch's row.
+/// Returns the key in the `events` tree for the batch numbered `sequence`.
 pub fn key(sequence: u64) -> Vec<u8> {
     sequence.to_be_bytes().to_vec()
 }

@@ -12,7 +12,7 @@ use crate::{
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 
-/// Number of buckets.
+/// Number of hash buckets into which the fingerprint divides the pin keys.
 pub const BUCKETS: usize = 4096;
 
 const VERSION: u8 = 1;
@@ -41,9 +41,9 @@ impl SetDigest {
 /// Digests of the CRDT elements and tombstones whose pin keys hash to one bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Bucket {
-    /// Elements that are not tombstoned, each identified by its key and its block.
+    /// Digest of the live CRDT elements (pin versions), each identified by its pin key and the block that added it.
     pub elements: SetDigest,
-    /// Tombstones, each identified by the key and the block of the removed element.
+    /// Digest of the tombstones, each identified by the pin key and block ID of the element it removes.
     pub tombstones: SetDigest,
 }
 
@@ -82,7 +82,7 @@ impl Default for Fingerprint {
 }
 
 impl Fingerprint {
-    /// Reads all buckets.
+    /// Loads the stored fingerprint from `snapshot`.
     ///
     /// # Errors
     /// When the store fails.
@@ -102,8 +102,8 @@ impl Fingerprint {
         Ok(fingerprint)
     }
 
-    /// Returns the bucket of a key: 12 bits computed from its FNV-1a hash. It must never change, because buckets are
-    /// stored and compared between peers.
+    /// Returns the bucket index for `key`: 12 bits derived from its FNV-1a hash. This mapping must never change,
+    /// because buckets are persisted and compared between peers.
     pub fn bucket_of(key: &[u8]) -> u16 {
         let hash = key
             .iter()
@@ -117,12 +117,12 @@ impl Fingerprint {
         &mut self.buckets[usize::from(index)]
     }
 
-    /// Adds an element.
+    /// Adds a CRDT element (the version of pin `key` written by `block`) to the fingerprint.
     pub fn add_element(&mut self, key: &PinKey, block: &[u8; 32]) {
         self.bucket(key).elements.add(member(b'e', key, block));
     }
 
-    /// Removes an element that was tombstoned.
+    /// Removes a CRDT element (a pin version) from the fingerprint once it has been tombstoned.
     pub fn remove_element(&mut self, key: &PinKey, block: &[u8; 32]) {
         self.bucket(key).elements.sub(member(b'e', key, block));
     }
@@ -132,12 +132,12 @@ impl Fingerprint {
         self.bucket(key).tombstones.add(member(b't', key, block));
     }
 
-    /// Returns every bucket, in number order.
+    /// Returns all buckets, ordered by index.
     pub fn buckets(&self) -> &[Bucket] {
         &self.buckets
     }
 
-    /// Digests all buckets into one value, equal on peers that hold the same elements and tombstones.
+    /// Hashes all buckets into a single digest. Peers with the same CRDT state get the same digest.
     pub fn digest(&self) -> [u8; 16] {
         let mut hash = Sha256::new();
         for bucket in &self.buckets {
@@ -146,7 +146,7 @@ impl Fingerprint {
         first_16(&hash.finalize())
     }
 
-    /// Stages the rows of the buckets that changed.
+    /// Writes the changed buckets to `staged`, to be persisted by the next commit.
     pub fn stage(&mut self, staged: &mut Staged) {
         for index in std::mem::take(&mut self.changed) {
             let row = self.buckets[usize::from(index)].encode();

@@ -1,4 +1,4 @@
-//! The version of the stored rows, and the migration from older ones.
+//! The store's format version, and migrations from older formats.
 
 pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 
@@ -9,11 +9,11 @@ use super::{
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
 use std::path::Path;
 
-/// Version of the rows that this build writes.
+/// The store format version that this release writes.
 ///
-/// * 1: the first form. Tracker rows of remote pins had no row in `by-status`.
-/// * 2: every tracker row has its `by-status` row. Every total had a row of its own.
-/// * 3: one row holds all totals except those of peers. No search indexes.
+/// * 1: the initial format. Pins allocated to other peers were left out of the `by-status` index.
+/// * 2: `by-status` indexes every tracker row. Each counter was stored in its own row.
+/// * 3: all counters share one row, except for the per-peer pin counts. No search indexes.
 /// * 4: search indexes, each with a row that says how far it is built. They are built while the store is in use
 ///   (`indexing`).
 pub const FORMAT: u32 = 4;
@@ -118,7 +118,7 @@ fn fold_totals(
     Ok(None)
 }
 
-/// 3 → 4: nothing to do here; the writer builds the search indexes later.
+/// Migrates format 3 to 4. This is a no-op, because the pinset writer builds the new search indexes later.
 fn leave_to_the_writer(
     _: &dyn Datastore,
     _: Option<Vec<u8>>,

@@ -15,7 +15,7 @@ use crate::{
     ports::datastore::{Batch, Snapshot, StoreError, Tree},
 };
 
-/// Version of the index rows that this build writes. An index of another version is cleared and built again.
+/// The current search index format. An index stored in any other format is cleared and rebuilt.
 const VERSION: u64 = 1;
 
 const ROW: u8 = 1;
@@ -29,13 +29,13 @@ const STEP: usize = 512;
 /// The build progress of a search index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IndexState {
-    /// Old rows are being deleted. The value is the key of the last row deleted.
+    /// The outdated index is being deleted before a rebuild. Holds the last key deleted so far.
     Clearing(Vec<u8>),
     /// Existing pins are being indexed, in key order.
     Building {
-        /// Key of the last pin done.
+        /// Key of the last pin indexed so far.
         after: Vec<u8>,
-        /// Number of pins done.
+        /// Number of pins indexed so far.
         done: u64,
     },
     /// Every pin is indexed.
@@ -96,7 +96,7 @@ pub(super) fn stamp(batch: &mut Batch) {
     }
 }
 
-/// Finds the first index that is not ready.
+/// Returns the first search index that is not fully built yet.
 ///
 /// # Errors
 /// When the store fails.

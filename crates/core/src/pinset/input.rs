@@ -45,15 +45,15 @@ pub enum Input<B> {
     Backend(B),
 }
 
-/// The outcome of one staged input.
+/// The pinset writer's result for one input.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "nearly all of them are submissions")]
 pub enum Outcome {
-    /// Outcome of a change of the pinset.
+    /// The result of a submitted pin or unpin operation.
     Submit(Result<Applied, SubmitError>),
-    /// Outcome of a tracker transition.
+    /// The result of the tracker's request to update a pin's state.
     Tracker(TrackerOutcome),
-    /// Outcome of a backend's input; the error says why the store failed.
+    /// The result of an input from the consensus backend. `Err` holds the store's error message.
     Backend(Result<(), String>),
 }
 
@@ -62,11 +62,11 @@ pub enum Outcome {
 pub struct Committed<O> {
     /// Outcome of each staged input.
     pub outcomes: Vec<(Ticket, Outcome)>,
-    /// Tracker rows that changed.
+    /// Notifications for the tracker about the tracker rows that this commit changed.
     pub signals: Vec<TrackerSignal>,
     /// Post-commit work requested by the consensus backend.
     pub outputs: Vec<O>,
-    /// Number of the batch.
+    /// Sequence number of the committed batch.
     pub batch: u64,
     /// Whether the batch has been synced to disk. If not, it becomes durable with the store's next sync.
     pub is_synced: bool,
@@ -83,7 +83,7 @@ pub struct CommitFailed {
 }
 
 impl CommitFailed {
-    /// Turns the outcomes of the batch's inputs into failures.
+    /// Creates the error for a failed commit, converting the outcomes of the batch's inputs into failures.
     pub(super) fn new(error: StoreError, outcomes: Vec<(Ticket, Outcome)>) -> Self {
         let outcomes =
             outcomes.into_iter().map(|(ticket, outcome)| (ticket, failed(outcome, &error))).collect();

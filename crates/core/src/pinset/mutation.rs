@@ -22,9 +22,9 @@ use std::{collections::BTreeSet, time::Duration};
 /// Chooses between the tracker's priority and normal queues (lanes). Recent pins with few failed attempts get priority.
 #[derive(Debug, Clone, Copy)]
 pub struct LaneRule {
-    /// Age up to which a pin has priority.
+    /// Pins older than this no longer qualify for the priority queue.
     pub max_age: Duration,
-    /// Number of failed attempts up to which a pin has priority.
+    /// Pins with more failed attempts than this no longer qualify for the priority queue.
     pub max_retries: u32,
 }
 
@@ -43,7 +43,7 @@ impl LaneRule {
 /// A mutable view of the writer's state, used while staging one input.
 #[derive(Debug)]
 pub struct Mutation<'a> {
-    /// The store, with the rows that were staged so far.
+    /// A view of the store that includes the current batch's uncommitted writes.
     pub staged: &'a mut Staged,
     /// Running totals, which must be updated along with the rows they count.
     pub counters: &'a mut Counters,
@@ -51,11 +51,11 @@ pub struct Mutation<'a> {
     pub fingerprint: &'a mut Fingerprint,
     /// This peer's ID, used to tell whether a pin is allocated here.
     pub local: PeerId,
-    /// Which pins go into the priority lane.
+    /// Decides which pins go into the tracker's priority queue.
     pub lanes: LaneRule,
     /// The most recent revision number assigned to a tracker row.
     pub revision: &'a mut u64,
-    /// Changes of this batch.
+    /// The change feed entries collected for the current batch.
     pub changes: &'a mut Vec<Change>,
     /// Changed tracker rows. The tracker learns of them when the batch is durable.
     pub signals: &'a mut Vec<TrackerSignal>,
@@ -66,7 +66,7 @@ pub struct Mutation<'a> {
 /// The previous version of a pin that is being changed, both raw and decoded.
 #[derive(Debug)]
 pub struct Before {
-    /// The row of `pins`.
+    /// The pin's raw value in the `pins` tree.
     pub row: Vec<u8>,
     /// The pin, decoded from the row.
     pub pin: Pin,
@@ -91,8 +91,8 @@ impl Before {
 }
 
 impl Mutation<'_> {
-    /// Stages `pin` under `key` in place of `before`, and updates all rows derived from the pin (indexes, totals,
-    /// tracker, events). `value` is the pin's stored form.
+    /// Stages a write of `pin` under `key`, and updates the indexes, counters, tracker state and change feed. `value`
+    /// is the encoded `pin`, and `before` is the pin being replaced, if any.
     ///
     /// # Errors
     /// When the store fails.
@@ -125,7 +125,8 @@ impl Mutation<'_> {
         self.changes.push(Change { key: key.clone(), kind: ChangeKind::Pinned(Etag::of(value)) });
     }
 
-    /// Stages the removal of the pin `before`, and updates all rows derived from it.
+    /// Stages the removal of the pin under `key`, and updates derived data such as indexes. `before` is the pin as
+    /// currently stored.
     ///
     /// # Errors
     /// When the store fails.
@@ -164,7 +165,7 @@ impl Mutation<'_> {
         }
     }
 
-    /// Reads the tracker's row of `key`.
+    /// Reads the tracker row (this peer's pinning state) for `key`.
     ///
     /// # Errors
     /// When the store fails.
@@ -266,7 +267,7 @@ fn distinct(peers: &[PeerId]) -> BTreeSet<&PeerId> {
     peers.iter().collect()
 }
 
-/// Returns the key of a pin in `by-peer`: the length of the peer ID, the peer ID, and the pin's key.
+/// Builds a key for the `by-peer` index: the length-prefixed peer ID, followed by the pin's key.
 pub fn peer_key(peer: &PeerId, key: &PinKey) -> Vec<u8> {
     let mut index = peer_prefix(peer);
     index.extend_from_slice(key.as_bytes());

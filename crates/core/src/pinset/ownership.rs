@@ -24,7 +24,8 @@ pub fn bind_peer(store: &dyn Datastore, peer: &[u8]) -> Result<Option<Vec<u8>>, 
     }
 }
 
-/// Once a store has held a pin or received a block, at least one of these trees has rows.
+/// The trees that show whether a store has been used: once it has held a pin or received a block, at least one of them
+/// is non-empty.
 const TREES_OF_USE: [Tree; 5] = [Tree::Pins, Tree::Pending, Tree::Heads, Tree::Frontier, Tree::Blocks];
 
 /// Returns whether the store has never been used and [`accept_empty`] has not been called. If Go IPFS Cluster state

@@ -1,5 +1,4 @@
-//! The rules of the pinset: whether an operation is accepted, and which pin results
-//! (reference/behaviour.md#taking-in-a-pin).
+//! Validates an operation against the pinset and computes the resulting pin (reference/behaviour.md#taking-in-a-pin).
 
 use super::staged::Staged;
 use super::stored_pin;
@@ -23,7 +22,7 @@ pub enum Planned {
     Put {
         /// The pin.
         pin: Box<Pin>,
-        /// The pin's stored form.
+        /// The pin, encoded for storage.
         value: Vec<u8>,
     },
     /// Remove the pin.
@@ -77,7 +76,7 @@ fn plan_unpin(current: Option<&Pin>) -> Result<Planned, Rejection> {
         None => Err(Rejection::NotPinned),
         Some(PinKind::Shard) => Err(Rejection::UnpinShard),
         Some(PinKind::ClusterDag) => Err(Rejection::UnpinClusterDag),
-        // An unreadable pin may be removed: there is no other way to get rid of it.
+        // Allow unpinning a corrupt (`Bad`) pin, which would otherwise be stuck in the pinset.
         Some(PinKind::Data | PinKind::Meta | PinKind::Bad) => Ok(Planned::Remove),
     }
 }

@@ -9,17 +9,17 @@ use crate::ports::datastore::{StoreError, Tree};
 const VERSION: u8 = 1;
 const POSITION: &[u8] = b"position";
 
-/// The numbers of the last batch and the last revision. They are stored with each batch.
+/// The writer's sequence counters for batches and for tracker row revisions, persisted with every commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Position {
-    /// Number of the last batch.
+    /// Sequence number of the most recent batch.
     pub(super) batch: u64,
     /// The most recent revision number assigned to a tracker row.
     pub(super) revision: u64,
 }
 
 impl Position {
-    /// Reads the numbers that were stored with the last batch; both are 0 in a new store.
+    /// Loads the batch and revision counters saved by the last commit. Both are 0 in a new store.
     ///
     /// # Errors
     /// When the store fails.
@@ -32,7 +32,7 @@ impl Position {
         Ok(read.unwrap_or_default())
     }
 
-    /// Stages both numbers, so that the next batch stores them.
+    /// Writes the batch and revision counters to `staged`, to be persisted by the next commit.
     pub(super) fn stage(self, staged: &mut Staged) {
         let row = RowWriter::new(VERSION).int(self.batch).int(self.revision).finish();
         staged.put(Tree::Meta, POSITION.to_vec(), row);

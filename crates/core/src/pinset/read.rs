@@ -1,4 +1,4 @@
-//! Reads of the pinset that do not need the writer: single rows, everything in key order, or by status.
+//! Read-only pinset queries that bypass the writer: lookups by key, full scans in key order, and scans by status.
 
 mod tracked_cursor;
 
@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-/// Reads one pin and its tag.
+/// Reads the pin stored under `key`, along with its ETag.
 ///
 /// # Errors
 /// When the store fails.
@@ -22,7 +22,7 @@ pub fn pin(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<(Pin, Etag)>,
     Ok(row.map(|row| (stored_pin::pin(key, &row), stored_pin::etag(&row))))
 }
 
-/// Reads one tracker row.
+/// Reads the tracker row (this peer's pinning state) for `key`.
 ///
 /// # Errors
 /// When the store fails.
@@ -30,7 +30,7 @@ pub fn tracker_row(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<Track
     Ok(snapshot.get(Tree::Tracker, key.as_bytes())?.as_deref().and_then(TrackerRow::decode))
 }
 
-/// Decodes rows of `pins`.
+/// Decodes raw rows from the `pins` tree into pins.
 pub fn decode_pins(rows: Vec<Row>) -> Vec<Pin> {
     rows.into_iter()
         .filter_map(|(key, row)| Some(stored_pin::pin(&PinKey::from_bytes(&key).ok()?, &row)))

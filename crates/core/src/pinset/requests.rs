@@ -17,7 +17,7 @@ use std::time::Duration;
 /// Maximum number of request outcomes kept. Beyond this, the oldest are deleted.
 pub const MAX_REQUESTS: u64 = 1_000_000;
 
-/// How long a request is kept.
+/// How long a request's outcome is retained for deduplicating retries.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 
 /// Maximum number of request outcomes pruned per commit. Later commits prune the rest.
@@ -25,14 +25,14 @@ const TRIM_ROWS: usize = 64;
 
 const VERSION: u8 = 1;
 
-/// The outcome of an accepted request.
+/// The stored outcome of a successful request, replayed if it is retried with the same idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RequestRow {
     /// Hash of the request, used to detect reuse of the idempotency key for a different request.
     pub hash: [u8; 32],
     /// The key of the pin that the request changed.
     pub key: PinKey,
-    /// The pin that was returned, in its stored form.
+    /// The encoded pin that was returned to the caller.
     pub value: Vec<u8>,
 }
 
@@ -95,7 +95,7 @@ fn row_key(id: &RequestId) -> Vec<u8> {
     [b"r".as_slice(), id.as_str().as_bytes()].concat()
 }
 
-/// Reads the outcome of an earlier request.
+/// Looks up the outcome of an earlier request by its idempotency key.
 ///
 /// # Errors
 /// When the store fails.
@@ -103,7 +103,7 @@ pub fn get(staged: &Staged, id: &RequestId) -> Result<Option<RequestRow>, StoreE
     Ok(staged.get(Tree::Requests, &row_key(id))?.as_deref().and_then(RequestRow::decode))
 }
 
-/// Returns whether a row can be read as the outcome of a request.
+/// Returns whether `row` decodes as a [`RequestRow`].
 pub(super) fn is_readable(row: &[u8]) -> bool {
     RequestRow::decode(row).is_some()
 }

@@ -1,11 +1,11 @@
 //! The encoding of most stored values: a version byte, then LEB128 integers and length-prefixed byte strings.
 
-/// Builds a row.
+/// Serializes a row's value, field by field.
 #[derive(Debug, Default)]
 pub struct RowWriter(Vec<u8>);
 
 impl RowWriter {
-    /// Starts a row of the given version.
+    /// Creates a writer whose output starts with the format version byte `version`.
     pub fn new(version: u8) -> Self {
         Self(vec![version])
     }
@@ -17,7 +17,7 @@ impl RowWriter {
         self
     }
 
-    /// Adds an integer.
+    /// Appends an integer as a varint.
     #[must_use]
     pub fn int(mut self, mut value: u64) -> Self {
         while value >= 0x80 {
@@ -28,7 +28,7 @@ impl RowWriter {
         self
     }
 
-    /// Adds a byte string with its length.
+    /// Appends a length-prefixed byte string.
     #[must_use]
     pub fn bytes(self, bytes: &[u8]) -> Self {
         let mut writer = self.int(bytes.len() as u64);
@@ -43,7 +43,7 @@ impl RowWriter {
         self
     }
 
-    /// Ends the row.
+    /// Returns the encoded row.
     pub fn finish(self) -> Vec<u8> {
         self.0
     }
@@ -54,20 +54,20 @@ impl RowWriter {
 pub struct RowReader<'a>(&'a [u8]);
 
 impl<'a> RowReader<'a> {
-    /// Starts reading a row that must be of the given version.
+    /// Creates a reader for `row`. Returns `None` unless the row's first byte, its format version, is `version`.
     pub fn new(row: &'a [u8], version: u8) -> Option<Self> {
         let (first, rest) = row.split_first()?;
         (*first == version).then_some(Self(rest))
     }
 
-    /// Takes one byte.
+    /// Reads one byte.
     pub fn byte(&mut self) -> Option<u8> {
         let (first, rest) = self.0.split_first()?;
         self.0 = rest;
         Some(*first)
     }
 
-    /// Takes an integer.
+    /// Reads a varint.
     pub fn int(&mut self) -> Option<u64> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
@@ -80,13 +80,13 @@ impl<'a> RowReader<'a> {
         None
     }
 
-    /// Takes a byte string.
+    /// Reads a length-prefixed byte string.
     pub fn bytes(&mut self) -> Option<&'a [u8]> {
         let len = usize::try_from(self.int()?).ok()?;
         self.fixed(len)
     }
 
-    /// Takes exactly `len` bytes.
+    /// Reads exactly `len` bytes.
     pub fn fixed(&mut self, len: usize) -> Option<&'a [u8]> {
         let (bytes, rest) = self.0.split_at_checked(len)?;
         self.0 = rest;
@@ -98,7 +98,7 @@ impl<'a> RowReader<'a> {
         self.0
     }
 
-    /// Returns whether nothing is left.
+    /// Returns whether the entire row has been read.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

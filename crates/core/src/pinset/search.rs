@@ -16,13 +16,13 @@ use crate::{
 use sha2::{Digest, Sha256};
 use std::ops::Bound;
 
-/// Limit on the rows that are examined for one page. If few of them match, the page has fewer pins than requested.
+/// Maximum number of rows scanned per page of results. If few rows match, the page may be shorter than requested.
 const MAX_LOOKED_AT: usize = 16_384;
 
 /// A query. A pin matches when it meets every condition that is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinSearch {
-    /// Types to keep.
+    /// The pin types to include in the results.
     pub kinds: PinKindFilter,
     /// The name must be exactly this.
     pub name: Option<String>,
@@ -30,15 +30,15 @@ pub struct PinSearch {
     pub name_prefix: Option<String>,
     /// Entries that the metadata must have.
     pub metadata: Vec<(String, String)>,
-    /// The pin was made at this time or later.
+    /// Matches pins created at or after this time.
     pub created_from: Option<UnixMillis>,
-    /// The pin was made before this time.
+    /// Matches pins created before this time.
     pub created_before: Option<UnixMillis>,
     /// The order in which the pins are returned.
     pub order: SearchOrder,
 }
 
-/// The order in which pins are found.
+/// The sort order of search results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SearchOrder {
     /// The cheapest order: index order if the search uses an index, otherwise binary CID order.
@@ -50,7 +50,7 @@ pub enum SearchOrder {
     Oldest,
 }
 
-/// Why a page of a search was not read.
+/// An error from fetching a page of search results.
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
     /// The store failed.
@@ -110,7 +110,7 @@ impl PinSearch {
         std::array::from_fn(|at| digest[at])
     }
 
-    /// Chooses the index to read; `None` to read the pinset itself.
+    /// Chooses the index range to scan for this search. `None` means that the whole pinset must be scanned.
     fn lead(&self) -> Option<Lead> {
         let by = |index, prefix: Vec<u8>| {
             let to = prefix_end(&prefix).map_or(Bound::Unbounded, Bound::Excluded);
@@ -142,7 +142,7 @@ impl PinSearch {
     }
 }
 
-/// The range of the index that a search reads.
+/// The index, key range and direction that a search scans.
 #[derive(Debug)]
 struct Lead {
     index: SearchIndex,
@@ -151,12 +151,12 @@ struct Lead {
     backwards: bool,
 }
 
-/// A page of pins, and where the next one starts.
+/// A page of search results, with a cursor for the next page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundPins {
     /// The pins.
     pub pins: Vec<Pin>,
-    /// Position after the last row examined; `None` at the end.
+    /// The cursor for the next page; `None` if this is the last page.
     pub next: Option<Vec<u8>>,
 }
 
@@ -262,7 +262,7 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// Checks that an index is complete.
+/// Returns an error if `index` is still being built.
 fn ready(snapshot: &dyn Snapshot, index: SearchIndex) -> Result<(), SearchError> {
     let done = match indexing::state(snapshot, index)? {
         IndexState::Ready => return Ok(()),

@@ -13,14 +13,14 @@ pub const MAX_TEXT: usize = 255;
 const ESCAPED: [u8; 2] = [0, 0xff];
 const END: [u8; 2] = [0, 0];
 
-/// One of the indexes.
+/// A secondary index for searching pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SearchIndex {
-    /// By name; pins without one are not in it.
+    /// Indexes pins by name. Unnamed pins are omitted.
     Name,
-    /// By key and value of each entry of the metadata.
+    /// Indexes pins by each of their metadata key-value pairs.
     Metadata,
-    /// By creation time; pins without one are not in it.
+    /// Indexes pins by creation time. Pins without a timestamp are omitted.
     Created,
 }
 
@@ -57,7 +57,7 @@ impl SearchIndex {
     }
 }
 
-/// Returns the keys of a pin's rows in all search indexes.
+/// Returns all search index entries for `pin`, as pairs of index and row key.
 pub fn rows<'a>(key: &'a PinKey, pin: &'a Pin) -> impl Iterator<Item = (SearchIndex, Vec<u8>)> + 'a {
     let name = Some(&pin.options.name).filter(|name| !name.is_empty());
     let metadata = pin.options.metadata.iter();

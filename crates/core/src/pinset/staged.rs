@@ -12,8 +12,8 @@ type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 /// An undo log entry: the tree and key that were written, and the previously staged write for that key, if any.
 type Undo = (Tree, Vec<u8>, Option<Option<Vec<u8>>>);
 
-/// A snapshot with staged writes on top. Reads see the writes. [`Staged::rollback`] undoes all writes since a
-/// [`Savepoint`].
+/// An in-memory overlay of uncommitted (*staged*) writes on a store snapshot. Reads include the staged writes.
+/// [`Staged::rollback`] undoes all writes since a [`Savepoint`].
 pub struct Staged {
     base: Box<dyn Snapshot>,
     trees: Vec<Writes>,
@@ -63,7 +63,7 @@ pub struct Savepoint {
 }
 
 impl Staged {
-    /// Starts with nothing staged on top of `base`.
+    /// Creates an empty write overlay on top of the snapshot `base`.
     pub fn new(base: Box<dyn Snapshot>) -> Self {
         Self { base, trees: Tree::ALL.iter().map(|_| Writes::new()).collect(), undo: Vec::new(), bytes: 0 }
     }
@@ -91,7 +91,7 @@ impl Staged {
         Ok(self.get(tree, key)?.is_some())
     }
 
-    /// Reads every row whose key starts with `prefix`, in key order. Meant for a prefix that few rows have.
+    /// Reads all rows whose keys start with `prefix`, in key order. There is no limit, so use it only for small ranges.
     ///
     /// # Errors
     /// When the store fails.
@@ -169,7 +169,7 @@ impl Staged {
         self.undo.push((tree, key, old));
     }
 
-    /// Returns a point to which [`Staged::rollback`] can return.
+    /// Creates a savepoint to pass to [`Staged::rollback`].
     pub fn savepoint(&self) -> Savepoint {
         Savepoint { undo: self.undo.len(), bytes: self.bytes }
     }
@@ -202,7 +202,7 @@ impl Staged {
         self.trees.iter().all(BTreeMap::is_empty)
     }
 
-    /// Returns how many bytes were staged, including writes that later ones replaced.
+    /// Returns the total size of the staged writes in bytes, including writes that were later overwritten.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -229,7 +229,7 @@ impl Staged {
         self.rebase(Box::new(Released { folder: folder.to_owned() }));
     }
 
-    /// Starts again from a newer snapshot, with nothing staged.
+    /// Replaces the underlying snapshot with `base` and discards all staged writes.
     pub fn rebase(&mut self, base: Box<dyn Snapshot>) {
         self.base = base;
         self.trees.iter_mut().for_each(BTreeMap::clear);

@@ -2,7 +2,7 @@
 
 use crate::{Pin, PinKey, ports::consensus::Etag};
 
-/// Version of the row.
+/// The format version byte that starts each value in the `pins` tree.
 pub const VERSION: u8 = 1;
 
 /// Builds a row by prefixing an encoded pin with the version byte.
@@ -22,7 +22,7 @@ pub fn value(row: &[u8]) -> &[u8] {
     }
 }
 
-/// Reads a row as a pin; an unreadable value becomes a pin of type `bad-type`.
+/// Decodes a row of the `pins` tree. A corrupt row yields a placeholder pin of type `PinKind::Bad`.
 pub fn pin(key: &PinKey, row: &[u8]) -> Pin {
     Pin::decode_lossy(key, value(row))
 }

@@ -10,9 +10,9 @@ use crate::{PinKey, TrackerStatus, UnixMillis};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum TrackedState {
-    /// To be pinned, in the priority lane.
+    /// Waiting in the priority queue to be pinned.
     PinQueuedPriority = 1,
-    /// To be pinned, in the normal lane.
+    /// Waiting in the normal queue to be pinned.
     PinQueued = 2,
     /// Pinned on the IPFS daemon.
     Pinned = 3,
@@ -22,20 +22,21 @@ pub enum TrackedState {
     UnpinQueued = 5,
     /// The last attempt to unpin failed; the next one is at `next_attempt`.
     UnpinError = 6,
-    /// Allocated to other peers; nothing to do here.
+    /// Allocated only to other peers, so this peer has nothing to do.
     Remote = 7,
     /// Reallocated to other peers, and queued to be unpinned here.
     RemoteUnpinQueued = 8,
-    /// As [`Self::RemoteUnpinQueued`], and the last attempt to unpin failed; the next one is at `next_attempt`.
+    /// The pin was reallocated to other peers ([`Self::RemoteUnpinQueued`]), but unpinning it locally failed. The unpin
+    /// is retried at `next_attempt`.
     RemoteUnpinError = 9,
-    /// A meta pin, or a pin that cannot be read: nothing to do on any daemon.
+    /// A meta pin (the root of sharded content) or a corrupt pin. Neither is ever pinned on an IPFS daemon.
     Sharded = 10,
     /// Should be pinned, but the IPFS daemon no longer has the pin; it is pinned again at `next_attempt`.
     UnexpectedlyUnpinned = 11,
 }
 
 impl TrackedState {
-    /// Every state, in number order.
+    /// All states, ordered by discriminant.
     pub const ALL: [Self; 11] = [
         Self::PinQueuedPriority,
         Self::PinQueued,
@@ -50,12 +51,12 @@ impl TrackedState {
         Self::UnexpectedlyUnpinned,
     ];
 
-    /// Returns the stored number.
+    /// Returns the byte that represents this state in the store.
     pub fn number(self) -> u8 {
         self as u8
     }
 
-    /// Reads the stored number.
+    /// Converts a stored byte back to a state; `None` if the value is unknown.
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|s| s.number() == number)
     }
@@ -74,7 +75,7 @@ impl TrackedState {
         }
     }
 
-    /// Returns whether the pin still has to be pinned, now or after a pause.
+    /// Returns whether the CID still has to be pinned on IPFS: it is either queued or awaiting a retry.
     pub fn wants_pin(self) -> bool {
         match self {
             Self::PinQueuedPriority | Self::PinQueued | Self::PinError | Self::UnexpectedlyUnpinned => true,
@@ -88,7 +89,7 @@ impl TrackedState {
         }
     }
 
-    /// Returns whether the pin still has to be unpinned, now or after a pause.
+    /// Returns whether the CID still has to be unpinned from IPFS: it is either queued or awaiting a retry.
     pub fn wants_unpin(self) -> bool {
         match self {
             Self::UnpinQueued | Self::UnpinError | Self::RemoteUnpinQueued | Self::RemoteUnpinError => true,
@@ -110,7 +111,7 @@ impl TrackedState {
         )
     }
 
-    /// Returns whether a row in this state is in back-off: it waits for its `next_attempt`.
+    /// Returns whether a pin in this state is waiting to be retried at its `next_attempt` time.
     pub fn is_waiting(self) -> bool {
         matches!(
             self,
@@ -119,7 +120,7 @@ impl TrackedState {
     }
 }
 
-/// One row of `tracker`.
+/// A pin's state on this peer, as stored in the `tracker` tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrackerRow {
     /// Changes whenever there is new work for the pin, so that results of IPFS requests for an older revision can be
@@ -127,11 +128,11 @@ pub struct TrackerRow {
     pub revision: u64,
     /// The pin's state on this peer.
     pub state: TrackedState,
-    /// Attempts made since the pin changed.
+    /// Number of attempts to pin or unpin the CID since its pinset entry last changed.
     pub attempts: u32,
-    /// When the row got this state.
+    /// When the pin entered its current state.
     pub since: UnixMillis,
-    /// When to try again, in states that are in back-off ([`TrackedState::is_waiting`]).
+    /// When the next retry is due. Applies only if [`TrackedState::is_waiting`] is true.
     pub next_attempt: Option<UnixMillis>,
     /// Bytes that the IPFS daemon fetched for the pin; 0 when not known.
     pub size: u64,
@@ -141,7 +142,7 @@ pub struct TrackerRow {
 
 const VERSION: u8 = 1;
 
-/// Longest error text kept, in bytes; longer ones are cut.
+/// Maximum length of a stored error message, in bytes. Longer messages are truncated.
 pub const MAX_ERROR: usize = 1024;
 
 impl TrackerRow {
@@ -187,7 +188,7 @@ impl TrackerRow {
         })
     }
 
-    /// Returns the key of the row in `by-status`.
+    /// Builds a key for the `by-status` index: the state byte, followed by the pin's key.
     pub fn status_key(state: TrackedState, key: &PinKey) -> Vec<u8> {
         let mut index = Vec::with_capacity(1 + key.as_bytes().len());
         index.push(state.number());
@@ -195,7 +196,7 @@ impl TrackerRow {
         index
     }
 
-    /// Returns the key of a row in an index by time, such as `by-expiry`: eight bytes of time, then the pin's key.
+    /// Builds a key for a time-ordered index such as `by-expiry`: an 8-byte timestamp, followed by the pin's key.
     pub fn time_key(time: u64, key: &PinKey) -> Vec<u8> {
         let mut index = Vec::with_capacity(8 + key.as_bytes().len());
         index.extend_from_slice(&time.to_be_bytes());
@@ -210,7 +211,7 @@ impl TrackerRow {
 pub struct TrackerSignal {
     /// Key of the pin.
     pub key: PinKey,
-    /// The row as it is now; `None` when it is gone.
+    /// The updated tracker row; `None` if it was deleted.
     pub row: Option<TrackerRow>,
 }
 

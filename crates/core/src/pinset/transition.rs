@@ -13,7 +13,7 @@ pub enum TrackerInput {
     Pinned {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row for which the request was made.
+        /// The tracker row's revision when the request started, used to detect stale results.
         revision: u64,
         /// Bytes fetched; 0 when not known.
         size: u64,
@@ -22,14 +22,14 @@ pub enum TrackerInput {
     Unpinned {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row for which the request was made.
+        /// The tracker row's revision when the request started, used to detect stale results.
         revision: u64,
     },
-    /// A request failed.
+    /// A request to the IPFS daemon failed.
     Failed {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row for which the request was made.
+        /// The tracker row's revision when the request started, used to detect stale results.
         revision: u64,
         /// What went wrong.
         error: String,
@@ -45,7 +45,7 @@ pub enum TrackerInput {
         /// When to pin it again.
         next_attempt: UnixMillis,
     },
-    /// A user requested a retry now.
+    /// A user asked for a failed pin or unpin to be retried immediately.
     Recover {
         /// Key of the pin.
         key: PinKey,
@@ -53,7 +53,7 @@ pub enum TrackerInput {
 }
 
 impl TrackerInput {
-    /// Returns the pin whose row is to change.
+    /// Returns the key of the pin that this input refers to.
     pub fn key(&self) -> &PinKey {
         match self {
             Self::Pinned { key, .. }
@@ -76,7 +76,7 @@ impl TrackerInput {
     }
 }
 
-/// The outcome of a tracker transition.
+/// The result of applying a [`TrackerInput`] to a pin's tracker row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrackerOutcome {
     /// The row was changed.
@@ -86,7 +86,8 @@ pub enum TrackerOutcome {
 }
 
 impl Mutation<'_> {
-    /// Changes a tracker row as `input` says, if the row still has the input's revision and a suitable state.
+    /// Applies `input` to the pin's tracker row. The input is ignored if it refers to an outdated revision of the row,
+    /// or does not apply to the row's current state.
     ///
     /// # Errors
     /// When the store fails.

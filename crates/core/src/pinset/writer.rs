@@ -1,13 +1,12 @@
-//! The one writer of the pinset. It turns inputs into atomic batches of rows, and does so in two phases:
+//! The pinset's single writer. It turns inputs, such as pin operations, into atomic write batches in two phases:
 //!
 //! 1. **Staging.** [`Writer::stage`] takes one input, checks it against the pinset, and decides its outcome. Every row
 //!    that changes with it (the pin, its index rows, its tracker row) is put into [`Staged`]: an overlay in memory that
 //!    hides the stored rows. The next input reads through this overlay. So the inputs of a batch take effect one after
 //!    the other, although none of them is on the disk yet.
-//! 2. **Committing.** [`Writer::commit`] adds the rows that change once for each batch: the events, the totals, the
-//!    fingerprint, and the numbers of the last batch and revision. It writes everything in one atomic batch. Only then
-//!    it returns the outcomes, so that nobody is answered before the change is durable. Many inputs share one sync of
-//!    the disk.
+//! 2. **Committing.** [`Writer::commit`] adds the per-batch rows (change feed, counters, fingerprint and sequence
+//!    numbers) and writes everything atomically. Outcomes are returned only afterwards, so no caller gets a response
+//!    before its change is durable. All inputs in a batch share one fsync.
 //!
 //! [`Writer::deadline`] says when to commit: at once if a *flushed* input is staged, and within [`LAZY_LIMIT`] if there
 //! are only *lazy* ones ([`Input`](super::Input) says which is which).
@@ -50,7 +49,7 @@ use std::{sync::Arc, time::Duration};
 /// with later inputs.
 pub const LAZY_LIMIT: Duration = Duration::from_millis(20);
 
-/// Once a batch has this many bytes, it should be committed before more is staged.
+/// The batch size, in bytes, at which the caller should commit before staging more inputs.
 pub const BATCH_BYTES: usize = 1024 * 1024;
 
 /// Settings of the writer.
@@ -60,7 +59,7 @@ pub struct WriterConfig {
     pub local: PeerId,
     /// Default replication factors, for pins that do not set their own.
     pub replication: ReplicationFactors,
-    /// Which pins go into the priority lane.
+    /// Decides which pins go into the tracker's priority queue.
     pub lanes: LaneRule,
     /// The durability reported for committed changes: on this peer only, or on a quorum.
     pub applied_on: AppliedOn,
@@ -82,11 +81,11 @@ pub struct Writer<B: Backend> {
     /// Outcomes of the staged inputs, returned by the next commit.
     outcomes: Vec<(Ticket, Outcome)>,
     next_ticket: u64,
-    /// Whether an input is staged that must be committed at once.
+    /// Whether the current batch contains an input that requires an immediate commit.
     has_flushed_input: bool,
-    /// When the first lazy input of the batch was staged.
+    /// When the current batch received its first *lazy* input, i.e. an input whose commit may be delayed.
     lazy_since: Option<UnixMillis>,
-    /// Why the state in memory may differ from the store; `None` while they agree.
+    /// Set to the cause when a failure may have left the in-memory state out of sync with the store.
     stale: Option<String>,
     /// Lower bound on the batch numbers in the `events` tree. Pruning starts here.
     oldest_event: u64,
@@ -104,7 +103,7 @@ impl<B: Backend> std::fmt::Debug for Writer<B> {
 }
 
 impl<B: Backend> Writer<B> {
-    /// Opens the pinset of a store. Call [`format::ensure`](super::format::ensure) before.
+    /// Creates a writer for the pinset in `store`. Call [`format::ensure`](super::format::ensure) first.
     ///
     /// # Errors
     /// When the store fails.
@@ -184,7 +183,7 @@ impl<B: Backend> Writer<B> {
         &self.backend
     }
 
-    /// Returns the totals, staged changes included.
+    /// Returns the pinset's counters, including the effect of uncommitted changes.
     pub fn counters(&self) -> &Counters {
         &self.counters
     }
@@ -202,12 +201,12 @@ impl<B: Backend> Writer<B> {
         self.staged.bytes() >= BATCH_BYTES
     }
 
-    /// Returns the number of the last batch.
+    /// Returns the sequence number of the most recent batch.
     pub fn batch(&self) -> u64 {
         self.position.batch
     }
 
-    /// Returns the search index that is being built. While there is one, call [`Writer::stage_index_step`].
+    /// Returns the search index being built, if any. Keep calling [`Writer::stage_index_step`] until this is `None`.
     pub fn unfinished_index(&self) -> Option<SearchIndex> {
         self.unfinished
     }

@@ -19,9 +19,9 @@ pub struct AddWish {
     pub pin: PinOptions,
     /// The pin's lifetime, if the user gave a relative expiry. `pin.expire_at` was computed from it.
     pub expires_in: Option<Duration>,
-    /// Whether the blocks go to the IPFS daemon of this peer alone.
+    /// Whether to send the blocks only to this peer's IPFS daemon.
     pub is_local: bool,
-    /// Whether the root stays unpinned.
+    /// Whether to skip pinning the added content.
     pub no_pin: bool,
     /// Whether to wrap the upload in an unnamed directory.
     pub wrap: bool,
@@ -42,25 +42,25 @@ pub enum AddFormat {
 /// Chunking and DAG layout options, named after the flags of `ipfs add`. `None` means the option was not given.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ImportChoices {
-    /// `cid-version`
+    /// The `cid-version` option: the CID version to use.
     pub cid_version: Option<i64>,
-    /// `hash`
+    /// The `hash` option: the name of the hash function.
     pub hash: Option<String>,
-    /// `raw-leaves`
+    /// The `raw-leaves` option: whether to store file data in raw blocks.
     pub raw_leaves: Option<bool>,
-    /// `chunker`
+    /// The `chunker` option: how to split files into blocks.
     pub chunker: Option<String>,
-    /// `trickle`
+    /// The `trickle` option: whether to use the trickle DAG layout instead of the balanced layout.
     pub trickle: bool,
-    /// `max-file-links`
+    /// The `max-file-links` option: the maximum number of links per file node.
     pub max_file_links: Option<usize>,
-    /// `max-directory-links`
+    /// The `max-directory-links` option: the number of entries above which a directory is sharded.
     pub max_directory_links: Option<usize>,
-    /// `max-hamt-fanout`
+    /// The `max-hamt-fanout` option: the maximum number of children per node of a sharded directory.
     pub max_hamt_fanout: Option<usize>,
-    /// `inline-limit`, if `inline` was given
+    /// The `inline-limit` option: the largest block to inline into its CID, in bytes. `None` unless `inline` is set.
     pub inline: Option<usize>,
-    /// `profile`: presets for the options above; options that are given override them
+    /// The `profile` option: a named set of defaults for the other options. Explicit options take precedence.
     pub profile: Option<String>,
 }
 
@@ -69,7 +69,7 @@ pub struct ImportChoices {
 pub struct EntryAttributes {
     /// Unix permissions.
     pub mode: Option<u32>,
-    /// Time of the last change: seconds since 1970 and nanoseconds beyond them.
+    /// Modification time, as seconds since the Unix epoch and subsecond nanoseconds.
     pub mtime: Option<(i64, u32)>,
 }
 
@@ -81,7 +81,7 @@ pub enum AddPiece {
     Folder {
         /// Path in the upload.
         path: Vec<u8>,
-        /// Permissions and time.
+        /// Permissions and modification time.
         attributes: EntryAttributes,
     },
     /// A symbolic link.
@@ -90,35 +90,35 @@ pub enum AddPiece {
         path: Vec<u8>,
         /// Path that the link leads to.
         target: Vec<u8>,
-        /// Permissions and time.
+        /// Permissions and modification time.
         attributes: EntryAttributes,
     },
     /// The beginning of a file.
     File {
         /// Path in the upload.
         path: Vec<u8>,
-        /// Permissions and time.
+        /// Permissions and modification time.
         attributes: EntryAttributes,
     },
     /// The next chunk of the most recent `File`.
     Bytes(Bytes),
 }
 
-/// A report on the progress of an add.
+/// A progress event emitted while content is being added.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AddReport {
     /// A part of a file was read.
     Read {
-        /// The file.
+        /// The file's path within the upload.
         path: Vec<u8>,
         /// Bytes of the file that were read so far.
         bytes: u64,
     },
-    /// A file, symbolic link, folder or CAR file is complete. The last report of this kind is about the root.
+    /// A file, symlink, folder or CAR file has been fully added. The final `Added` event describes the upload's root.
     Added(AddedEntry),
 }
 
-/// An entry that was added.
+/// A file, symlink, folder or CAR file that was added to IPFS.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AddedEntry {
     /// Path in the upload; empty for the wrapping directory ([`AddWish::wrap`]).
@@ -127,7 +127,7 @@ pub struct AddedEntry {
     pub cid: String,
     /// Cumulative size of the entry's DAG, in bytes. For a CAR file, the size of its content.
     pub size: u64,
-    /// Bytes that were read; only for a CAR file.
+    /// Number of bytes read from the upload. Set only for CAR files.
     pub bytes: u64,
     /// Peers that get the blocks.
     pub allocations: Vec<PeerId>,

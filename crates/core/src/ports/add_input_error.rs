@@ -1,6 +1,6 @@
-//! Errors of reading an upload.
+//! Errors that occur while reading an upload.
 
-/// Why an upload ended early. What was added so far is dropped.
+/// An error that aborts an upload. Any content added up to that point is discarded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddInputError {
     /// The client disconnected or stopped sending.

@@ -14,7 +14,7 @@ use crate::{ErrorKind, pinset::search::SearchError};
 /// Why an API operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
-    /// The change was refused or its outcome is unknown.
+    /// A pinset change was refused, or it is unknown whether it was applied.
     #[error(transparent)]
     Submit(#[from] SubmitError),
     /// The store failed.
@@ -29,7 +29,7 @@ pub enum ApiError {
     /// This peer could not connect to another one.
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    /// The members could not be changed.
+    /// A Raft membership change failed.
     #[error(transparent)]
     Membership(#[from] MembershipError),
     /// A strongly consistent read failed: this peer could not confirm that it is up to date.
@@ -59,7 +59,7 @@ pub enum ApiError {
     /// The CID is not in the pinset.
     #[error("pin is not part of the pinset")]
     NotPinned,
-    /// A page of a search could not be read.
+    /// A pin search failed.
     #[error(transparent)]
     Search(#[from] SearchError),
     /// The pagination cursor does not belong to this listing.
@@ -74,7 +74,7 @@ pub enum ApiError {
         /// The oldest position from which the change feed can still be read without gaps.
         oldest: EventPosition,
     },
-    /// An option for adding content is not valid, or does not fit the content or another option.
+    /// An `add` option is invalid, or is incompatible with the uploaded content or with another option.
     #[error("{0}")]
     BadImport(String),
     /// The upload cannot be read, or ended early.
@@ -83,9 +83,9 @@ pub enum ApiError {
     /// Too few peers received all blocks of the upload.
     #[error("failed to put block on all destinations: {complete} of {wanted} copies are complete ({cause})")]
     TooFewCopies {
-        /// Peers that have all blocks.
+        /// Number of peers that received all blocks.
         complete: usize,
-        /// Peers needed.
+        /// Minimum number of peers that had to receive all blocks.
         wanted: usize,
         /// The error of the last peer that failed.
         cause: String,

@@ -11,12 +11,12 @@ use crate::{
     },
 };
 
-/// A page of statuses, and where the next one starts.
+/// A page of pin statuses, with a cursor for the next page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundStatuses {
     /// The statuses.
     pub statuses: Vec<GlobalPinStatus>,
-    /// Position after the last pin examined; `None` at the end.
+    /// The cursor for the next page; `None` if this is the last page.
     pub next: Option<Vec<u8>>,
 }
 
@@ -34,18 +34,18 @@ pub struct Totals {
 /// Where to start reading the change feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EventStart {
-    /// With the first change that is made from now on.
+    /// Skip past changes and start with the next new change.
     Now,
-    /// With the oldest change that is kept.
+    /// Start with the oldest change still retained.
     Oldest,
-    /// After a position.
+    /// Resume after the given position.
     After(EventPosition),
 }
 
-/// One change with its position.
+/// A change to a pin, with its position in the change feed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
-    /// The position after this change.
+    /// The feed position just after this change, from which a client can resume.
     pub position: EventPosition,
     /// When the change was written.
     pub time: UnixMillis,
@@ -58,7 +58,7 @@ pub struct Event {
 pub enum EventPage {
     /// Changes, in the order in which they took effect.
     Changes(Vec<Event>),
-    /// Nothing happened for a while. All changes up to this position were sent.
+    /// A heartbeat sent while the feed is idle. All changes up to the given position have been delivered.
     Quiet(EventPosition),
 }
 

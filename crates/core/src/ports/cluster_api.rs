@@ -1,4 +1,4 @@
-//! The port through which API servers use a peer.
+//! The interface that a cluster peer exposes to its API servers.
 
 pub use super::{
     api_error::ApiError,
@@ -23,7 +23,7 @@ use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use std::{collections::BTreeMap, time::Duration};
 
-/// Who is connected to whom (reference/behaviour.md#the-connection-graph).
+/// The connections among cluster peers and among their IPFS daemons (reference/behaviour.md#the-connection-graph).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectGraph {
     /// ID of the peer that made this graph.
@@ -32,7 +32,7 @@ pub struct ConnectGraph {
     pub peernames: BTreeMap<PeerId, String>,
     /// For the IPFS daemon of each member, the IPFS peers that it is connected to.
     pub ipfs_links: BTreeMap<PeerId, Vec<PeerId>>,
-    /// For each member the members that it can reach.
+    /// Maps each cluster member to the members that it can reach.
     pub cluster_links: BTreeMap<PeerId, Vec<PeerId>>,
     /// For each member, whether the peer that made this graph trusts it.
     pub trust_links: BTreeMap<PeerId, bool>,
@@ -40,7 +40,7 @@ pub struct ConnectGraph {
     pub cluster_to_ipfs: BTreeMap<PeerId, PeerId>,
 }
 
-/// A metric expired, and its peer sent no new one.
+/// An alert raised when a peer's metric expires without being renewed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     /// The metric that expired.
@@ -52,9 +52,9 @@ pub struct Alert {
 /// A request to pin.
 #[derive(Debug, Clone)]
 pub struct PinWish {
-    /// The pin; its CID and options are what the user gave, allocations are empty.
+    /// The requested pin, with the user's CID and options but no allocations yet.
     pub pin: Pin,
-    /// The lifetime of the pin, if the user gave one instead of an end time. `expire_at` was computed from it.
+    /// The pin's lifetime, if the user gave a relative expiry. The pin's `expire_at` has already been set accordingly.
     pub expires_in: Option<Duration>,
     /// The condition under which to pin.
     pub precondition: Precondition,
@@ -64,7 +64,7 @@ pub struct PinWish {
 
 /// Operations on cluster membership and health.
 pub trait MembershipApi: Send + Sync + 'static {
-    /// Describes this peer. The IPFS daemon is queried each time.
+    /// Returns information about this peer and its IPFS daemon. Queries the daemon on every call.
     fn id(&self) -> BoxFuture<'_, PeerInfo>;
 
     /// Streams each member's [`PeerInfo`] as it arrives. A member that does not respond within 15 s is reported with an
@@ -80,7 +80,7 @@ pub trait MembershipApi: Send + Sync + 'static {
     /// from Raft's member list, and fails with the Merkle-CRDT, which has no such list.
     fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>>;
 
-    /// Returns who is connected to whom.
+    /// Returns the graph of connections among cluster peers and among their IPFS daemons.
     fn connect_graph(&self) -> BoxFuture<'_, Result<ConnectGraph, ApiError>>;
 
     /// Returns the state of the Merkle-CRDT on this peer.
@@ -95,7 +95,7 @@ pub trait MembershipApi: Send + Sync + 'static {
     /// Promotes a Raft member to voter, or demotes it to learner.
     fn set_voter(&self, peer: PeerId, votes: bool) -> BoxFuture<'_, Result<(), ApiError>>;
 
-    /// Returns how many bytes the swarm has received and sent since the start, for each protocol.
+    /// Returns the bytes that this peer has received and sent since startup, per libp2p protocol.
     fn traffic(&self) -> Vec<(String, Traffic)>;
 
     /// Lists alerts, newest first.
@@ -131,7 +131,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
     /// Pins a CID.
     fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>>;
 
-    /// Removes a pin and returns it as it was.
+    /// Removes a pin from the pinset and returns the removed pin.
     fn unpin(
         &self,
         key: PinKey,
@@ -142,10 +142,10 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
     /// Resolves a path to the CID to pin or unpin.
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>>;
 
-    /// Reads one entry of the pinset.
+    /// Looks up a pin and its ETag. (The REST API calls pinset entries "allocations".)
     fn allocation(&self, key: PinKey) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>>;
 
-    /// Streams the pinset.
+    /// Streams all pins whose type matches `filter`, in chunks.
     fn allocations(&self, filter: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>>;
 
     /// Returns the status of one CID. A CID that is not in the pinset is reported as `unpinned`, not as an error.
@@ -158,7 +158,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
         scope: Scope,
     ) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>;
 
-    /// Retries one CID on the peers where its last attempt failed, and returns its status.
+    /// Retries pinning or unpinning a CID on the peers where it failed, and returns the pin's status.
     fn recover(&self, key: PinKey, scope: Scope) -> BoxFuture<'_, Result<GlobalPinStatus, ApiError>>;
 
     /// Retries every failed pin or unpin, and streams the statuses of the requeued CIDs.

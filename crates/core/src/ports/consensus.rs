@@ -15,10 +15,10 @@ use std::{future::ready, time::Duration};
 /// A change of the pinset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OperationKind {
-    /// Add or replace a pin. Allocations preset in the pin are kept as they are.
+    /// Add or replace a pin. If the pin already lists allocations, they are used unchanged.
     Pin(Box<Pin>),
-    /// Pin `pin.cid` with the options and allocations of the existing pin `from`. Only a name and an expiry are taken
-    /// from `pin`, if it has them (reference/behaviour.md#taking-in-a-pin).
+    /// Pin `pin.cid`, copying the options and allocations of the existing pin `from`. If `pin` sets a name or an
+    /// expiry, these override the copied values (reference/behaviour.md#taking-in-a-pin).
     PinUpdate {
         /// The new pin.
         pin: Box<Pin>,
@@ -37,7 +37,7 @@ pub enum Precondition {
     None,
     /// The pin exists and has this ETag.
     IfMatch(Etag),
-    /// The pin does not exist.
+    /// The CID must not be in the pinset yet.
     IfAbsent,
 }
 
@@ -80,7 +80,7 @@ impl RequestId {
     }
 }
 
-/// One change of the pinset, with everything that is needed when it is applied.
+/// A requested change to the pinset, with all the data needed to validate and apply it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Operation {
     /// What to change.
@@ -92,7 +92,7 @@ pub struct Operation {
     /// The pin's lifetime, if the request gave a relative expiry. The idempotency check compares this instead of the
     /// derived `expire_at`, which differs on every retry.
     pub expires_in: Option<Duration>,
-    /// Peers that could hold the pin, best first. The choice among them is made when the operation is applied.
+    /// Candidate peers for the pin, best first. Allocations are picked from this list when the operation is applied.
     pub ranked_candidates: Vec<PeerId>,
 }
 
@@ -112,22 +112,22 @@ impl Operation {
 /// Which disks are guaranteed to hold a change once it has been applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppliedOn {
-    /// On this peer's disk.
+    /// The change is stored on this peer's disk.
     Local,
-    /// On the disks of a quorum.
+    /// The change is stored on disk by a quorum of peers.
     Quorum,
 }
 
 /// The outcome of an accepted operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Applied {
-    /// The pin as stored, or for a removal the pin as it was before.
+    /// The pin as stored or, for an unpin, the pin that was removed.
     pub pin: Pin,
     /// The ETag of `pin`.
     pub etag: Etag,
-    /// Where the change is durable.
+    /// Whether the change is guaranteed to be on this peer's disk or on a quorum's disks.
     pub durability: AppliedOn,
-    /// Whether this is the outcome of an earlier submission with the same request ID.
+    /// `true` if the request ID had been used before, so the original result was replayed and nothing changed.
     pub repeated: bool,
 }
 
@@ -135,17 +135,17 @@ pub struct Applied {
 /// (reference/behaviour.md#taking-in-a-pin).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
-    /// The pin named does not exist.
+    /// The operation refers to a CID that is not in the pinset.
     #[error("pin is not part of the pinset")]
     NotPinned,
-    /// The CID is pinned with another type.
+    /// The CID is already in the pinset with a different pin type.
     #[error(
         "cannot repin CID with different tracking method, clear state with pin rm to proceed. New: {new}. Was: {was}"
     )]
     DifferentKind {
-        /// Type requested.
+        /// The requested pin type.
         new: &'static str,
-        /// Type stored.
+        /// The type of the existing pin.
         was: &'static str,
     },
     /// A direct pin was requested for a recursively pinned CID. Clients match on this message from Go IPFS Cluster.
@@ -156,7 +156,7 @@ pub enum Rejection {
         /// Mode requested.
         new: &'static str,
     },
-    /// Type, depth, reference and allocations contradict each other.
+    /// The pin's depth, reference or allocations are not valid for its pin type.
     #[error("{0}")]
     Inconsistent(&'static str),
     /// The replication factors are not a valid pair.
@@ -168,7 +168,7 @@ pub enum Rejection {
     /// The source of a pin update is not a data pin.
     #[error("this pin type cannot be updated")]
     NotUpdatable,
-    /// A shard cannot be removed by itself.
+    /// A shard cannot be unpinned separately from the sharded content that it belongs to.
     #[error("cannot unpin a shard directly. Unpin content root CID instead")]
     UnpinShard,
     /// The shard list of sharded content (the "cluster DAG") cannot be unpinned directly.
@@ -183,7 +183,7 @@ pub enum Rejection {
         needed: usize,
         /// Additional peers needed to reach the maximum replication factor.
         wanted: usize,
-        /// How many candidates do not hold the pin yet.
+        /// Number of candidate peers, excluding peers that already hold the pin.
         available: usize,
     },
     /// The precondition does not hold.
@@ -191,7 +191,7 @@ pub enum Rejection {
         "precondition failed: the pin has changed or does not exist (If-Match), or already exists (If-None-Match)"
     )]
     PreconditionFailed,
-    /// The request id was used before for another request.
+    /// The idempotency key was already used for a different request.
     #[error("the idempotency key was already used for a different request: use a new key")]
     RequestMismatch,
     /// The encoded pin is too large to fit into a CRDT delta.
@@ -199,9 +199,9 @@ pub enum Rejection {
         "the pin's record is too large ({size} bytes, limit {limit}): shorten its name, metadata or origins"
     )]
     TooLarge {
-        /// Bytes needed.
+        /// The encoded size, in bytes.
         size: usize,
-        /// Bytes allowed.
+        /// The maximum allowed size, in bytes.
         limit: usize,
     },
 }
@@ -231,13 +231,13 @@ impl Rejection {
 /// Why an operation was not applied, or may not have been.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum SubmitError {
-    /// A rule rejected the operation; nothing changed.
+    /// The operation failed validation; nothing changed.
     #[error(transparent)]
     Rejected(#[from] Rejection),
     /// The peer accepts no changes at the moment; nothing changed.
     #[error("{cause}")]
     Busy {
-        /// Why the peer accepts no changes, and what to do.
+        /// A user-facing message with the reason and a suggested remedy.
         cause: String,
     },
     /// The outcome is not known: the change may have been made. Submit it again with the same request ID, or read the
@@ -265,8 +265,8 @@ impl SubmitError {
         }
     }
 
-    /// Converts the error of a commit. If the store did not even try to commit, nothing changed. After any other error,
-    /// the outcome is not known.
+    /// Converts the store error from a failed commit. The result is [`Self::Unknown`] unless the store refused the
+    /// commit without attempting a write.
     pub fn from_store(error: &StoreError) -> Self {
         match error {
             StoreError::ReadOnly { .. } | StoreError::Busy => Self::Busy { cause: error.to_string() },
@@ -286,18 +286,18 @@ impl SubmitError {
 pub struct CrdtHealth {
     /// Heads of the DAG, sorted.
     pub heads: Vec<Cid>,
-    /// The number of blocks on the longest path from a head back to the beginning of the history.
+    /// The height of the DAG: the number of blocks on the longest path from a head back to an initial block.
     pub height: u64,
-    /// Blocks merged.
+    /// Number of DAG blocks merged into the pinset.
     pub merged: u64,
     /// Number of blocks that are linked from stored blocks but not fetched yet. Their ancestors may be missing too.
     pub missing: u64,
     /// Number of DAG walks in progress, each fetching the missing ancestors of a new head. Until they finish, the
     /// pinset is incomplete, which the CLI reports as "dirty".
     pub walks: u64,
-    /// Elements that are not tombstoned.
+    /// Number of CRDT elements (pin versions) that have not been tombstoned.
     pub elements: u64,
-    /// Tombstones.
+    /// Number of tombstones, which mark removed pin versions.
     pub tombstones: u64,
     /// Local operations not yet packed into a delta.
     pub pending: u64,

@@ -1,4 +1,4 @@
-//! The port of a storage engine, which keeps rows in ordered trees and changes them in atomic batches.
+//! The storage engine interface: key-value pairs (*rows*) in sorted keyspaces (*trees*), written in atomic batches.
 
 mod batch;
 mod cursor;
@@ -23,7 +23,7 @@ pub type Row = (Vec<u8>, Vec<u8>);
 /// When a commit becomes durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Durability {
-    /// Before `commit` returns.
+    /// The batch is flushed to disk before `commit` returns.
     Flushed,
     /// After the next flushed commit or [`Datastore::sync`]. An earlier crash may lose the commit, in which case all
     /// later commits are lost too.
@@ -50,7 +50,7 @@ pub trait Datastore: Send + Sync + 'static {
     /// Returns the engine's name in the configuration.
     fn engine(&self) -> &'static str;
 
-    /// Returns the folder of the store, for errors about it.
+    /// Returns the store's directory, for use in error messages.
     fn folder(&self) -> &Path;
 
     /// Takes a cheap, short-lived snapshot, for example to read one page. Drop it promptly.
@@ -59,14 +59,15 @@ pub trait Datastore: Send + Sync + 'static {
     /// When the engine is closed or damaged.
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError>;
 
-    /// Takes a consistent view that may live for minutes (export, backup). Some engines answer writes with
-    /// [`StoreError::Busy`] until it is dropped.
+    /// Takes a snapshot that may be held for minutes, e.g. for an export or backup. Some engines reject writes with
+    /// [`StoreError::Busy`] until the snapshot is dropped.
     ///
     /// # Errors
     /// As [`Datastore::snapshot`].
     fn long_snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError>;
 
-    /// Applies `batch` atomically. An empty flushed batch still makes earlier lazy commits durable.
+    /// Applies `batch` atomically. [`Durability::Flushed`] also makes all earlier commits durable, even if `batch` is
+    /// empty.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] and [`StoreError::Busy`] mean that no write was attempted. After any other error, the
@@ -105,14 +106,15 @@ pub trait Datastore: Send + Sync + 'static {
     /// When the engine fails. No data is lost.
     fn tidy(&self) -> Result<(), StoreError>;
 
-    /// Closes the store: makes everything durable and prepares the files for a quick start. Later calls return errors.
+    /// Flushes and closes the store, leaving its files in a state that reopens quickly. Any later use of the store
+    /// fails.
     ///
     /// # Errors
     /// When the last flush fails.
     fn close(&self) -> Result<(), StoreError>;
 }
 
-/// A consistent view of all trees.
+/// A consistent, read-only view of the whole store at one point in time.
 pub trait Snapshot: Send + Sync {
     /// Reads one value.
     ///
@@ -120,7 +122,7 @@ pub trait Snapshot: Send + Sync {
     /// When the disk or a file fails.
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
 
-    /// Reads up to `limit` rows in key order between two bounds; `limit` is cut to [`MAX_PAGE`].
+    /// Reads up to `limit` rows from a key range, in ascending order. `limit` is capped at [`MAX_PAGE`].
     ///
     /// # Errors
     /// When the disk or a file fails.

@@ -1,4 +1,4 @@
-//! Positions in the stream of changes, and their text form.
+//! Positions in the pinset's change feed, and their string representation.
 
 use std::{fmt, str::FromStr};
 
@@ -8,7 +8,7 @@ use std::{fmt, str::FromStr};
 pub struct EventPosition {
     /// The random ID of the store's change feed.
     pub history: u32,
-    /// Number of the batch.
+    /// Sequence number of the write batch that this position falls in.
     pub batch: u64,
     /// How many changes in `batch` precede this position.
     pub index: u64,
@@ -21,8 +21,8 @@ impl EventPosition {
     }
 }
 
-/// Writes `<history>-<batch>-<index>`, the history in hexadecimal. The position after all changes of a batch is
-/// `<history>-<batch>`.
+/// Formats the position as `<history>-<batch>-<index>`, with `history` in hexadecimal. `-<index>` is omitted if the
+/// position is at the end of a batch.
 impl fmt::Display for EventPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.index {
@@ -32,7 +32,7 @@ impl fmt::Display for EventPosition {
     }
 }
 
-/// The text is not a position in the stream of changes.
+/// The error returned when a string is not a valid [`EventPosition`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid event cursor: copy the cursor of an event (such as 0a1b2c3d-12-3), or use \"oldest\"")]
 pub struct EventPositionError;

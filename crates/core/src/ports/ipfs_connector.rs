@@ -1,4 +1,4 @@
-//! The port of the IPFS daemon that holds the content (reference/behaviour.md#calls-to-ipfs).
+//! The interface to this peer's IPFS daemon (reference/behaviour.md#calls-to-ipfs).
 
 pub use super::ipfs_error::IpfsError;
 
@@ -15,14 +15,14 @@ use std::sync::Arc;
 pub struct IpfsId {
     /// Peer ID of the daemon.
     pub id: PeerId,
-    /// Addresses of the daemon, each ending in `/p2p/<id>`. Those that cannot be read are left out.
+    /// The daemon's addresses, each ending in `/p2p/<id>`. Addresses that fail to parse are omitted.
     pub addresses: Vec<Multiaddr>,
 }
 
 /// How a CID is pinned on the daemon (reference/objects.md#statuses).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IpfsPinStatus {
-    /// Not pinned, or only as a part of another pin.
+    /// Not pinned, or only pinned indirectly.
     Unpinned,
     /// The root block alone.
     Direct,
@@ -59,12 +59,12 @@ pub struct RepoStat {
     pub storage_max: u64,
 }
 
-/// Progress of a running pin; the numbers only grow.
+/// Progress of an in-flight pin request. The block and byte counts never decrease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PinProgress {
     /// Blocks fetched.
     pub blocks: u64,
-    /// Bytes fetched; `None` before Kubo 0.40.
+    /// Number of bytes fetched; `None` with Kubo versions before 0.40, which do not report it.
     pub bytes: Option<u64>,
     /// Whether the pin is waiting for the daemon to finish a garbage collection, which blocks all pinning.
     pub waits_for_garbage_collection: bool,
@@ -76,7 +76,7 @@ pub type ProgressSink = Arc<dyn Fn(PinProgress) + Send + Sync>;
 /// A request to pin a CID on the IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinRequest {
-    /// The root.
+    /// The root CID of the content to pin.
     pub cid: Cid,
     /// How deep below the root to pin.
     pub depth: PinDepth,
@@ -138,7 +138,7 @@ pub trait IpfsConnector: Send + Sync + 'static {
     /// Lists the peers the daemon is connected to.
     fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, IpfsError>>;
 
-    /// Collects garbage; streams what was removed.
+    /// Runs garbage collection on the daemon, streaming a result for each block.
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>>;
 
     /// Stores blocks in batches of a few MiB, verifying each block against its CID and skipping identity CIDs. Times

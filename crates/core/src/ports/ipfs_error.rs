@@ -6,7 +6,7 @@ use std::time::Duration;
 /// A failed call to the IPFS daemon. The messages appear in pin statuses, and some match Go IPFS Cluster's.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum IpfsError {
-    /// The daemon answered with an error of its own.
+    /// The daemon returned an RPC error.
     #[error("IPFS error ({path}). Code: {status}. Message: {message}")]
     Api {
         /// RPC path below `/api/v0/`.
@@ -43,7 +43,7 @@ pub enum IpfsError {
         node: String,
         /// RPC path below `/api/v0/`.
         path: String,
-        /// Time waited.
+        /// The timeout that elapsed.
         after: Duration,
     },
     /// A pin made no progress for too long.
@@ -56,7 +56,7 @@ pub enum IpfsError {
         /// Time without progress.
         after: Duration,
     },
-    /// The answer ended early, or has an unexpected form.
+    /// The response was truncated or malformed.
     #[error("invalid response from the IPFS daemon at {node} (request {path}): {cause}")]
     BadAnswer {
         /// Address of the daemon.
@@ -66,7 +66,7 @@ pub enum IpfsError {
         /// What is wrong with the answer.
         cause: String,
     },
-    /// A stream of blocks was empty.
+    /// The stream of blocks to upload was empty.
     #[error("no blocks")]
     NoBlocks,
     /// This peer could not update its on-disk record of the blocks that it uploads to the daemon.

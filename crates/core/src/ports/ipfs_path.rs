@@ -1,16 +1,16 @@
-//! IPFS paths, which lead to a CID.
+//! Parsing of IPFS paths such as `/ipfs/<cid>/file`.
 
 use crate::parse_cid;
 use cid::Cid;
 
-/// An IPFS path as clients give it: `ipfs`, `ipns` or `ipld`, then one or more segments.
+/// A client-supplied IPFS path: `/ipfs`, `/ipns` or `/ipld`, followed by one or more segments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IpfsPath {
     text: String,
     immutable: Option<Cid>,
 }
 
-/// Why a text is not an IPFS path.
+/// The error returned when a string is not a valid IPFS path.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("invalid path \"{text}\": {reason}")]
 pub struct PathError {

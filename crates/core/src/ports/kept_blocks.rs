@@ -1,4 +1,4 @@
-//! The port for blocks that are already on the IPFS daemon, but whose pin does not exist yet
+//! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
 use super::{BoxFuture, ipfs_error::IpfsError};
@@ -8,11 +8,11 @@ use cid::Cid;
 /// A finished `put_blocks` upload, whose blocks are protected from garbage collection until it is released.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptStream {
-    /// Identifies the stream.
+    /// The upload's unique ID.
     pub id: String,
-    /// When the stream ended.
+    /// When the upload ended.
     pub ended: UnixMillis,
-    /// The last block of the stream, which is the root in most streams. `None` when the stream broke off.
+    /// The last block uploaded, which is usually the content's root. `None` if the upload was interrupted.
     pub last: Option<Cid>,
 }
 

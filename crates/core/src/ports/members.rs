@@ -1,16 +1,16 @@
-//! The port for changes of the list of members. Only Raft keeps such a list.
+//! The interface for changing cluster membership. Only the Raft backend has an explicit member list.
 
 use super::{BoxFuture, consensus::MembershipError};
 use libp2p_identity::PeerId;
 
-/// A change of the members.
+/// A change to the Raft cluster's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberChange {
     /// Add a peer as a learner, and promote it to voter once it has caught up. A no-op for an existing member.
     Add(PeerId),
     /// Remove a peer. If it is not a member, nothing changes.
     Remove(PeerId),
-    /// Give a member a vote.
+    /// Promote a learner to a voter.
     Promote(PeerId),
     /// Demote a voter to learner. It keeps replicating the pinset.
     Demote(PeerId),
@@ -18,12 +18,12 @@ pub enum MemberChange {
     Lead(PeerId),
 }
 
-/// The list of members.
+/// Manages the Raft cluster's membership.
 ///
 /// # Contract
 /// * When a change succeeds, it is in effect on a quorum of the old members and on a quorum of the new ones.
 /// * **Cancel safety.** Dropping the future does not undo the change.
 pub trait Members: Send + Sync + 'static {
-    /// Changes the list.
+    /// Applies a membership change.
     fn change(&self, change: MemberChange) -> BoxFuture<'_, Result<(), MembershipError>>;
 }

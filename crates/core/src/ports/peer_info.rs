@@ -21,8 +21,8 @@ pub struct PeerInfo {
     pub rpc_protocol_version: String,
     /// Display name of the peer.
     pub peername: String,
-    /// The peer's IPFS daemon, or why the daemon does not answer.
+    /// The identity of the peer's IPFS daemon, or the error from querying the daemon.
     pub ipfs: Result<IpfsId, String>,
-    /// Why the peer itself did not answer. In that case only `id` is valid.
+    /// The error message if the cluster peer could not be queried. When set, the only other valid field is `id`.
     pub error: Option<String>,
 }

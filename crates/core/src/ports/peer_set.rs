@@ -5,7 +5,7 @@ use libp2p_identity::PeerId;
 
 /// A source of the current cluster members.
 pub trait PeerSet: Send + Sync + 'static {
-    /// Lists the members now, this peer included, sorted by binary peer ID.
+    /// Returns the current cluster members, including this peer, sorted by binary peer ID.
     fn members(&self) -> Vec<PeerId>;
 }
 

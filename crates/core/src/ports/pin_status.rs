@@ -13,7 +13,7 @@ pub struct PinStatusOnPeer {
     pub peername: String,
     /// ID of the peer's IPFS daemon, when known.
     pub ipfs_peer_id: Option<PeerId>,
-    /// Addresses of that daemon.
+    /// Addresses of the peer's IPFS daemon.
     pub ipfs_peer_addresses: Vec<Multiaddr>,
     /// The status.
     pub status: TrackerStatus,
@@ -30,18 +30,18 @@ pub struct PinStatusOnPeer {
 /// Status of one pin on one peer, together with the pin (reference/objects.md#status-answers, PinInfo).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalPinStatus {
-    /// The pin as stored. For a CID outside the pinset, a pin with that CID and default options.
+    /// The stored pin, or a placeholder with default options if the CID is not in the pinset.
     pub pin: Pin,
     /// When the pin was created. For a CID outside the pinset, the time of the status query.
     pub created: UnixMillis,
-    /// The status on that peer.
+    /// The pin's status on the queried peer.
     pub on_peer: PinStatusOnPeer,
 }
 
 /// Status of one pin on all peers queried (reference/objects.md#status-answers, GlobalPinInfo).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GlobalPinStatus {
-    /// The pin as stored. For a CID outside the pinset, a pin with that CID and default options.
+    /// The stored pin, or a placeholder with default options if the CID is not in the pinset.
     pub pin: Pin,
     /// When the pin was created. For a CID outside the pinset, the time of the status query.
     pub created: UnixMillis,

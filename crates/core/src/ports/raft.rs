@@ -10,20 +10,20 @@ pub const MAX_RAFT_MESSAGE: usize = 4 * 1024 * 1024;
 /// A class of Raft traffic. Each class uses a separate stream per peer, to avoid head-of-line blocking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RaftLane {
-    /// Heartbeats and votes. They are small, and if they are late the leader loses its leadership.
+    /// Heartbeats and votes: small, latency-sensitive messages whose delay can trigger a new election.
     Control,
-    /// Log entries, proposals, and requests that must not overtake them.
+    /// Log entries and proposals, plus any requests that must be delivered in order with them.
     Log,
     /// Snapshots. They are large, and not urgent.
     Snapshot,
 }
 
 impl RaftLane {
-    /// Every lane.
+    /// All lanes (independent channels for Raft traffic).
     pub const ALL: [Self; 3] = [Self::Control, Self::Log, Self::Snapshot];
 }
 
-/// Why a peer refuses the requests of another one.
+/// The reason a peer refuses Raft requests from another peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RaftRefusal {
     /// The sender is neither a member of the receiver's cluster nor inviting the receiver to join a cluster.
@@ -51,7 +51,7 @@ pub enum RaftCallError {
     Refused(RaftRefusal),
 }
 
-/// Calls other members.
+/// Sends Raft requests to other cluster members.
 ///
 /// # Contract
 /// * **Order.** Calls to one peer in one lane arrive in the order in which their futures were first polled. The answers
@@ -72,7 +72,7 @@ pub trait RaftCalls: Send + Sync + 'static {
     ) -> BoxFuture<'_, Result<Vec<u8>, RaftCallError>>;
 }
 
-/// Answers requests of other members.
+/// Handles incoming Raft requests from other cluster members.
 ///
 /// # Contract
 /// * For each peer and lane, `answer` is called, and its future first polled, in the order the requests were sent.
@@ -90,6 +90,7 @@ pub trait RaftAnswers: Send + Sync + 'static {
     /// The reason for the refusal, which is sent back to `from`.
     fn admit(&self, from: &PeerId) -> Result<(), RaftRefusal>;
 
-    /// Answers a request of a peer that was admitted.
+    /// Handles a Raft request and returns the encoded reply. The sender, `from`, has already passed the admission
+    /// check.
     fn answer(&self, from: PeerId, request: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
 }

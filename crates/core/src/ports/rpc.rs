@@ -1,4 +1,4 @@
-//! The port of calls between peers (reference/wire-protocol.md#rpc).
+//! The interface for RPC between cluster peers (reference/wire-protocol.md#rpc).
 
 use super::{
     BoxFuture, BoxStream,
@@ -31,7 +31,7 @@ pub enum CallError {
     Timeout {
         /// Name of the method that was called.
         method: &'static str,
-        /// Time waited.
+        /// The timeout that elapsed.
         after: Duration,
     },
     /// The peer answered with an error.
@@ -59,12 +59,12 @@ pub struct RepoGc {
     pub peername: String,
     /// One entry per block: the removed CID, or the daemon's error.
     pub keys: Vec<GcItem>,
-    /// Why the collection failed as a whole; empty when it did not.
+    /// The error that made the whole garbage collection run fail; empty on success.
     pub error: String,
 }
 
-/// The calls that one peer makes to another. There is also an implementation for this peer itself, so that code that
-/// calls all members needs no special case.
+/// The RPC methods that can be called on a peer. The local peer implements this trait too, so code that calls every
+/// member needs no special case for itself.
 ///
 /// # Contract
 /// * Every call to a remote peer has a deadline: 15 s for a single answer. A stream fails when nothing arrives for 30
@@ -78,8 +78,8 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `Cluster.PeerAdd`: adds `joiner` to the cluster, and returns the joiner's description of itself.
     fn add_peer(&self, joiner: PeerId) -> BoxFuture<'_, Result<PeerInfo, CallError>>;
 
-    /// `Consensus.AddPeer`: makes `peer` a member. With the Merkle-CRDT, which keeps no list of members, this succeeds
-    /// without doing anything: whoever sends pings is a member.
+    /// `Consensus.AddPeer`: adds `peer` to the cluster. This is a successful no-op with the Merkle-CRDT, where any peer
+    /// that broadcasts `ping` metrics counts as a member.
     fn add_member(&self, peer: PeerId) -> BoxFuture<'_, Result<(), CallError>>;
 
     /// `Cluster.PeerRemove` and `Consensus.RmPeer`: removes `peer` from the members. With the Merkle-CRDT, which keeps
@@ -102,7 +102,7 @@ pub trait PeerCalls: Send + Sync + 'static {
         after: PinKey,
     ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-    /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries one CID.
+    /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;
 
     /// `Cluster.RecoverAllLocal`: retries all failed CIDs, and streams the status of each requeued CID.
@@ -122,7 +122,8 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// progress.
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>>;
 
-    /// `Cluster.RepoGCLocal`: collects garbage on the IPFS daemon. Only the daemon's own deadline applies.
+    /// `Cluster.RepoGCLocal`: runs garbage collection on the peer's IPFS daemon. The RPC has no timeout; only the
+    /// peer's request to its daemon can time out.
     fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>>;
 
     /// Sends the caller's CRDT heads and returns the callee's (reference/wire-protocol.md#announced-heads). `from` is
@@ -131,7 +132,7 @@ pub trait PeerCalls: Send + Sync + 'static {
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
 }
 
-/// Calls other peers.
+/// Provides RPC clients for other cluster peers.
 pub trait Rpc: Send + Sync + 'static {
     /// Returns a handle for calling `peer`. Creating the handle sends nothing.
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls>;

@@ -1,4 +1,4 @@
-//! Which peers a request is about.
+//! Whether a request applies to this peer only or to the whole cluster.
 
 /// Whether to query this peer alone or every member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

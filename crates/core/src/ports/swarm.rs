@@ -1,4 +1,4 @@
-//! The ports of the private swarm: connections, broadcasts, and the exchange of blocks.
+//! Interfaces to the cluster's private libp2p swarm: connections, broadcasts and block exchange.
 
 use super::BoxFuture;
 use crate::metric::Metric;
@@ -19,12 +19,12 @@ pub enum Verdict {
     Reject,
 }
 
-/// A change of the connections.
+/// A change in the state of the connection to another peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PeerEvent {
     /// The first connection to a peer was opened.
     Connected(PeerId),
-    /// The peer said which protocols it speaks.
+    /// The peer reported its supported protocols via libp2p identify.
     Identified {
         /// The peer.
         peer: PeerId,
@@ -41,13 +41,13 @@ pub enum PeerEvent {
 /// Receives messages and events of the swarm. The methods run on the swarm's own task, so they must not block or take
 /// long: put the work into a bounded queue, and drop what does not fit.
 pub trait SwarmListener: Send + Sync + 'static {
-    /// A signed list of heads arrived (reference/wire-protocol.md#announced-heads).
+    /// Called when a peer's signed announcement of its DAG heads arrives (reference/wire-protocol.md#announced-heads).
     fn on_heads(&self, author: PeerId, payload: &[u8]) -> Verdict;
 
-    /// A metric arrived, signed by the peer that it is about.
+    /// Called when a metric arrives. The metric was signed by the peer that it describes.
     fn on_metric(&self, metric: Metric) -> Verdict;
 
-    /// Connections changed.
+    /// Called when a peer connects, identifies itself or disconnects.
     fn on_peer(&self, event: PeerEvent);
 }
 
@@ -64,10 +64,10 @@ pub trait Broadcast: Send + Sync + 'static {
 /// Why a block was not fetched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FetchError {
-    /// No connected peer sent it in time.
+    /// No connected peer sent the block before the timeout.
     #[error("no connected peer served the block within {}s", after.as_secs_f32())]
     NotServed {
-        /// Time waited.
+        /// The timeout that elapsed.
         after: Duration,
     },
     /// This peer is requesting too many blocks already.
@@ -101,7 +101,7 @@ pub trait Blocks: Send + Sync + 'static {
     fn offer(&self, cid: Cid);
 }
 
-/// Serves blocks to other peers. Called on threads that may block.
+/// Supplies the blocks that this peer serves to other peers. Implementations may perform blocking I/O.
 pub trait BlockSource: Send + Sync + 'static {
     /// Reads a block; `None` when this peer lacks it or cannot read it now.
     fn block(&self, cid: &Cid) -> Option<Vec<u8>>;
@@ -152,10 +152,10 @@ pub enum ConnectError {
     Secret {
         /// The peer.
         peer: PeerId,
-        /// How the handshake broke.
+        /// The handshake's error message.
         cause: String,
     },
-    /// The peer was removed with `forget`.
+    /// The peer was banned with `peers rm --forget`.
     #[error(
         "cannot connect to peer {peer}: it was removed with `peers rm --forget`. To allow connections, add it \
          again"
@@ -169,20 +169,20 @@ pub enum ConnectError {
     Stopping,
 }
 
-/// Traffic of a protocol.
+/// Bandwidth statistics for one libp2p protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Traffic {
     /// Bytes received.
     pub received: u64,
     /// Bytes sent.
     pub sent: u64,
-    /// Bytes received per second, lately.
+    /// Recent receive rate, in bytes per second.
     pub rate_received: f64,
-    /// Bytes sent per second, lately.
+    /// Recent send rate, in bytes per second.
     pub rate_sent: f64,
 }
 
-/// The connections of this peer.
+/// Manages this peer's connections to other cluster peers.
 pub trait Network: Send + Sync + 'static {
     /// Returns the traffic since startup: one entry per stream protocol that ipfs-cluster-rs implements itself, plus
     /// one for all other traffic.
@@ -191,7 +191,7 @@ pub trait Network: Send + Sync + 'static {
     /// Returns the addresses this peer announces to others, each ending in `/p2p/<id>`.
     fn local_addresses(&self) -> Vec<Multiaddr>;
 
-    /// Lists the peers that are connected or of which an address is known, sorted by binary ID.
+    /// Lists every peer that is connected or has a known address, sorted by binary peer ID.
     fn known_peers(&self) -> Vec<KnownPeer>;
 
     /// Returns whether `peer` runs ipfs-cluster-rs; `None` if it is not connected or has not identified itself yet.
@@ -219,9 +219,9 @@ pub trait Network: Send + Sync + 'static {
     fn protect(&self, peers: Vec<PeerId>);
 }
 
-/// Exchanges heads with a peer of ipfs-cluster-rs.
+/// Exchanges CRDT DAG heads directly with another ipfs-cluster-rs peer.
 pub trait HeadsExchange: Send + Sync + 'static {
-    /// Processes the heads of `from`, if it is trusted, and returns this peer's own
-    /// (reference/wire-protocol.md#announced-heads).
+    /// Handles the DAG heads that peer `from` sent in `payload`, and returns this peer's heads in reply. Heads from
+    /// untrusted peers are ignored (reference/wire-protocol.md#announced-heads).
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
 }

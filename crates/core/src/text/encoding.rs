@@ -1,4 +1,4 @@
-//! Decoding of UTF-8 and UTF-16, in pieces.
+//! Incremental decoding of UTF-8 and UTF-16.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Encoding {

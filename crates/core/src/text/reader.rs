@@ -14,10 +14,10 @@ const START: usize = 4;
 pub struct TextReader<R> {
     input: R,
     encoding: Option<Encoding>,
-    /// Buffer for input; its first `filled` bytes are not decoded yet.
+    /// The input buffer. `raw[..filled]` has been read but not decoded yet.
     raw: Vec<u8>,
     filled: usize,
-    /// Decoded text; its first `given` bytes have been returned.
+    /// The decoded text. `text[..given]` has already been returned to the caller.
     text: Vec<u8>,
     given: usize,
     lines: u64,
@@ -25,7 +25,7 @@ pub struct TextReader<R> {
 }
 
 impl<R: Read> TextReader<R> {
-    /// Reads from `input`.
+    /// Creates a reader that decodes `input` to UTF-8.
     pub fn new(input: R) -> Self {
         let (raw, text) = (vec![0; CHUNK], Vec::new());
         Self { input, encoding: None, raw, filled: 0, text, given: 0, lines: 0, end: None }

@@ -1,15 +1,15 @@
-//! Limits of the tracker.
+//! Configuration of the pin tracker.
 
 use crate::Backoff;
 use std::time::Duration;
 
-/// Limits of the tracker.
+/// Concurrency limits and timing settings for the pin tracker.
 #[derive(Debug, Clone, Copy)]
 pub struct TrackerConfig {
     /// Maximum number of concurrent pin requests, including those still checking whether the daemon already has the
     /// pin.
     pub concurrent_pins: usize,
-    /// Limit on the unpin requests that run at the same time.
+    /// Maximum number of concurrent unpin requests.
     pub concurrent_unpins: usize,
     /// Limit on the checks that run at the same time. A check asks the daemon whether it still has a pin.
     pub concurrent_checks: usize,
@@ -18,7 +18,7 @@ pub struct TrackerConfig {
     /// Target duration of one pass that verifies every pinned CID against the daemon. With many pins,
     /// `checks_per_second` makes a pass take longer.
     pub check_pass: Duration,
-    /// Limit on the checks that start in a second.
+    /// Maximum rate at which the tracker checks that pinned CIDs are still on the IPFS daemon.
     pub checks_per_second: u32,
     /// Maximum number of queued pins to look up on the daemon individually. Beyond this, it is cheaper to list all of
     /// the daemon's pins once.

@@ -31,11 +31,11 @@ pub enum TrackerEvent {
     /// The writer reports a tracker row, after changing it or ignoring a transition for it. A row that calls for an
     /// unpin is already durable.
     Signal(TrackerSignal),
-    /// A job ended.
+    /// A job (a pin, unpin or check request to the IPFS daemon) finished.
     Finished {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row that the job was started for.
+        /// The revision of the pin's tracker row when the job started.
         revision: u64,
         /// How the job ended.
         result: JobResult,
@@ -46,16 +46,16 @@ pub enum TrackerEvent {
     Resync,
     /// The next chunk of the daemon's pins, in response to [`TrackerCommand::List`].
     Listed(Vec<IpfsPin>),
-    /// The listing ended.
+    /// The listing of the IPFS daemon's pins finished or failed.
     ListingEnded {
-        /// Whether the listing was complete.
+        /// `true` if all pins were listed, `false` if the listing was cut short.
         is_whole: bool,
     },
     /// A timer tick. Starts any retries, checks or pin listing that are due.
     Tick {
-        /// Number of rows in [`TrackedState::Pinned`], which are checked now and then.
+        /// Number of pins in state [`TrackedState::Pinned`]. The tracker periodically verifies these with the daemon.
         pinned: u64,
-        /// Number of rows that are queued to be pinned.
+        /// Number of pins queued for pinning.
         waiting: u64,
     },
 }
@@ -69,7 +69,7 @@ pub enum TrackerCommand {
     Cancel {
         /// Key of the pin.
         key: PinKey,
-        /// Revision of the tracker row that the job was started for.
+        /// The revision of the pin's tracker row when the job started.
         revision: u64,
     },
     /// Submit this transition to the writer, which responds with a [`TrackerEvent::Signal`] even if it ignores the
@@ -87,7 +87,7 @@ struct Running {
     outdated: bool,
 }
 
-/// Decides which requests the IPFS daemon gets. It performs no I/O: events go in, commands come out.
+/// Schedules requests to the IPFS daemon. A sans-I/O state machine that consumes events and returns commands.
 #[derive(Debug)]
 pub struct Tracker {
     config: TrackerConfig,
@@ -99,7 +99,7 @@ pub struct Tracker {
     normal: Lane,
     unpins: [Lane; 2],
     retries: Retries,
-    /// Counts the pins taken out of the lanes, for [`NORMAL_SHARE`].
+    /// Counts dequeues, so that the normal queue can be served first once in every [`NORMAL_SHARE`].
     picks: u32,
     /// Cursor of the periodic check of pinned CIDs: the last `by-status` key read, or `None` at the start of a pass.
     checks: Option<Vec<u8>>,
@@ -392,8 +392,8 @@ impl Tracker {
         Ok(())
     }
 
-    /// Takes the next pin to work on. Due retries come first, then the priority lane, then the normal one. But one time
-    /// in [`NORMAL_SHARE`], the normal lane comes before the priority lane.
+    /// Dequeues the next pin: due retries first, then the priority queue, then the normal queue. To avoid starvation,
+    /// one call in every [`NORMAL_SHARE`] tries the normal queue before the priority queue.
     fn next_pin(&mut self, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {
         self.picks = self.picks.wrapping_add(1);
         let retry = self.retries.pop();

@@ -13,7 +13,7 @@ use std::{
 pub struct InFlightPin {
     /// Pin or unpin.
     pub action: Action,
-    /// Revision of the tracker row that the request is made for.
+    /// The revision of the pin's tracker row when the request started.
     pub revision: u64,
     /// When the request started or, if `is_pinned` is set, when it succeeded.
     pub since: UnixMillis,
@@ -42,18 +42,18 @@ impl InFlightPin {
     }
 }
 
-/// The running pin and unpin requests of this peer. There are only a few, because the tracker limits them. Clones
-/// share one map.
+/// A shared map of this peer's in-flight pin and unpin requests to IPFS; clones refer to the same map. The tracker's
+/// concurrency limits keep it small.
 #[derive(Debug, Clone, Default)]
 pub struct InFlight(Arc<RwLock<BTreeMap<PinKey, InFlightPin>>>);
 
 impl InFlight {
-    /// Records that a request started, or how far it got.
+    /// Registers an in-flight request for `key`, replacing any existing entry. Also used to update progress.
     pub fn start(&self, key: PinKey, request: InFlightPin) {
         self.0.write().unwrap_or_else(PoisonError::into_inner).insert(key, request);
     }
 
-    /// Removes the request that was made for one revision of a pin.
+    /// Removes the in-flight request for `key`, unless it was started for a revision other than `revision`.
     pub fn end(&self, key: &PinKey, revision: u64) {
         let mut requests = self.0.write().unwrap_or_else(PoisonError::into_inner);
         if requests.get(key).is_some_and(|request| request.revision == revision) {

@@ -1,4 +1,4 @@
-//! The queues of pins that wait for a request, one [`Lane`] for each queued state.
+//! Queues of pins waiting to be pinned or unpinned on IPFS. Each queued `TrackedState` has its own queue, a [`Lane`].
 //!
 //! A lane buffers a bounded number of keys in memory, in FIFO order. Keys that overflow are still in the `by-status`
 //! index, and when the buffer runs empty, a *sweep* (a paged scan of that index) refills it. If an overflowing key
@@ -17,7 +17,7 @@ const LOOK_AHEAD: usize = 4096;
 /// Page size for scanning the `by-status` index.
 const SWEEP_PAGE: usize = 256;
 
-/// The queue of rows in one state.
+/// A queue of the pins that are in one tracker state, such as `PinQueued`.
 #[derive(Debug)]
 pub(super) struct Lane {
     state: TrackedState,
@@ -40,7 +40,7 @@ impl Lane {
         self.passed = false;
     }
 
-    /// Appends a key that was queued just now.
+    /// Adds the key of a newly queued pin.
     pub(super) fn push(&mut self, key: PinKey) {
         if self.next.len() < LOOK_AHEAD {
             return self.next.push_back(key);

@@ -8,17 +8,17 @@ use std::{collections::HashSet, time::Duration};
 /// cheaper than looking up each newly queued pin.
 const LINES_PER_LOOK_UP: u64 = 64;
 
-/// Pause after a failed listing.
+/// How long to wait before retrying when listing the daemon's pins fails.
 const RETRY: Duration = Duration::from_secs(30);
 
 /// Tracks the current listing of the daemon's pins, and decides when to start the next.
 #[derive(Debug)]
 pub(super) struct Listing {
-    /// Up to this many waiting pins are looked up one by one.
+    /// With at most this many pins queued, each is looked up individually instead of listing all of the daemon's pins.
     max_look_ups: u64,
-    /// Pins that were queued since the last listing began.
+    /// Number of pins queued since the last listing of the daemon's pins started.
     queued: u64,
-    /// When the running listing began.
+    /// When the current listing of the daemon's pins started; `None` if no listing is in progress.
     began: Option<UnixMillis>,
     /// CIDs unpinned since the current listing began, which the listing may still report as pinned.
     removed: HashSet<PinKey>,

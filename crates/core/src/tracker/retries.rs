@@ -1,4 +1,4 @@
-//! Decides when a failed pin or unpin is tried again, and finds the ones that are due.
+//! Schedules retries of failed pins and unpins, and finds the retries that are due.
 
 use crate::{
     Backoff, PinKey, UnixMillis,

@@ -1,4 +1,4 @@
-//! Removing blocks that no pin needs.
+//! Runs garbage collection on the daemon (`repo/gc`).
 
 use super::Kubo;
 use crate::{
@@ -41,7 +41,7 @@ impl Kubo {
     }
 }
 
-/// A garbage collection under way.
+/// The state of an in-progress `repo/gc` request.
 struct Run<'a> {
     answer: Answer<'a>,
     deadline: Deadline,

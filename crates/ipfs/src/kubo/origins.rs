@@ -1,4 +1,4 @@
-//! While a pin is made, connects the daemon to the pin's origins: addresses of other daemons that may have the content.
+//! Connects the daemon to a pin's *origins* (other IPFS nodes that may have the content) while pinning is in progress.
 
 use super::Kubo;
 use crate::rpc::Deadline;

@@ -1,4 +1,4 @@
-//! Makes pins, reports their progress, and notices when they stall.
+//! Pins CIDs with `pin/add`, reporting progress and detecting stalls.
 
 use super::{Kubo, pin_update::Updated};
 use crate::{
@@ -20,8 +20,8 @@ use tokio::{sync::broadcast, time::Instant};
 /// ends in time.
 const SETTLE: Duration = Duration::from_secs(1);
 
-/// How long the answer to "is this CID pinned?" stays valid. After a longer wait, the daemon is asked again, because
-/// somebody else may have pinned the CID.
+/// If a pin request waits longer than this for a connection, the connector checks again whether the CID is already
+/// pinned, since another client may have pinned it in the meantime.
 const LOOK_HOLDS: Duration = Duration::from_secs(1);
 
 /// How often to check whether a pin that has made no progress is blocked by a garbage collection.
@@ -57,8 +57,8 @@ impl Kubo {
         self.make_pin(&path, &request, &sink).await
     }
 
-    /// Returns whether the daemon has the pin already. Waits no longer than `pin_timeout`, even if `request_timeout` is
-    /// longer: a daemon that does not answer this query makes no progress with pins either.
+    /// Returns whether the daemon already has the pin. The query is also limited by `pin_timeout`, so that an
+    /// unresponsive daemon fails the request as quickly as a stalled `pin/add` would.
     async fn holds(&self, request: &PinRequest) -> Result<bool, IpfsError> {
         let deadline =
             Deadline::within(self.request_timeout).sooner(Deadline::progress_within(self.pin_timeout));
@@ -99,8 +99,8 @@ impl Kubo {
                 outcome = self.follow_pin(path, &request.cid, sink) => return outcome,
                 () = until_stored(&mut stored, &request.cid) => {}
             }
-            // A running `pin/add` waits for blocks from the network and never sees blocks that are imported meanwhile.
-            // So once the root is imported, call `pin/add` again.
+            // The root block has just been uploaded to the daemon. A running `pin/add` only waits for blocks from the
+            // network and would not notice, so restart it unless the CID is pinned by now.
             if self.holds(request).await? {
                 return Ok(());
             }
@@ -142,7 +142,7 @@ impl Kubo {
     }
 }
 
-/// Waits until this connector stores `cid`, the root of a pin, on the daemon.
+/// Waits until the `stored` channel reports that the root block `cid` has been uploaded to the daemon.
 async fn until_stored(stored: &mut broadcast::Receiver<Cid>, cid: &Cid) {
     while stored.recv().await.is_ok_and(|root| root.hash() != cid.hash()) {}
 }
@@ -156,8 +156,8 @@ fn pin_add_path(request: &PinRequest) -> String {
         PinDepth(depth) if depth > 0 => format!("max-depth={depth}&recursive=true"),
         _ => "recursive=true".to_owned(),
     };
-    // A daemon can be configured to wait until other nodes can find the content. It reports nothing while it waits,
-    // which would look like a stall, so `fast-provide-wait=false` turns that off.
+    // Kubo can be configured to block until it has announced the content to the network. It reports no progress
+    // meanwhile, which would look like a stall, so disable the wait with `fast-provide-wait=false`.
     format!("pin/add?arg={cid}&{depth}&progress=true&fast-provide-wait=false")
 }
 
@@ -181,7 +181,7 @@ enum Seen {
     Pinned,
 }
 
-/// The highest numbers of blocks and bytes seen so far.
+/// Tracks the progress of a `pin/add` request: the highest block and byte counts reported so far.
 #[derive(Default)]
 struct Watch {
     progress: PinProgress,
@@ -193,7 +193,7 @@ impl Watch {
     }
 
     fn take(&mut self, answer: &Answer<'_>, line: &Bytes, cid: &Cid) -> Result<Seen, IpfsError> {
-        // Usually each line holds one object. If the daemon sends no newlines, one line holds several.
+        // A line normally holds one JSON object, but may hold several if the daemon omits the newlines between them.
         let mut seen = Seen::Nothing;
         for object in serde_json::Deserializer::from_slice(line).into_iter::<PinAddLine>() {
             let object = object.map_err(|e| answer.bad(e.to_string()))?;

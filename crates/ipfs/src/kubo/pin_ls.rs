@@ -1,4 +1,4 @@
-//! Queries how the daemon pins one CID, and lists all its pins of one kind.
+//! Uses `pin/ls` to look up a single CID's pin status, or to list all recursive or all direct pins.
 
 use super::Kubo;
 use crate::{
@@ -47,7 +47,7 @@ impl Kubo {
     ) -> Result<IpfsPinStatus, IpfsError> {
         let mut answer = self.rpc.open(path, deadline).await?;
         let mut status = None;
-        // Read to the end, so that the connection can serve the next call.
+        // Drain the response so that the connection can be reused.
         while let Some(line) = answer.next_line(deadline).await? {
             let pin = read_line(&answer, &line)?;
             if pin.cid.hash() == cid.hash() {
@@ -85,7 +85,7 @@ impl Kubo {
     }
 }
 
-/// A listing under way.
+/// The state of an in-progress `pin/ls` request.
 struct Listing<'a> {
     answer: Answer<'a>,
     _turn: SemaphorePermit<'a>,

@@ -15,7 +15,7 @@ use cluster_core::{
 /// a stuck one. Timing out is cheap: the fallback `pin/add` reuses the blocks already fetched.
 const TIMEOUTS: u32 = 5;
 
-/// The result of an update.
+/// The result of trying to pin a CID with `pin/update`.
 pub(super) enum Updated {
     Yes,
     /// No update was tried: there is no recursive pin to update, or the new pin is direct.
@@ -25,7 +25,7 @@ pub(super) enum Updated {
 }
 
 impl Kubo {
-    /// Makes the pin by updating the pin `update_from`, which also stays pinned.
+    /// Tries to pin `request.cid` with `pin/update`, starting from `request.update_from`. The old CID stays pinned.
     pub(super) async fn update_pin(&self, request: &PinRequest) -> Updated {
         let Some(from) = request.update_from.filter(|_| request.depth != PinDepth::DIRECT) else {
             return Updated::NothingToStartFrom;

@@ -1,4 +1,4 @@
-//! Resolves an IPFS path to the CID at its end.
+//! Resolves an IPFS path to the CID that it points to.
 
 use super::Kubo;
 use crate::answer::ResolveAnswer;
@@ -6,7 +6,7 @@ use cid::Cid;
 use cluster_core::ports::ipfs_connector::IpfsError;
 
 impl Kubo {
-    /// Resolves a path. A path that ends inside a block resolves to that block.
+    /// Resolves an IPFS path to a CID. If the path points to a field within a block, returns that block's CID.
     pub(super) async fn resolve_path(&self, path: String) -> Result<Cid, IpfsError> {
         let path = format!("resolve?arg={}", encode(&path));
         let answer: ResolveAnswer = self.query(&path).await?;

@@ -8,8 +8,8 @@ use multiaddr::Multiaddr;
 use serde::de::IgnoredAny;
 use std::time::Duration;
 
-/// Limit on the answer to `swarm/peers`, in bytes. It is several times what a public gateway sends: some 300 bytes for
-/// each of ten thousand peers.
+/// Maximum size of a `swarm/peers` response, in bytes. Even a public gateway with 10,000 peers needs only about 3 MB
+/// (300 bytes per peer).
 const MAX_PEERS_BODY: usize = 16 * 1024 * 1024;
 
 impl Kubo {

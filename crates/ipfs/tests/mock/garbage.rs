@@ -1,4 +1,4 @@
-//! Collecting garbage.
+//! Tests garbage collection against the mock daemon.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::GcItem;

@@ -24,12 +24,12 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
     let sent = blocks(20, 1 << 20);
     kubo.put_blocks(stream::iter(sent.clone()).boxed()).await.unwrap();
     assert!(sent.iter().all(|block| mock.has_block(&block.cid)));
-    // 20 MiB are three batches.
+    // The 20 MiB upload is split into three `dag/import` requests, each protected by a temporary pin.
     assert_eq!((mock.calls(Endpoint::DagImport), mock.pin_count(PinnedAs::Recursive)), (3, 3));
     let [whole] = &kubo.ended().await.unwrap()[..] else { panic!() };
     assert_eq!(whole.last, Some(sent[19].cid));
 
-    // The second stream breaks off after its first batch.
+    // Start a second upload that stalls after its first batch of blocks, and cancel it with a timeout.
     let endless = stream::iter(blocks(9, 1 << 20)).chain(stream::pending());
     let cut = tokio::time::timeout(Duration::from_secs(2), kubo.put_blocks(endless.boxed())).await;
     assert!(cut.is_err());

@@ -1,4 +1,4 @@
-//! The connector against a mock that misbehaves in every way that a daemon can.
+//! Tests the IPFS connector against a mock Kubo daemon with injectable faults.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod bounds;
@@ -27,7 +27,7 @@ use std::{
 /// A generous timeout that only a failing test reaches.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// A raw CID of a block that nobody has.
+/// Returns a made-up CID with the raw codec, derived from `number`. No matching block exists.
 fn cid(number: u64) -> Cid {
     let mut digest = [0; 32];
     digest[..8].copy_from_slice(&number.to_be_bytes());

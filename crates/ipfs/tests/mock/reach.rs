@@ -85,8 +85,8 @@ async fn a_daemon_behind_a_unix_socket_is_used() {
     assert!(error.starts_with(&start) && error.contains("No such file"), "{error}");
 }
 
-/// Puts TLS in front of the mock, with a new self-signed certificate for `127.0.0.1` and `localhost`. Returns the port
-/// and the certificate as PEM.
+/// Starts a TLS-terminating proxy for the mock, with a new self-signed certificate for `127.0.0.1` and `localhost`.
+/// Returns the proxy's port, its certificate as PEM, and a handle to the proxy.
 async fn tls_front(mock: &MockKubo) -> (u16, String, Front) {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned(), "localhost".to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(own.key_pair.serialize_der()).unwrap();
@@ -115,8 +115,8 @@ async fn tls_front(mock: &MockKubo) -> (u16, String, Front) {
 /// Environment variable that passes the TLS port to the child process when the test binary re-executes itself.
 const CHILD: &str = "CLUSTER_IPFS_TEST_TLS_PORT";
 
-/// A process reads the system's trusted certificates only once. So the part of the test that trusts a new certificate
-/// runs in a child process.
+/// Root certificates are loaded only once per process, so this test reruns itself in a child process that is set up to
+/// trust the test certificate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_daemon_behind_tls_is_used_when_its_certificate_is_trusted() {
     if let Ok(port) = std::env::var(CHILD) {
@@ -219,7 +219,7 @@ async fn requests_to_a_daemon_that_is_gone_are_spaced_out_until_it_is_back() {
 async fn a_call_that_was_never_sent_reports_the_real_cause() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let node = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
-    // From here on nobody listens on this port.
+    // Close the port, so that connection attempts are refused.
     drop(listener);
     let pin_timeout = Duration::from_millis(200);
     let config = KuboConfig { pin_timeout, ..KuboConfig::new(node.parse().unwrap()) };

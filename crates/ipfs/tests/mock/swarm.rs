@@ -1,4 +1,4 @@
-//! The daemon's connections.
+//! Tests the `swarm/*` calls against the mock daemon.
 
 use super::*;
 use cluster_testkit::mock_kubo::{End, Endpoint, Script};

@@ -1,4 +1,4 @@
-//! Pins that are made by updating other pins.
+//! Tests pinning with `pin/update` against the mock daemon.
 
 use super::*;
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
@@ -64,7 +64,7 @@ async fn after_a_failed_update_an_ordinary_pin_is_made() {
         (Endpoint::PinUpdate, End::Hang),
     ] {
         let mock = mock().await;
-        // An update that hangs is given up after five times this timeout.
+        // The connector abandons a hung `pin/update` after `5 * pin_timeout`.
         let kubo =
             Kubo::new(KuboConfig { pin_timeout: Duration::from_millis(300), ..config(&mock) }).unwrap();
         mock.seed([cid(OLD)], PinnedAs::Recursive);

@@ -1,4 +1,4 @@
-//! Blocks that are streamed into a daemon.
+//! Tests uploading blocks to a real daemon.
 
 use super::*;
 use blake2::{Blake2b, digest::consts::U32};
@@ -12,7 +12,7 @@ fn block(data: Vec<u8>) -> ContentBlock {
     ContentBlock { cid: Cid::new_v1(0x55, hash), data: data.into() }
 }
 
-/// Returns a unique raw block of this length.
+/// Returns a raw block of `length` bytes whose content is unique to `number`.
 fn numbered(number: u64, length: usize) -> ContentBlock {
     let mut data = vec![0x5a; length];
     data[..8].copy_from_slice(&number.to_be_bytes());
@@ -59,7 +59,7 @@ async fn codecs_and_hashes_may_differ_within_a_stream() {
     let list = Multihash::wrap(0x13, &sha2::Sha512::digest([0x80])).unwrap();
     let list = Cid::new_v1(0x71, list);
     let empty = ContentBlock { cid: list, data: vec![0x80].into() };
-    // Codecs that the daemon does not know.
+    // Also upload blocks with unusual codecs and hash functions, including a codec unknown to the daemon.
     let data = b"anything".to_vec();
     let twice = Multihash::wrap(0x56, &Sha256::digest(Sha256::digest(&data))).unwrap();
     let blake = Multihash::wrap(0xb220, &Blake2b::<U32>::digest(&data)).unwrap();

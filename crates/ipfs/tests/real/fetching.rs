@@ -1,4 +1,4 @@
-//! Content that has to come from another daemon.
+//! Tests pinning content that must be fetched from another daemon.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::{IpfsPinStatus, PinProgress};

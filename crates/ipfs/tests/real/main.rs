@@ -1,4 +1,4 @@
-//! The connector against real Kubo daemons.
+//! Tests the IPFS connector against real Kubo daemons.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod blocks;
@@ -58,7 +58,7 @@ fn write_random(file: &Path, bytes: u64) {
     fs::write(file, content).unwrap();
 }
 
-/// The empty folder, which every fresh repository pins.
+/// The CID of the empty directory, which Kubo pins in every new repository.
 const FRESH: &str = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn";
 
 /// Lists pins using the `ipfs` CLI, excluding the empty folder that every new repository pins.
@@ -66,7 +66,7 @@ fn pins_of(daemon: &Daemon, kind: &str) -> Vec<String> {
     daemon.pins(kind).unwrap().into_iter().filter(|cid| cid != FRESH).collect()
 }
 
-/// A CID of content that nobody has.
+/// Returns a made-up CID whose content cannot be fetched from anywhere.
 fn nobody_has(number: u8) -> Cid {
     Cid::try_from([&[1, 0x55, 0x12, 32][..], &[number; 32]].concat()).unwrap()
 }
@@ -83,7 +83,7 @@ async fn pin(kubo: &Kubo, cid: Cid, depth: PinDepth) -> Result<(), IpfsError> {
     kubo.pin(request(cid, depth), ignore()).await
 }
 
-/// Waits until the daemon is making a pin.
+/// Waits until the daemon has a `pin/add` request in progress.
 fn until_pinning(daemon: &Daemon) {
     let deadline = std::time::Instant::now() + LIMIT;
     while !daemon

@@ -26,7 +26,7 @@ async fn a_published_name_resolves_to_what_it_points_to_and_below() {
     }
 }
 
-/// `/ipld` follows the fields of any block, not only UnixFS.
+/// An `/ipld` path can traverse the fields of any IPLD block, not just UnixFS directories.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ipld_path_resolves_to_the_block_it_ends_in() {
     let daemon = daemon();

@@ -1,4 +1,4 @@
-//! Making, changing and removing pins.
+//! Tests creating, changing and removing pins on a real daemon.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::IpfsPinStatus::{Direct, Recursive, Unpinned};
@@ -38,7 +38,7 @@ async fn pins_are_made_changed_and_removed() {
     assert_eq!(status(PinDepth::RECURSIVE).await, Unpinned);
     assert!(pins_of(&daemon, "recursive").is_empty());
 
-    // A direct pin is removed in the same way.
+    // `unpin` also works for direct pins.
     pin(&kubo, cid, PinDepth::DIRECT).await.unwrap();
     kubo.unpin(cid).await.unwrap();
     assert!(pins_of(&daemon, "direct").is_empty());
@@ -84,7 +84,7 @@ async fn a_pin_whose_graph_has_a_hole_stays_with_its_name() {
     assert_eq!(list(), named);
 }
 
-/// Deletes the file of one block of content, as a broken disk would.
+/// Simulates disk corruption by deleting one block file from the daemon's repository.
 fn lose_a_block(daemon: &Daemon) {
     let files = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let folders = files(&daemon.repo_path().join("blocks")).filter(|path| path.is_dir());

@@ -55,7 +55,7 @@ async fn a_thousand_pins_are_listed() {
         fs::write(folder.path().join(format!("{number}")), format!("content {number}")).unwrap();
     }
     let added = daemon.ipfs(&["add", "-q", "-r", "--pin=false", folder.path().to_str().unwrap()]).unwrap();
-    // The last line is the folder itself.
+    // `ipfs add` prints the enclosing folder's CID last. Drop it to keep only the files' CIDs.
     let mut cids: Vec<Cid> = added.lines().map(|line| line.parse().unwrap()).collect();
     cids.pop();
     assert_eq!(cids.len(), 1_000);

@@ -1,4 +1,4 @@
-//! A daemon that listens on a Unix socket.
+//! Tests the connector against a daemon that listens on a Unix socket.
 
 use super::*;
 use cluster_core::ports::ipfs_connector::IpfsPinStatus;

@@ -1,4 +1,4 @@
-//! Daemons and their connections.
+//! Tests connecting real daemons to each other and listing their peers.
 
 use super::*;
 
@@ -25,7 +25,7 @@ async fn a_peer_that_is_gone_cannot_be_connected_to() {
     let error = kubo.swarm_connect(id.addresses[0].clone()).await.unwrap_err();
     let IpfsError::Api { status: 500, message, .. } = &error else { panic!("{error:?}") };
     assert!(message.contains(&id.id.to_string()), "{message}");
-    // An address without a peer ID cannot be connected to.
+    // The daemon rejects an address that has no peer ID.
     let nobody = "/ip4/127.0.0.1/tcp/1".parse().unwrap();
     assert!(matches!(kubo.swarm_connect(nobody).await, Err(IpfsError::Api { .. })));
 }

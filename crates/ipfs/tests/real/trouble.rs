@@ -1,4 +1,4 @@
-//! Daemons that cannot do what is requested, are killed, or hang.
+//! Tests error handling when a real daemon cannot fulfil a request, is killed, or hangs.
 
 use super::*;
 use std::time::Instant;
@@ -23,7 +23,7 @@ async fn content_that_nobody_has_stalls_and_its_call_is_ended() {
         }
         assert!(Instant::now() < deadline, "{running}");
     }
-    // Other content can still be pinned.
+    // The stalled request must not prevent pinning other content afterwards.
     let cid = add_random(&daemon, 50_000);
     pin(&kubo, cid, PinDepth::RECURSIVE).await.unwrap();
 }

@@ -1,4 +1,4 @@
-//! Pins that are made by updating other pins.
+//! Tests pinning with `pin/update` on a real daemon.
 
 use super::*;
 use std::{

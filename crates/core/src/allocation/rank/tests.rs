@@ -18,7 +18,7 @@ fn metric(peer: PeerId, value: &str, weight: i64, partitionable: bool) -> Metric
     }
 }
 
-/// Peers sorted by ID.
+/// Returns `n` random peer IDs, sorted.
 fn peers(n: usize) -> Vec<PeerId> {
     let mut peers: Vec<PeerId> = (0..n).map(|_| PeerId::random()).collect();
     peers.sort_by_key(|peer| peer.to_bytes());
@@ -49,9 +49,9 @@ fn groups_take_turns_and_the_one_with_more_space_begins() {
 #[test]
 fn equal_space_is_no_bucket_and_ties_go_by_value_and_then_by_id() {
     let p = peers(4);
-    // If the three peers with 100 were one partition, it would weigh 300 and come first.
+    // If the three peers with 100 bytes free were grouped, their combined weight of 300 would rank them first.
     assert_eq!(ranked(&[space(&p, &[100, 100, 100, 200])]), [p[3], p[0], p[1], p[2]]);
-    // Among equal weights, values are compared as texts: "10" comes before "9".
+    // Ties in weight are broken by comparing the metric values as strings: "10" sorts before "9".
     let odd = vec![metric(p[0], "9", 1, false), metric(p[1], "10", 1, false), metric(p[2], "8", 2, false)];
     assert_eq!(ranked(&[odd]), [p[2], p[1], p[0]]);
     // With a tag as the only metric, groups are sorted by tag value, and the peers within a group by ID.
@@ -66,7 +66,7 @@ fn only_peers_with_all_metrics_count_and_those_left_out_weigh_nothing() {
     assert_eq!(ranked(&[group.clone(), free.clone()]), [p[4], p[1], p[3], p[2]]);
     let placement = Placement { blacklist: &p[4..], ..Placement::default() };
     let trusted = |peer: &PeerId| *peer != p[3];
-    // Without the last two peers, group b has 20 bytes free and group a has 10.
+    // With `p[3]` untrusted and `p[4]` blacklisted, group "b" has 20 bytes free and group "a" has 10.
     assert_eq!(rank(&[group.clone(), free.clone()], placement, trusted), [p[2], p[1]]);
     assert_eq!(ranked(&[group, free, Vec::new()]), []);
     assert_eq!(ranked(&[]), []);
@@ -101,7 +101,7 @@ struct Part {
     below: Option<Round>,
 }
 
-/// Sorted partitions, and the index of the one to choose from next.
+/// Round-robin state: the groups of peers in rank order, and the index of the group that supplies the next peer.
 struct Round {
     parts: Vec<Part>,
     next: usize,
@@ -192,7 +192,7 @@ fn the_order_is_that_of_the_reference_text() {
                 let partitionable = random.random_bool(0.5);
                 let mut list = Vec::new();
                 for peer in &p {
-                    // Few values and weights, so that there are ties of every kind.
+                    // Draw values and weights from small sets, to exercise every tie-breaking rule.
                     let value = ["a", "b", "c", "10", "9"][random.random_range(0..5)];
                     let weight = random.random_range(-2..3);
                     let mixed = partitionable != random.random_bool(0.05);

@@ -17,11 +17,11 @@ use crate::{
     ports::datastore::{Batch, Durability, StoreError, Tree},
 };
 
-/// Which batches are synced before they count as committed.
+/// Selects which batches are fsynced before the commit returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Synced {
     All,
-    /// Only a batch with changes that no other peer has.
+    /// Fsync only if the batch triggers an unpin, or has local changes that cannot be refetched from other peers.
     Own,
     None,
 }
@@ -124,7 +124,7 @@ impl<B: Backend> Writer<B> {
         Ok((outputs, is_synced))
     }
 
-    /// Writes a batch, and decides when readers see it. Returns whether it is synced.
+    /// Writes `batch` to the store, and returns whether it was fsynced.
     ///
     /// A batch is synced before it becomes visible in two cases: it has changes that exist only on this peer, which a
     /// crash would lose after readers saw them; or it triggers an unpin, which may delete the only copy of the content.

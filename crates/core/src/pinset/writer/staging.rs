@@ -104,7 +104,7 @@ impl<B: Backend> Writer<B> {
         ticket
     }
 
-    /// Turns the result of an operation into its outcome, and undoes the operation if the store failed.
+    /// Converts an operation's result into an `Outcome`. On a store error, also rolls back the operation's writes.
     fn submit_outcome(
         &mut self,
         answer: Result<Result<Applied, Rejection>, StoreError>,

@@ -107,7 +107,7 @@ impl<B: Backend> Writer<B> {
         Ok(applied(pin.clone(), &value, applied_on, false))
     }
 
-    /// Stages the outcome of a request, so that a repetition of the request gets the same outcome.
+    /// Records a request's outcome under its idempotency key, so that a retry gets the same response.
     fn remember(&mut self, id: &RequestId, row: RequestRow, now: UnixMillis) {
         if active(Defect::ForgetRequest) {
             return;

@@ -3,29 +3,29 @@
 use libp2p_identity::PeerId;
 use std::time::Duration;
 
-/// The state of a peer in its cluster.
+/// The state of a peer's Raft node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RaftState {
     /// The peer is not a member yet, and is waiting for a leader to add it.
     Waiting,
-    /// The peer has a vote. It follows a leader, or waits for one.
+    /// The peer is a voter that is following a leader or waiting for one to be elected.
     Follower,
     /// The peer stands for election.
     Candidate,
-    /// The peer leads.
+    /// The peer is the Raft leader.
     Leader,
     /// The peer follows a leader, without a vote.
     Learner,
     /// The peer was a member and was removed.
     Removed,
-    /// The peer's store or Raft failed. Raft restarts by itself.
+    /// The Raft node or its store failed. The node restarts automatically.
     Failed,
     /// Raft has stopped on this peer.
     Stopped,
 }
 
 impl RaftState {
-    /// Returns the name that commands and metrics show.
+    /// Returns the state's name as shown in CLI output and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
@@ -56,7 +56,7 @@ pub struct RaftMember {
     pub peer: PeerId,
     /// Whether the member votes.
     pub role: RaftRole,
-    /// Log entries that the member lacks. Only the leader knows this, and only for members that have answered.
+    /// How many log entries the member is behind. Known only on the leader, and only once the member has responded.
     pub lag: Option<u64>,
     /// How long ago the member last answered the leader. Only the leader knows this.
     pub heard: Option<Duration>,
@@ -77,15 +77,15 @@ pub struct RaftHealth {
     /// Whether this peer serves reads. A restarted peer first waits until its pinset has every change that it had
     /// acknowledged or shown to clients before the restart.
     pub is_ready: bool,
-    /// The last entry of Raft's log on this peer.
+    /// Index of the last entry in this peer's Raft log.
     pub last: Option<u64>,
-    /// The last entry that this peer knows to be committed.
+    /// Index of the last log entry that this peer knows to be committed.
     pub committed: Option<u64>,
-    /// The last entry that was applied to this peer's pinset.
+    /// Index of the last log entry applied to this peer's pinset.
     pub applied: Option<u64>,
-    /// The last entry that is included in a snapshot.
+    /// Index of the last log entry covered by a snapshot.
     pub snapshot: Option<u64>,
-    /// The last entry that was deleted from Raft's log on this peer, because a snapshot replaces it.
+    /// Index of the last entry purged from this peer's Raft log after a snapshot.
     pub purged: Option<u64>,
     /// Number of entries in Raft's log on this peer.
     pub log_entries: u64,

@@ -39,7 +39,7 @@ impl BarrierError {
     }
 }
 
-/// Why a change of the members failed.
+/// Why a Raft membership change failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
     /// The last voter cannot be removed: without voters the cluster cannot decide anything.
@@ -69,7 +69,7 @@ pub enum MembershipError {
     NotCaughtUp {
         /// The peer.
         peer: PeerId,
-        /// Log entries that the peer lacks; `None` when it never answered.
+        /// How many log entries the peer is behind; `None` if it has never responded to the leader.
         lag: Option<u64>,
     },
     /// The data folder of the peer belongs to another cluster.
@@ -77,10 +77,10 @@ pub enum MembershipError {
     Refused {
         /// The peer.
         peer: PeerId,
-        /// Why the peer cannot become a member, and what to do.
+        /// A user-facing message explaining why the peer cannot join and how to fix the problem.
         cause: String,
     },
-    /// No leader with a majority answered in time. Probably nothing changed.
+    /// Timed out waiting for a leader backed by a quorum. The change was probably not applied.
     #[error("the cluster membership change timed out: {cause}; try again")]
     TimedOut {
         /// The step that timed out.

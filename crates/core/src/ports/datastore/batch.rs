@@ -2,7 +2,7 @@
 
 use super::Tree;
 
-/// One write: the new value, or none to delete.
+/// A put or delete of a single row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Write {
     /// The tree that holds the row.
@@ -45,7 +45,7 @@ impl Batch {
         &self.writes
     }
 
-    /// Returns the writes in order, without a copy.
+    /// Consumes the batch and returns its writes in order.
     pub fn into_writes(self) -> Vec<Write> {
         self.writes
     }

@@ -3,7 +3,7 @@
 use super::{Datastore, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix::prefix_end};
 use std::ops::Bound;
 
-/// A position in a range of one tree. It holds no snapshot, so it may be kept for long.
+/// A cursor for paging through a key range of one tree. It holds no snapshot open, so it can be long-lived.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cursor {
     tree: Tree,
@@ -29,7 +29,7 @@ impl Cursor {
         Self { tree, from, to, done: false }
     }
 
-    /// Moves the start: the next row read is the first one after `key`.
+    /// Positions the cursor so that reading resumes just after `key`.
     #[must_use]
     pub fn after(mut self, key: Vec<u8>) -> Self {
         self.from = Bound::Excluded(key);
@@ -41,7 +41,7 @@ impl Cursor {
         self.done
     }
 
-    /// Reads the next page from a fresh snapshot; empty at the end.
+    /// Reads the next page from a fresh snapshot. Returns an empty page once the range is exhausted.
     ///
     /// # Errors
     /// When the store fails.
@@ -53,7 +53,7 @@ impl Cursor {
         self.next_page_of(&*snapshot, limit)
     }
 
-    /// Reads the next page from `snapshot`; empty at the end.
+    /// Reads the next page from `snapshot`. Returns an empty page once the range is exhausted.
     ///
     /// # Errors
     /// When the store fails.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// A storage error. The messages name the affected file or folder and suggest a remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// No space is left where the store lives.
+    /// The disk that holds the store is full.
     #[error("the disk that holds {path} is full: free some space, and the peer will resume automatically")]
     DiskFull {
         /// Folder of the store.
@@ -18,7 +18,7 @@ pub enum StoreError {
          `state export`, run `state cleanup`, and restart to sync from other peers"
     )]
     Damaged {
-        /// The file, or the folder when the file is not known.
+        /// The damaged file, or the store's folder if the file is unknown.
         path: PathBuf,
         /// What is wrong.
         detail: String,
@@ -43,9 +43,9 @@ pub enum StoreError {
     NewerFormat {
         /// Folder of the store.
         path: PathBuf,
-        /// Format found.
+        /// The store's format version.
         found: u32,
-        /// Newest format this version knows.
+        /// The newest format version that this release supports.
         supported: u32,
     },
     /// Another process has locked the store's folder.
@@ -68,7 +68,7 @@ pub enum StoreError {
     /// The store was closed.
     #[error("the store is closed")]
     Closed,
-    /// The operating system reported another error.
+    /// An I/O error not covered by the other variants.
     #[error("cannot {action} {path}")]
     Io {
         /// The failed operation, as a verb that completes "cannot …".
@@ -95,7 +95,7 @@ impl StoreError {
         }
     }
 
-    /// Wraps an I/O error; a full disk has a variant of its own.
+    /// Wraps an I/O error as [`Self::Io`], or as [`Self::DiskFull`] if the disk is out of space.
     pub fn io(action: &'static str, path: impl Into<PathBuf>, source: std::io::Error) -> Self {
         let path = path.into();
         match source.kind() {

@@ -1,4 +1,4 @@
-//! The end of the range of keys with a common prefix.
+//! Computes the exclusive upper bound for a prefix scan.
 
 /// Returns the smallest key that is greater than every key with this prefix; `None` when there is none.
 pub fn prefix_end(prefix: &[u8]) -> Option<Vec<u8>> {

@@ -1,4 +1,4 @@
-//! The logical trees of a peer's state (reference/state.md#trees).
+//! The trees (sorted keyspaces) that make up a peer's store (reference/state.md#trees).
 
 /// A logical tree: an ordered key-value table. To save memory, an engine may keep several in one physical table.
 ///
@@ -6,43 +6,43 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Tree {
-    /// Name → a fact about the whole store, such as its format or the ID of its peer.
+    /// Store-wide metadata, such as the format version and the owning peer's ID, keyed by name.
     Meta = 0,
-    /// `PinKey` → version byte ‖ the pin.
+    /// The pinset: `PinKey` → a version byte followed by the encoded pin.
     Pins = 1,
-    /// Peer ‖ `PinKey` → (): the pins allocated to one peer, for repinning.
+    /// Index of pins by allocated peer, used for repinning. Keys are peer ID ‖ `PinKey`; values are empty.
     ByPeer = 2,
-    /// Expiry ‖ `PinKey` → ().
+    /// Index of pins by expiry time. Keys are time ‖ `PinKey`; values are empty.
     ByExpiry = 3,
-    /// Name ‖ `PinKey` → ().
+    /// Index of pins by name. Keys are name ‖ `PinKey`; values are empty.
     ByName = 4,
-    /// Metadata ‖ `PinKey` → ().
+    /// Index of pins by metadata. Keys are metadata entry ‖ `PinKey`; values are empty.
     ByMeta = 5,
-    /// Creation time ‖ `PinKey` → ().
+    /// Index of pins by creation time. Keys are time ‖ `PinKey`; values are empty.
     ByCreated = 6,
     /// `PinKey` → state of the pin on this peer.
     Tracker = 7,
-    /// State ‖ `PinKey` → ().
+    /// Index of pins by tracker state. Keys are state ‖ `PinKey`; values are empty.
     ByStatus = 8,
-    /// Time of the next attempt ‖ `PinKey` → (): only pins that wait for a retry.
+    /// Index of the pins awaiting a retry. Keys are retry time ‖ `PinKey`; values are empty.
     ByNextAttempt = 9,
-    /// Name → integer.
+    /// Running totals, such as the number of pins.
     Counters = 10,
-    /// Caller's idempotency key → hash of the request, outcome.
+    /// Deduplicates retried requests: idempotency key → the request's hash and outcome.
     Requests = 11,
-    /// Number of a batch → the changes of pins in this batch.
+    /// The change feed: batch sequence number → the pin changes committed in that batch.
     Events = 12,
     /// Hash bucket → digests of the CRDT elements and tombstones in that bucket.
     Fingerprint = 13,
     /// `PinKey` ‖ block → the CRDT element's priority, plus its value unless that is already stored in `Pins`.
     Elements = 14,
-    /// `PinKey` ‖ block → ().
+    /// CRDT tombstones, which mark removed pin versions. Keys are `PinKey` ‖ block ID; values are empty.
     Tombstones = 15,
-    /// Block → height.
+    /// The current heads of the CRDT DAG: block ID → height.
     Heads = 16,
-    /// Merged block → its height, and how this peer got it.
+    /// The CRDT blocks already merged into the pinset: block ID → the block's height and origin.
     Merged = 17,
-    /// Block → its bytes.
+    /// The blocks of the CRDT DAG: block ID → raw block.
     Blocks = 18,
     /// DAG blocks still to be fetched, and the unfinished walks (traversals from a head) that need them.
     Frontier = 19,
@@ -55,7 +55,7 @@ pub enum Tree {
 }
 
 impl Tree {
-    /// Every tree, in number order.
+    /// All trees, ordered by discriminant.
     pub const ALL: [Self; 23] = [
         Self::Meta,
         Self::Pins,
@@ -82,7 +82,7 @@ impl Tree {
         Self::RaftState,
     ];
 
-    /// Returns the stored number of the tree. It never changes.
+    /// Returns the number that identifies this tree on disk. These numbers must never change.
     pub fn number(self) -> u8 {
         self as u8
     }

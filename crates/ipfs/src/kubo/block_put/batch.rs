@@ -28,7 +28,7 @@ const RAW: u64 = 0x55;
 const DAG_CBOR: u64 = 0x71;
 const SHA2_256: u64 = 0x12;
 
-/// Blocks that are stored by one request.
+/// A group of blocks uploaded to the daemon in a single `dag/import` request.
 #[derive(Debug, Default)]
 pub(super) struct Batch {
     blocks: Vec<Block>,

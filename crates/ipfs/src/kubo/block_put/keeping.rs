@@ -1,4 +1,4 @@
-//! Releases blocks that were kept from garbage collection.
+//! Removes the temporary pins that protect uploaded blocks from garbage collection.
 
 use crate::kubo::Kubo;
 use cid::Cid;

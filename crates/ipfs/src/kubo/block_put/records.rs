@@ -37,14 +37,14 @@ impl Records {
         Self { folder, running: Arc::default() }
     }
 
-    /// Starts the record of a stream. Nothing is written yet.
+    /// Registers a new upload and returns a handle to its record file. The file is only created on the first write.
     pub(super) fn begin(&self) -> Record {
         let id = format!("{:032x}", rand::random::<u128>());
         self.lock().insert(id.clone());
         Record { records: self.clone(), id, exists: AtomicBool::new(false) }
     }
 
-    /// Lists the streams that ended.
+    /// Lists the recorded uploads that are no longer in progress.
     pub(super) async fn ended(&self) -> Result<Vec<KeptStream>, IpfsError> {
         let records = self.clone();
         on_disk(move || {
@@ -97,7 +97,7 @@ impl Record {
         Ok(())
     }
 
-    /// Records that the stream has ended, and its last block.
+    /// Appends the end marker to the upload's record file, if the file exists. `last` is the last block uploaded.
     pub(super) async fn end(&self, last: Option<Cid>) -> Result<(), IpfsError> {
         if !self.exists.load(Ordering::Acquire) {
             return Ok(());
