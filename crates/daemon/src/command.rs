@@ -44,26 +44,26 @@ pub enum Command {
     State(StateOptions),
 }
 
-/// How to run the peer.
+/// Options of the `daemon` command.
 #[derive(Debug, Clone)]
 pub struct DaemonOptions {
-    /// Base folder.
+    /// The folder that holds the peer's configuration, identity and state.
     pub base: PathBuf,
     /// `--allow-open-api`: serve the API to the network without passwords.
     pub allow_open_api: bool,
     /// Peers to join (`--bootstrap`).
     pub bootstrap: Option<String>,
-    /// `--no-trust`: do not trust the peers of `--bootstrap`.
+    /// `--no-trust`: do not add the `--bootstrap` peers to the trusted peers.
     pub no_trust: bool,
-    /// Serve metrics for Prometheus, whatever the configuration says (`--stats`).
+    /// Serve Prometheus metrics even if the configuration disables them (`--stats`).
     pub stats: bool,
-    /// Send traces, whatever the configuration says (`--tracing`).
+    /// Export traces even if the configuration disables tracing (`--tracing`).
     pub tracing: bool,
     /// Leave the cluster when the peer stops (`--leave`).
     pub leave: bool,
     /// `--upgrade`, which has no effect: every start upgrades the state.
     pub upgrade: bool,
-    /// Start with an empty store, although the folder has the state of a Go peer (`--join-empty`).
+    /// Start with an empty store even if the base folder holds a Go IPFS Cluster peer's state (`--join-empty`).
     pub join_empty: bool,
 }
 

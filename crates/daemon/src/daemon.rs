@@ -34,7 +34,7 @@ use sd_notify::NotifyState;
 use std::time::Duration;
 use tokio::runtime::Runtime;
 
-/// Threads for blocking calls, such as reads of the store.
+/// Maximum size of tokio's blocking thread pool, which runs store reads and other blocking calls.
 const BLOCKING_THREADS: usize = 16;
 
 /// Returns the number of tokio worker threads: half the CPU count, since the pinset writer, the tracker and the storage

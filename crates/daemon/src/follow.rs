@@ -1,5 +1,5 @@
-//! Followers: peers that use a configuration which somebody else publishes, and never change the pinset
-//! (reference/cluster-follow.md).
+//! Followers: peers that use a configuration published by a cluster's operator, and replicate its pinset without ever
+//! changing it (reference/cluster-follow.md).
 //!
 //! Each followed cluster has a subfolder, named after the cluster, in the configuration folder.
 
@@ -98,7 +98,7 @@ impl Follower {
             .map_err(|source| FollowError::Config { path: self.base.clone(), source })
     }
 
-    /// Takes the lock of the folder, or fails at once.
+    /// Locks the follower's folder. Fails immediately if it is already locked.
     fn lock(&self) -> Result<ExecutionLock, FollowError> {
         let (program, name) = (self.program, self.name.clone());
         ExecutionLock::acquire(&self.base).map_err(|LockError { path, cause }| match cause {
@@ -107,8 +107,8 @@ impl Follower {
         })
     }
 
-    /// Returns the settings of this follower's REST API. It listens on the socket, unless an environment variable sets
-    /// another address.
+    /// Returns the settings of this follower's REST API, which listens on a Unix socket unless an environment variable
+    /// sets another address.
     ///
     /// # Errors
     /// An environment variable is not valid.

@@ -10,8 +10,7 @@ pub type Target = (&'static str, fn(&[u8]));
 /// All targets.
 pub const TARGETS: [Target; 1] = [("config", config)];
 
-/// Reads the bytes as a configuration, once as TOML and once as JSON. If it is valid, it is written as TOML, and must
-/// then read back the same.
+/// Parses `bytes` as a TOML and as a JSON configuration, and checks that any valid result round-trips through TOML.
 pub fn config(bytes: &[u8]) {
     let Ok(text) = text::decode(bytes) else { return };
     let read = |text: &str, format| {

@@ -46,7 +46,7 @@ impl Identity {
         Ok(Self { id: keypair.public().to_peer_id(), keypair, encoded })
     }
 
-    /// Returns this identity if its peer ID is `id`.
+    /// Checks that the identity's peer ID is `id`, and returns `self` if so.
     ///
     /// # Errors
     /// The key belongs to another peer ID.
@@ -59,7 +59,7 @@ impl Identity {
         self.id
     }
 
-    /// Returns the key pair, for the network.
+    /// Returns the libp2p key pair.
     pub fn keypair(&self) -> &Keypair {
         &self.keypair
     }

@@ -1,4 +1,4 @@
-//! `init`: a new base folder with configuration, identity and peerstore (reference/cluster-service.md#init).
+//! `init`: creates a base folder with a configuration, identity and peerstore (reference/cluster-service.md#init).
 
 mod choices;
 mod error;
@@ -22,21 +22,21 @@ use cluster_runtime::{PRIVATE, make_private_folder, replace_file};
 use rand::{TryRngCore, rngs::OsRng};
 use std::{fmt::Write, path::PathBuf};
 
-/// The arguments of the command line.
+/// The arguments of the `init` command.
 #[derive(Debug, Clone)]
 pub struct InitOptions {
-    /// Base folder.
+    /// The folder to initialise.
     pub base: PathBuf,
     /// Name of the consensus (`--consensus`): `crdt` or `raft`.
     pub consensus: String,
-    /// Name of the datastore (`--datastore`). The default is fjall, or pebble for a `service.json`, so that Go IPFS
-    /// Cluster can use the file.
+    /// Name of the datastore (`--datastore`). Defaults to fjall. When writing a `service.json`, it defaults to pebble
+    /// instead, so that Go IPFS Cluster can use the file too.
     pub datastore: Option<String>,
     /// Format of the configuration file (`--format`): `toml` or `json`.
     pub format: String,
     /// Peers to trust and to connect to, separated by commas (`--peers`).
     pub peers: String,
-    /// Listen on free ports instead of the usual ones (`--randomports`).
+    /// Listen on random unused ports instead of the default ports (`--randomports`).
     pub random_ports: bool,
     /// Overwrite an existing configuration without asking (`--force`).
     pub force: bool,
@@ -115,7 +115,7 @@ pub fn init(
     Ok(Some((config, Identity::load(base, environment)?, lock)))
 }
 
-/// Makes the configuration from the defaults, the environment and the options, with a secret.
+/// Builds the new configuration, including the cluster secret, from defaults, environment variables and `options`.
 fn configure(
     options: &InitOptions,
     (engine, consensus): (EngineKind, ConsensusKind),

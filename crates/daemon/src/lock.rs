@@ -52,13 +52,13 @@ pub enum LockCause {
     /// The base folder is not there.
     #[error("the folder does not exist")]
     NoFolder,
-    /// The system's error.
+    /// An I/O error on the lock file.
     #[error("{0}")]
     Io(io::Error),
 }
 
 impl ExecutionLock {
-    /// Takes the lock of a base folder, or fails at once.
+    /// Locks the folder `base`. Fails immediately if it is already locked.
     ///
     /// # Errors
     /// The lock is already held, or the lock file cannot be created.
@@ -70,7 +70,7 @@ impl ExecutionLock {
         }
     }
 
-    /// Asks the system which process has the lock of a base folder, without taking it.
+    /// Returns the ID of the process that holds the lock on `base`, if any, without acquiring the lock.
     ///
     /// Never call it for a folder that this process has locked: closing the file would release the lock.
     ///
@@ -97,8 +97,7 @@ impl ExecutionLock {
             _ => LockCause::Io(error),
         })?;
         let held_as = folder.join(FILE);
-        // Keep `HELD` locked until this process has the lock of the folder, so that no other thread opens the file in
-        // between.
+        // Hold the `HELD` mutex until the file lock is acquired, so that no other thread opens the lock file meanwhile.
         let mut held = HELD.lock().unwrap_or_else(PoisonError::into_inner);
         if held.contains(&held_as) {
             return Err(LockCause::Held);
@@ -117,8 +116,8 @@ impl ExecutionLock {
                 Err(rustix::io::Errno::AGAIN | rustix::io::Errno::ACCESS) => return Err(LockCause::Held),
                 Err(error) => return Err(LockCause::Io(error.into())),
             }
-            // The previous process may have removed the file after we opened it. A lock on a removed file protects
-            // nothing, so try again.
+            // The previous lock holder may have deleted the file after we opened it. Locking a deleted file excludes
+            // nobody, so retry in that case.
             let opened = file.metadata().map_err(LockCause::Io)?;
             if fs::metadata(path)
                 .is_ok_and(|there| there.ino() == opened.ino() && there.dev() == opened.dev())

@@ -22,7 +22,7 @@ use tracing_subscriber::{layer::SubscriberExt, registry::Registry, util::Subscri
 /// Why logging cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The levels are not in the expected form.
+    /// The list of log levels cannot be parsed.
     #[error(transparent)]
     Levels(#[from] LogLevelError),
     /// The log writer thread could not be spawned.
@@ -48,7 +48,7 @@ pub fn flush() {
 /// The levels cannot be parsed, or the writer thread cannot be spawned.
 pub fn start(levels: Option<&str>, debug: bool, environment: &Environment) -> Result<(), LogError> {
     let text = levels.or_else(|| environment.text("IPFS_CLUSTER_LOG_LEVEL")).map(str::to_owned);
-    // This variable has `=` where `--loglevel` has a colon: `error,crdt=debug`.
+    // `GOLOG_LOG_LEVEL` uses `component=level`; convert it to the `component:level` syntax of `--loglevel`.
     let general = || environment.text("GOLOG_LOG_LEVEL").map(|text| text.replace('=', ":"));
     let text = text.or_else(general).unwrap_or_default();
     let levels = if debug { LogLevels::debug() } else { LogLevels::parse(bare(&text))? };

@@ -6,12 +6,12 @@ use std::path::PathBuf;
 /// A locked base folder with everything that the daemon and the state commands need. Dropping it releases the lock.
 #[derive(Debug)]
 pub struct Prepared {
-    /// Base folder.
+    /// The folder that holds the peer's configuration, identity and state.
     pub base: PathBuf,
     /// Configuration.
     pub config: Config,
     /// Identity.
     pub identity: Identity,
-    /// The lock, held until this is dropped.
+    /// The lock on `base`, released on drop.
     pub lock: ExecutionLock,
 }

@@ -1,4 +1,4 @@
-//! Opens, exports, replaces and removes the stored state of a peer that does not run.
+//! Opens, exports, replaces and removes the stored state of a stopped peer.
 
 mod backup;
 mod backup_error;
@@ -42,7 +42,7 @@ pub(crate) use opened::writer;
 use crate::prepared::Prepared;
 use cluster_consensus::crdt::Mark;
 
-/// Carries out a `state` command. The caller has prepared the folder, and asked the user for confirmation.
+/// Runs a `state` command. The caller must already have asked the user for any confirmation.
 ///
 /// # Errors
 /// The command failed. The error's text does not name the command, so the caller has to.

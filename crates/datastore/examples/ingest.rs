@@ -1,4 +1,4 @@
-//! Measures fjall with the kind of rows that a busy peer writes.
+//! Benchmarks the fjall store with a write load like that of a busy peer.
 //!
 //! Usage: `ingest FOLDER [PINS] [BUDGET_MIB] [PINS_PER_SECOND]`. The folder must not exist. Prints the throughput,
 //! commit times, memory, bytes written and stored, and the time to reopen the store after closing it and after a kill.
@@ -43,7 +43,7 @@ fn main() {
     child(folder, pins, budget, "read");
 }
 
-/// Returns the key of a pin: a version, a codec and a made-up hash, always the same for the same `pin`.
+/// Returns a deterministic, CID-like key for pin number `pin`: a version, a codec and a fake hash.
 fn key(pin: u64) -> [u8; 36] {
     let mut key = [0; 36];
     ChaCha8Rng::seed_from_u64(pin).fill_bytes(&mut key);

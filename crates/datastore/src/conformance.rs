@@ -1,7 +1,7 @@
-//! The test suite of the [`Datastore`](cluster_core::ports::datastore::Datastore) port, which every engine must pass.
+//! Conformance tests that every implementation of [`Datastore`](cluster_core::ports::datastore::Datastore) must pass.
 //! Each case begins with an empty store.
 //!
-//! Call [`run`] in a test of the engine. It prints the name of each case, and panics in the one that fails.
+//! Call [`run`] from a storage engine's tests. It prints the name of each case, and panics at the first failure.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod durability;

@@ -27,13 +27,13 @@ pub(crate) fn read(path: &Path) -> Result<Option<String>, StoreError> {
     }
 }
 
-/// Renames a file inside its folder, durably.
+/// Renames `path` to `name` within the same folder, and syncs the folder.
 pub(crate) fn rename(path: &Path, name: &str) -> Result<(), StoreError> {
     fs::rename(path, path.with_file_name(name)).map_err(|error| StoreError::io("rename", path, error))?;
     sync_parent(path)
 }
 
-/// Removes the file `path`, if it exists, durably.
+/// Removes the file `path` if it exists, and syncs its parent folder.
 pub(crate) fn remove(path: &Path) -> Result<(), StoreError> {
     match fs::remove_file(path) {
         Ok(()) => sync_parent(path),
@@ -42,7 +42,7 @@ pub(crate) fn remove(path: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Removes a folder with its content, if it exists, durably.
+/// Recursively removes the folder `path` if it exists, and syncs its parent folder.
 pub(crate) fn remove_folder(path: &Path) -> Result<(), StoreError> {
     match fs::remove_dir_all(path) {
         Ok(()) => sync_parent(path),
@@ -116,7 +116,7 @@ pub(crate) fn sync_parent(path: &Path) -> Result<(), StoreError> {
     cluster_runtime::sync_parent(path).map_err(|error| StoreError::io("sync", path, error))
 }
 
-/// Returns how many bytes the files below `folder` occupy. Holes in sparse files do not count.
+/// Returns the disk usage of all files under `folder`, in bytes. Holes in sparse files do not count.
 pub(crate) fn occupied(folder: &Path) -> Result<u64, StoreError> {
     let mut sum = 0;
     let mut open = vec![folder.to_owned()];
@@ -140,7 +140,7 @@ pub(crate) fn occupied(folder: &Path) -> Result<u64, StoreError> {
     Ok(sum)
 }
 
-/// Returns the bytes that a file occupies.
+/// Returns a file's disk usage, in bytes.
 pub(crate) fn occupied_by(metadata: &fs::Metadata) -> u64 {
     metadata.blocks() * 512
 }

@@ -1,4 +1,4 @@
-//! The storage engines, by name.
+//! The available storage engines and their names in the configuration.
 
 use std::fmt;
 
@@ -15,7 +15,7 @@ pub enum EngineKind {
 }
 
 impl EngineKind {
-    /// Parses the name that the configuration uses.
+    /// Parses an engine name as written in the configuration.
     ///
     /// # Errors
     /// When there is no engine of that name.
@@ -28,7 +28,7 @@ impl EngineKind {
         }
     }
 
-    /// Returns the name that the configuration uses.
+    /// Returns the engine's name as written in the configuration.
     pub fn name(self) -> &'static str {
         match self {
             Self::Fjall => "fjall",

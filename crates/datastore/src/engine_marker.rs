@@ -23,7 +23,7 @@ pub(crate) fn check(folder: &Path, engine: EngineKind) -> Result<bool, OpenError
     }
 }
 
-/// Records that `engine` completed the creation of `folder`.
+/// Writes the marker file, which records that `folder` holds a fully initialised store of type `engine`.
 pub(crate) fn write(folder: &Path, engine: EngineKind) -> Result<(), StoreError> {
     durable_file::replace(&folder.join(FILE), &format!("{engine}\n"))
 }

@@ -1,4 +1,4 @@
-//! The default engine on disk: fjall, a log-structured store.
+//! The default on-disk storage engine, based on the LSM-tree database fjall.
 
 mod commit_marker;
 mod engine;
@@ -139,7 +139,7 @@ impl FjallStore {
         self.writer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the engine if the store accepts writes.
+    /// Returns the fjall handle for writing, or an error if the store is read-only or closed.
     fn engine(&self) -> Result<Arc<Engine>, StoreError> {
         self.gate.writable(|opened| Arc::clone(&opened.engine))
     }
@@ -166,7 +166,7 @@ impl FjallStore {
         Ok(())
     }
 
-    /// Makes the present state visible to new snapshots. The caller holds the writer's lock, so no commit is running.
+    /// Makes all commits so far visible to new snapshots. Holding `_writer` guarantees that no commit is in progress.
     fn publish(&self, _writer: &MutexGuard<'_, CommitMarker>) {
         self.gate.change(|opened| opened.view = View::take(&opened.engine));
     }
@@ -254,7 +254,7 @@ impl Datastore for FjallStore {
         let mut writer = self.writer();
         match self.gate.writable(|opened| opened.engine.is_poisoned()) {
             Ok(false) => return Ok(()),
-            // A background thread failed, and no commit has noticed it yet.
+            // A fjall background thread has failed, but no commit has hit the error yet. Mark the store read-only now.
             Ok(true) => drop(self.fail(self.gate.read_only(failure::BACKGROUND_FAILURE))),
             Err(StoreError::Closed) => return Err(StoreError::Closed),
             Err(_) => {}

@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_millis(200);
 /// Pause between two attempts to get the lock.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Holds the lock of a folder until it is dropped. When the process dies, the system releases the lock.
+/// An exclusive lock on a folder. It is released on drop, or by the OS if the process dies.
 #[derive(Debug)]
 pub(crate) struct FolderLock {
     _file: File,

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant};
 
-/// How long a recovery waits for open snapshots to be dropped.
+/// How long recovery from a failed write waits for open snapshots to be dropped.
 const READERS_DEADLINE: Duration = Duration::from_millis(500);
-/// How often the recovery checks for open snapshots.
+/// How often recovery checks whether all snapshots have been dropped.
 const READERS_POLL: Duration = Duration::from_millis(2);
 
 /// Controls access to an on-disk engine's handle `H`. After a failed write, only reads are allowed until the store is
@@ -39,7 +39,7 @@ impl<H> Gate<H> {
         self.state.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Calls `pick` with the handle if the store accepts writes.
+    /// Checks that the store is writable, then calls `pick` with the engine handle and returns its result.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] after a failed write, [`StoreError::Closed`].
@@ -64,14 +64,14 @@ impl<H> Gate<H> {
         }
     }
 
-    /// Changes the handle if the store accepts writes.
+    /// Calls `change` on the engine handle. Does nothing if the store is read-only or closed.
     pub(crate) fn change(&self, change: impl FnOnce(&mut H)) {
         if let State::Open(handle) = &mut *self.state_mut() {
             change(handle);
         }
     }
 
-    /// Returns the error for a write to a store that is read-only because of `cause`.
+    /// Builds a `StoreError::ReadOnly` for this store, with `cause` as the reason.
     pub(crate) fn read_only(&self, cause: &str) -> StoreError {
         StoreError::ReadOnly { path: self.folder.clone(), cause: cause.to_owned() }
     }
@@ -115,7 +115,7 @@ impl<H> Gate<H> {
         Ok(())
     }
 
-    /// Accepts writes again, with a new handle.
+    /// Installs a newly opened engine handle, making the store writable again.
     pub(crate) fn reopen(&self, handle: H) {
         *self.state_mut() = State::Open(handle);
     }

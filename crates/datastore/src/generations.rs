@@ -24,7 +24,7 @@ use std::{
     sync::Arc,
 };
 
-/// Name of the first generation.
+/// Folder name of a new store's first generation.
 const FIRST: &str = "1";
 
 /// A peer's `store/` folder, whose numbered subfolders (generations) each hold a complete store. The folder stays
@@ -54,8 +54,8 @@ impl Generations {
         Ok(generations)
     }
 
-    /// Creates the first generation. Refuses if there are other generations: they may hold a peer's state, and
-    /// `remove_leftovers` would delete them.
+    /// Creates the first generation. Fails if generation folders already exist: they may hold a peer's state, and
+    /// `remove_leftovers` would later delete them as unused.
     fn create_first(&self) -> Result<(), StoreError> {
         let names = self.names()?;
         let folder = self.root.join(FIRST);

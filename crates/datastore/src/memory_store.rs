@@ -1,4 +1,4 @@
-//! The engine in memory, for tests.
+//! An in-memory storage engine for tests.
 
 mod fail_mode;
 mod memory_snapshot;
@@ -32,7 +32,7 @@ impl MemoryStore {
     #[must_use]
     pub fn power_cut(&self) -> Self {
         let state = self.state.read();
-        // If a failed batch reached the disk, so did everything before it.
+        // If the last commit reported an error but still reached the disk, all earlier commits survive too.
         let (until, survivor) = match &state.mode {
             Mode::Failed { left: Left::Batch(batch), .. } => (state.latest, Some(batch.clone())),
             Mode::Failed { left: Left::Unflushed, .. } => (state.latest, None),
@@ -46,8 +46,8 @@ impl MemoryStore {
         Self { state: Locked::new(left) }
     }
 
-    /// Makes the next commit or sync fail. With [`FailMode::Unknown`], lazy commits still succeed, and the next flushed
-    /// commit or sync fails. After a failure the store is read-only until [`Datastore::recover`].
+    /// Makes the next commit or sync fail. [`FailMode::Unknown`] skips `Durability::Lazy` commits and fails the next
+    /// flushed commit or sync instead. The store is then read-only until [`Datastore::recover`] is called.
     pub fn fail_next_commit(&self, mode: FailMode) {
         self.state.write().next_write = Some(mode);
     }

@@ -4,13 +4,13 @@ use cluster_core::ErrorKind;
 use cluster_core::ports::datastore::StoreError;
 use std::path::PathBuf;
 
-/// A store, or its folder of generations, could not be opened.
+/// An error while opening a store, or the parent folder that holds its generations.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The store itself cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Another engine wrote the folder.
+    /// The store was created by a different storage engine from the configured one.
     #[error(
         "cannot open the store at {path}: it uses the engine {found:?}, but {configured:?} is configured. Change \
          the configuration back. To switch engines, run `state export` with the old configuration, then `state \
@@ -19,7 +19,7 @@ pub enum OpenError {
     OtherEngine {
         /// Folder of the store.
         path: PathBuf,
-        /// Engine that wrote it.
+        /// The engine that created the store.
         found: String,
         /// Engine that is configured.
         configured: &'static str,

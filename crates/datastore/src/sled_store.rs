@@ -19,7 +19,7 @@ use sled_snapshot::SledSnapshot;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Folder of the engine inside the folder of the store.
+/// The subfolder of the store that holds sled's files.
 const DATABASE: &str = "sled";
 /// The memory budget is divided by this to get sled's cache size, because the cache grows to several times its
 /// configured size and sled has per-page overhead too.
@@ -52,7 +52,7 @@ pub struct SledStore {
     folder: PathBuf,
     cache: u64,
     lock: Arc<FolderLock>,
-    /// Held while writing.
+    /// Serializes writes to the store.
     writer: Mutex<()>,
     gate: Gate<Arc<Engine>>,
     failure: SyncFailure,
@@ -141,7 +141,8 @@ impl Datastore for SledStore {
         self.view(false)
     }
 
-    /// Commits are refused while the snapshot is open, because each would keep old versions of its rows in memory.
+    /// Opens a long-lived snapshot. Commits are rejected while it is open, because the old version of every row they
+    /// overwrite would have to stay in memory.
     fn long_snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError> {
         self.view(true)
     }
@@ -185,7 +186,7 @@ impl Datastore for SledStore {
         let database = self.folder.join(DATABASE);
         let files = if self.failure.is_noted() { durable_file::files_below(&database)? } else { Vec::new() };
         self.gate.probe(PROBE_LEN.max(sync_failure::largest(&files)))?;
-        // Each snapshot holds a reference to the engine.
+        // Each snapshot holds an `Arc` of the engine, so a count above 1 means that snapshots are still open.
         self.gate.drop_failed(|engine| Arc::strong_count(engine) > 1)?;
         if self.failure.is_noted() {
             rewrite_files(&self.failure, &database)?;
@@ -201,7 +202,7 @@ impl Datastore for SledStore {
         durable_file::occupied(&self.folder)
     }
 
-    /// Always false: the engine moves pages only as part of a write, never in the background.
+    /// Always `false`: sled compacts its log only during writes, never in the background.
     fn is_compacting(&self) -> bool {
         false
     }

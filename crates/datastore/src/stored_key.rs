@@ -3,10 +3,10 @@
 use cluster_core::ports::datastore::Tree;
 use std::ops::Bound;
 
-/// A range of stored keys.
+/// A range of keys in their on-disk form, that is, prefixed with the `Tree` number.
 pub(crate) type StoredRange = (Bound<Vec<u8>>, Bound<Vec<u8>>);
 
-/// Returns the stored key: the tree's number, then the key.
+/// Returns the on-disk form of `key`, which is prefixed with the one-byte number of `tree`.
 pub(crate) fn stored_key(tree: Tree, key: &[u8]) -> Vec<u8> {
     let mut stored = Vec::with_capacity(key.len() + 1);
     stored.push(tree.number());

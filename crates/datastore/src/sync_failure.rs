@@ -1,4 +1,4 @@
-//! Recovery from a failed sync: the files are copied to new ones.
+//! Recovers from a failed `fsync` by replacing the store's files with fresh copies.
 //!
 //! After a failed sync, the kernel keeps the unwritten data in the page cache and treats it as clean. Later reads from
 //! any process see the data, and later syncs succeed without writing it. Rewriting it in place does not help: on ext4,
@@ -13,8 +13,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Marker file that records a failed sync across restarts.
 const NOTE: &str = "SYNC-FAILED";
-/// After a failed sync, each file of the engine is copied to this temporary file, which then replaces it. The temporary
-/// file is not in the engine's folder, because the engines read every file there.
+/// Name of the temporary file used to rewrite each data file after a failed sync. It is kept outside the storage
+/// engine's own folder, because the engine would try to read it there.
 const COPY: &str = "COPY";
 /// Block size for copying. All-zero blocks, which are common at the end of a journal, are skipped to keep the copy
 /// sparse.
@@ -64,13 +64,13 @@ impl SyncFailure {
         }
     }
 
-    /// Returns whether there was a failure since the files were last rewritten.
+    /// Returns whether a write or sync failure has been recorded since the last call to `rewrite_files`.
     pub(crate) fn is_noted(&self) -> bool {
         self.is_noted.load(Ordering::SeqCst)
     }
 
-    /// Replaces each of `files` by a new, synced file with the same content, and forgets the failure. Nobody may have
-    /// the files open for writing.
+    /// Replaces each of `files` with a freshly synced copy, and clears the recorded sync failure. The files must not be
+    /// open for writing.
     ///
     /// # Errors
     /// When a file cannot be written. Each file is then either the old or the new one.

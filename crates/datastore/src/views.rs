@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 pub(crate) struct Views {
     /// The number of open snapshots at each commit number.
     open: BTreeMap<u64, usize>,
-    /// Number of long snapshots, which may stay open for minutes.
+    /// Number of open long-lived snapshots (from `Datastore::long_snapshot`), which may be held for minutes.
     long: usize,
 }
 
 impl Views {
-    /// Adds a snapshot of commit `at`.
+    /// Registers a newly opened snapshot of commit number `at`.
     pub(crate) fn add(&mut self, at: u64, is_long: bool) {
         *self.open.entry(at).or_default() += 1;
         self.long += usize::from(is_long);
     }
 
-    /// Removes a snapshot of commit `at`.
+    /// Unregisters a dropped snapshot of commit number `at`.
     pub(crate) fn remove(&mut self, at: u64, is_long: bool) {
         self.long -= usize::from(is_long);
         if let Some(count) = self.open.get_mut(&at) {
@@ -34,7 +34,7 @@ impl Views {
         self.open.keys().next().copied()
     }
 
-    /// Returns whether a long snapshot is open.
+    /// Returns whether any long-lived snapshot (from `Datastore::long_snapshot`) is open.
     pub(crate) fn any_long(&self) -> bool {
         self.long > 0
     }

@@ -1,4 +1,4 @@
-//! Measures how fast files become blocks, compared with hashing alone.
+//! Measures the throughput of importing a file into UnixFS blocks, compared with only hashing the same data.
 //!
 //! Usage: `cargo run --release -p cluster-unixfs --example speed [MIB]`. The input is random data in memory. Speeds are
 //! based on CPU time, so that other load does not skew them; only the import with two hashing threads uses wall-clock

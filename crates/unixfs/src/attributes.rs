@@ -1,4 +1,4 @@
-//! Permissions and modification times that files and folders may have.
+//! Optional UnixFS metadata of files and folders: permissions and modification time.
 
 /// The optional mode and modification time of a file, folder or symlink. `ipfs add` stores them only on request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

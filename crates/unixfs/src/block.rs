@@ -4,7 +4,7 @@ use crate::{CidFormat, ImportError, LongCid, cid_format};
 use bytes::Bytes;
 use cid::Cid;
 
-/// A block to store.
+/// A block produced by an import, for the caller to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
     /// The CID that names the block.

@@ -1,5 +1,4 @@
-//! Splits the bytes of a file into chunks. Where possible, a chunk keeps the buffer that it was read into, which saves
-//! a copy.
+//! Splits a file's bytes into chunks. Where possible, a chunk takes ownership of the read buffer to avoid a copy.
 
 use crate::{
     Chunker,
@@ -41,7 +40,7 @@ impl ChunkBuffer {
         count
     }
 
-    /// Returns space to read the next bytes of the file into. It is never empty.
+    /// Returns a non-empty buffer for the caller to fill with the next bytes of the file.
     pub fn space(&mut self) -> &mut [u8] {
         let mut count = self.wanted();
         if self.size == 0 {
@@ -84,7 +83,8 @@ impl ChunkBuffer {
         Some(self.take(length))
     }
 
-    /// Returns the rest of the file. Take all chunks with [`ChunkBuffer::next_chunk`] first.
+    /// Returns any remaining bytes as the file's final chunk. First call [`ChunkBuffer::next_chunk`] until it returns
+    /// `None`.
     pub fn last_chunk(mut self) -> Option<Chunk> {
         let length = self.end - self.start;
         (length > 0).then(|| self.take(length))
@@ -96,7 +96,7 @@ impl ChunkBuffer {
             self.start = chunk.end;
             return Chunk::copy_from(&self.buffer[chunk]);
         }
-        // The chunk keeps this buffer; the few bytes after the chunk are copied to a new one.
+        // Hand the buffer over to the chunk, and copy the few bytes that follow the chunk into a new buffer.
         self.size = self.buffer.capacity();
         let mut next = Vec::new();
         if chunk.end < self.end {

@@ -1,4 +1,4 @@
-//! Finds where files are split into chunks.
+//! Finds the chunk boundaries in a file.
 
 mod buzhash;
 mod parse;
@@ -21,14 +21,14 @@ pub struct Chunker(Kind);
 enum Kind {
     /// Fixed-size chunks.
     Size(usize),
-    /// Splits by content, with Rabin fingerprints.
+    /// Content-defined chunking with Rabin fingerprints.
     Rabin { min: usize, average: usize, max: usize },
-    /// Splits by content, with Buzhash, which is faster than Rabin fingerprints.
+    /// Content-defined chunking with Buzhash, which is faster than Rabin.
     Buzhash,
 }
 
 impl Default for Chunker {
-    /// 256 KiB, the default of `ipfs add`.
+    /// Returns fixed-size chunking at 256 KiB, the default of `ipfs add`.
     fn default() -> Self {
         Self(Kind::Size(256 << 10))
     }
@@ -49,7 +49,7 @@ impl Chunker {
         matches!(self.0, Kind::Size(_))
     }
 
-    /// Returns the length of the first chunk in `data`, or `None` if that depends on later bytes.
+    /// Returns the length of the first chunk in `data`, or `None` if more data is needed to find the chunk's end.
     ///
     /// At the end of the file, `None` means that all of `data` is the last chunk. `scanned` says how far earlier calls
     /// have searched; it must be 0 at the start of each chunk.

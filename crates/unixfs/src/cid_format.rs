@@ -20,14 +20,14 @@ pub struct CidFormat {
 }
 
 impl Default for CidFormat {
-    /// Version 0, the default of `ipfs add`.
+    /// Returns CIDv0 with sha2-256, the default of `ipfs add`.
     fn default() -> Self {
         Self { version: Version::V0, hash: HashFunction::SHA2_256, inline_limit: None }
     }
 }
 
 impl CidFormat {
-    /// Chooses version and hash function.
+    /// Creates a format with the given CID version and hash function.
     ///
     /// # Errors
     /// If CIDv0 is combined with a hash function other than sha2-256.
@@ -99,7 +99,7 @@ pub fn shorten(cid: &LongCid) -> Option<Cid> {
 
 /// Converts to [`LongCid`], the wider type used for CIDs that may inline a block.
 pub fn lengthen(cid: &Cid) -> LongCid {
-    // The hash always fits, because a `LongCid` has more room for it.
+    // `resize` cannot fail, because a `LongCid` has a larger multihash capacity than a `Cid`.
     let hash = cid.hash().resize().unwrap_or_default();
     LongCid::new(cid.version(), cid.codec(), hash).unwrap_or_else(|_| LongCid::new_v1(cid.codec(), hash))
 }

@@ -37,7 +37,7 @@ impl FileImport {
         Ok(count)
     }
 
-    /// Returns space to read the next bytes of the file into, which saves copying them. It is never empty.
+    /// Returns a non-empty internal buffer for the caller to read the file's next bytes into, avoiding a copy.
     pub fn space(&mut self) -> &mut [u8] {
         self.chunks.space()
     }

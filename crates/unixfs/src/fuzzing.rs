@@ -1,4 +1,4 @@
-//! The fuzz targets: functions that read any bytes as a CAR file or node, and panic only if there is a bug.
+//! Fuzz targets that parse arbitrary bytes as a CAR file or DAG-PB node. Any panic indicates a bug.
 
 use crate::{
     Block, LongCid,

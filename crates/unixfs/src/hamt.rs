@@ -1,4 +1,4 @@
-//! Finds names in a sharded folder, which is stored as a HAMT (hash array mapped trie).
+//! Maps entry names to their slots in a sharded folder, which is stored as a HAMT (hash array mapped trie).
 
 use crate::Fanout;
 

@@ -4,7 +4,7 @@ use crate::OptionsError;
 use ring::digest;
 use sha3::Digest as _;
 
-/// A hash function, by its code in the multihash table.
+/// A hash function, identified by its multihash code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct HashFunction(u64);
 
@@ -35,19 +35,19 @@ const NAMES: &[(&str, u64)] = &[
     ("poseidon-bls12_381-a2-fc1", 0xb401),
 ];
 
-/// The code of blake2b with a digest of 1 byte. The next codes stand for longer digests, up to 64 bytes.
+/// Multihash code of blake2b with a 1-byte digest. Each following code adds one byte, up to 64.
 const BLAKE2B: u64 = 0xb201;
-/// The code of blake2s with a digest of 1 byte. The next codes stand for longer digests, up to 32 bytes.
+/// Multihash code of blake2s with a 1-byte digest. Each following code adds one byte, up to 32.
 const BLAKE2S: u64 = 0xb241;
 impl HashFunction {
-    /// Copies the content instead of hashing it.
+    /// The identity multihash, whose digest is the content itself.
     pub(crate) const IDENTITY: Self = Self(0x00);
     /// The shortest digest that counts as secure, in bytes.
     pub const SHORTEST: usize = 20;
     /// The default, and the only hash function that CIDv0 allows.
     pub const SHA2_256: Self = Self(0x12);
 
-    /// Finds a function by its name for `ipfs add --hash`, ignoring case.
+    /// Looks up a hash function by name, as given to `ipfs add --hash`. Case is ignored.
     ///
     /// # Errors
     /// If the name is unknown or Kubo does not accept the function. The message matches Kubo's.
@@ -66,7 +66,7 @@ impl HashFunction {
         Self::from_code(code.ok_or(OptionsError::UnknownHash(name))?)
     }
 
-    /// Finds a function by its code.
+    /// Looks up a hash function by its multihash code.
     ///
     /// # Errors
     /// If Kubo does not accept the function.
@@ -86,7 +86,7 @@ impl HashFunction {
         self.0
     }
 
-    /// Hashes `data`. Returns an empty digest for the identity function, whose digest is the data itself.
+    /// Hashes `data`. For the identity hash this returns an empty digest; callers must use `data` itself instead.
     pub(crate) fn digest(self, data: &[u8]) -> Digest {
         match self.0 {
             0x11 => Digest::new(digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, data)),

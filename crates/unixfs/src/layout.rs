@@ -28,7 +28,7 @@ enum Shape {
 }
 
 impl FileTree {
-    /// Starts the tree of a file.
+    /// Creates an empty DAG builder for one file.
     pub fn new(options: &Options, attributes: Attributes) -> Self {
         let shape = match options.layout {
             Layout::Balanced => Shape::Balanced(Balanced::default()),
@@ -65,7 +65,7 @@ impl FileTree {
         }
     }
 
-    /// Ends the file, appends its last blocks to `ready`, and returns the root.
+    /// Completes the file's DAG, appends the remaining blocks to `ready`, and returns a link to the root.
     ///
     /// # Errors
     /// If the hash function is `identity` and a node is too large to inline.

@@ -23,7 +23,7 @@ impl Chunk {
         Self(buffer)
     }
 
-    /// Copies a chunk, for callers that split files themselves.
+    /// Creates a chunk by copying `data`, for callers that do their own chunking.
     pub fn copy_from(data: &[u8]) -> Self {
         let mut buffer = Vec::with_capacity(ROOM_BEFORE + data.len() + ROOM_BEHIND);
         buffer.resize(ROOM_BEFORE, 0);
@@ -37,12 +37,12 @@ impl Chunk {
     }
 }
 
-/// A chunk as a hashed block, ready to be linked.
+/// A chunk that has been encoded and hashed as a leaf block, ready to be added to the file's DAG.
 #[derive(Debug, Clone)]
 pub struct Leaf {
     pub(crate) cid: LongCid,
     pub(crate) data: Bytes,
-    /// How many bytes of the file it contains.
+    /// Number of file bytes in this leaf.
     pub(crate) file_size: u64,
 }
 
@@ -74,7 +74,7 @@ impl LeafFormat {
         Self { cids: options.cids, kind: (!options.raw_leaves).then_some(kind) }
     }
 
-    /// Makes and hashes the leaf of a chunk; this takes nearly all the time of an import.
+    /// Encodes `chunk` as a leaf block and hashes it. An import spends nearly all of its time here.
     ///
     /// # Errors
     /// If the hash function is `identity` and the chunk is too large to inline.

@@ -18,7 +18,7 @@ use crate::{Chunker, CidFormat};
 pub struct Options {
     /// How files are split into chunks.
     pub chunker: Chunker,
-    /// How the chunks of a file are linked.
+    /// The shape of the DAG built over a file's chunks.
     pub layout: Layout,
     /// Maximum number of links per node in a file's DAG.
     pub file_links: FileLinks,
@@ -26,7 +26,7 @@ pub struct Options {
     pub raw_leaves: bool,
     /// The CID version, hash function and inline limit.
     pub cids: CidFormat,
-    /// When and how folders are split into several blocks.
+    /// When and how large folders are split into HAMT shards.
     pub sharding: Sharding,
     /// Whether empty folders are left out. The topmost folder is always kept.
     pub skip_empty_folders: bool,
@@ -61,7 +61,7 @@ impl FileLinks {
         if limit < 2 { Err(OptionsError::FileLinks(limit)) } else { Ok(Self(limit)) }
     }
 
-    /// Returns the limit.
+    /// Returns the maximum number of links per node.
     pub fn get(self) -> usize {
         self.0
     }
@@ -78,7 +78,7 @@ pub struct Sharding {
     pub threshold: usize,
     /// How a folder's size is estimated for comparison with `threshold`.
     pub estimate: SizeEstimate,
-    /// Folders with more entries than this are split as well.
+    /// Folders with more entries than this are sharded, regardless of their size in bytes.
     pub max_links: Option<usize>,
     /// Maximum number of links per shard.
     pub fanout: Fanout,
@@ -95,7 +95,7 @@ impl Default for Sharding {
     }
 }
 
-/// How the size of a folder is estimated, to decide whether to split it.
+/// How a folder's size is estimated when deciding whether to shard it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SizeEstimate {
     /// The total length of the entries' names and CIDs.
@@ -103,7 +103,7 @@ pub enum SizeEstimate {
     Links,
     /// The exact size of the folder as a single block.
     Block,
-    /// No estimate: only the number of entries counts.
+    /// Ignore the size, and shard based only on the number of entries.
     Disabled,
 }
 
@@ -129,7 +129,7 @@ impl Fanout {
         if limit > 1024 { Err(OptionsError::WideFanout(limit)) } else { Ok(Self(limit)) }
     }
 
-    /// Returns the limit.
+    /// Returns the maximum number of links per shard.
     pub fn get(self) -> usize {
         self.0
     }

@@ -1,6 +1,6 @@
 //! Reads files, folders and symlinks from their blocks.
 //!
-//! Readers do not fetch blocks themselves. They say which block they need, and continue once they have it:
+//! Readers do no I/O. They return the CID of the next block they need, and the caller fetches and supplies it:
 //!
 //! ```
 //! use cluster_unixfs::{Attributes, FileImport, Options, read::{FileReader, Step}};
@@ -58,12 +58,12 @@ pub enum ReadError {
     /// A block is invalid.
     #[error("{cid}: {cause}")]
     Malformed {
-        /// The block.
+        /// CID of the invalid block.
         cid: Box<LongCid>,
-        /// What is wrong with it.
+        /// Why the block is invalid.
         cause: Malformed,
     },
-    /// The block has a codec that files and folders do not use, or a hash that is too long.
+    /// The CID has a codec that UnixFS does not use, or its hash is too long.
     #[error("{0} is neither a file nor a folder")]
     Format(Box<LongCid>),
     /// A folder or symlink was opened as a file.
@@ -78,7 +78,7 @@ pub enum ReadError {
     /// A folder has no entry of this name.
     #[error("no link named {name:?} under {folder}")]
     NoEntry {
-        /// The folder.
+        /// CID of the folder.
         folder: Box<LongCid>,
         /// The name that was not found, lossily converted to UTF-8.
         name: String,

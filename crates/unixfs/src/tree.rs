@@ -42,7 +42,7 @@ pub enum TreeError {
     /// The path is empty, or has a component that is empty, `.` or `..`.
     #[error("{0:?} is not a valid path")]
     BadPath(String),
-    /// The path contains too many folders.
+    /// The path is nested too deeply.
     #[error("folders are nested deeper than {MAX_DEPTH}")]
     TooDeep,
 }

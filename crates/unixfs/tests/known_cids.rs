@@ -1,4 +1,4 @@
-//! Checks CIDs that Kubo's own tests and IPIP-499 expect.
+//! Compares our CIDs with the expected values from Kubo's tests and IPIP-499.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use chacha20::{
@@ -22,7 +22,7 @@ fn import(mut content: impl Read, options: &Options, attributes: Attributes) -> 
     }
 }
 
-/// Builds the folders of a tree; the root comes last.
+/// Finishes `tree`, and returns each folder's path and link, with the root folder last.
 fn folders(tree: Tree) -> Vec<(String, Link)> {
     let folder = |output| match output {
         FolderOutput::Folder(folder) => Some((String::from_utf8(folder.path).unwrap(), folder.link)),
@@ -131,7 +131,7 @@ fn large_files_of_the_newer_profile() {
     check_seeded(Profile::UnixfsV1_2025, "v1-2025-seed", (1 << 30) + 1, more);
 }
 
-/// Makes a folder with files of one byte, whose names come from the pseudorandom stream.
+/// Builds a folder of one-byte files with pseudorandom names derived from `seed`, and returns its CID.
 fn named_by_seed(profile: Profile, seed: &str, count: usize, length: usize, last: usize) -> String {
     const LETTERS: &[u8; 39] = b"abcdefghijklmnopqrstuvwxyz01234567890-_";
     let options = profile.flags().options().unwrap();

@@ -1,4 +1,4 @@
-//! Measures how much memory large files and folders need.
+//! Measures the memory used to import large files and folders.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 #![cfg(target_os = "linux")]
 
@@ -49,7 +49,7 @@ fn large_files_and_folders_take_little_memory() {
         }
         for output in tree.finish() {
             if let FolderOutput::Folder(folder) = output.unwrap() {
-                // The size includes the folder's own blocks.
+                // The cumulative size includes the folder's own blocks, which hold a name and a 34-byte CID per entry.
                 assert!(folder.link.cumulative_size > COUNT * (NAME + 34));
             }
         }

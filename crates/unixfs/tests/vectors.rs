@@ -19,7 +19,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/vectors/unixfs")
 }
 
-/// Reads the table and groups its rows by file and chunker.
+/// Reads the test vectors from the TSV file, grouped by input file and chunker.
 fn rows() -> Option<BTreeMap<(String, String), Vec<Row>>> {
     let text = std::fs::read_to_string(folder().join("dagger-go-ipfs.tsv")).ok()?;
     let mut rows: BTreeMap<_, Vec<Row>> = BTreeMap::new();

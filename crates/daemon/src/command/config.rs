@@ -11,7 +11,7 @@ use std::{
 /// The arguments of the `config` command.
 #[derive(Debug, Clone)]
 pub struct ConfigOptions {
-    /// Base folder.
+    /// The folder that holds the peer's configuration, identity and state.
     pub base: PathBuf,
     /// The subcommand to run.
     pub command: ConfigCommand,

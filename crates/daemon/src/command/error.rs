@@ -1,4 +1,4 @@
-//! Errors of commands.
+//! The error type returned by `cluster-service` commands.
 
 use crate::{
     config::{ConfigError, ConvertError, OpenApiError},
@@ -12,7 +12,7 @@ use crate::{
 /// Why a command failed. Each message starts with the step that failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
-    /// Another process uses the folder.
+    /// The base folder cannot be locked, usually because another process is using it.
     #[error("obtaining execution lock: {0}")]
     Lock(#[from] LockError),
     /// `state export` found the folder locked, and the fallback of exporting through the running peer's REST API failed
@@ -26,7 +26,7 @@ pub enum CommandError {
         /// Why the export through the API failed.
         why: OnlineExportError,
     },
-    /// The configuration has mistakes, or cannot be read.
+    /// The configuration is invalid or cannot be read.
     #[error("loading configurations: {0}")]
     Config(#[from] ConfigError),
     /// The configuration cannot be converted between TOML and JSON.
@@ -35,7 +35,7 @@ pub enum CommandError {
     /// Standard output cannot be written.
     #[error("writing standard output: {source}")]
     Print {
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// The identity is not valid.
@@ -55,7 +55,7 @@ pub enum CommandError {
         "parsing --bootstrap: {address:?}: {reason}; expected a multiaddress such as /ip4/192.0.2.1/tcp/9096/p2p/<peer ID>, or /dnsaddr/<domain>"
     )]
     Bootstrap {
-        /// The element of the list that is not valid.
+        /// The invalid address.
         address: String,
         /// What is wrong with the address.
         reason: String,
@@ -71,7 +71,7 @@ pub enum CommandError {
     /// A `state crdt` command was run on a Raft peer. The message matches Go IPFS Cluster's.
     #[error(": crdt subcommands can only be run on peers initialized with crdt consensus")]
     NoCrdt,
-    /// The peer did not start, or did not stop in an orderly way.
+    /// The peer failed to start or to shut down cleanly.
     #[error("{0}")]
     Daemon(#[from] DaemonError),
 }

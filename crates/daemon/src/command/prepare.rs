@@ -1,4 +1,4 @@
-//! Prepares a base folder for a command.
+//! Locks the base folder and loads its configuration and identity before a command runs.
 
 use super::CommandError;
 use crate::{

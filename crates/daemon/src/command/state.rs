@@ -1,4 +1,4 @@
-//! Carries out the `state` commands: takes the lock, asks for confirmation, and runs them.
+//! Runs a `state` command, after locking the base folder and asking for confirmation if needed.
 
 use super::CommandError;
 use crate::{
@@ -13,13 +13,13 @@ use std::path::PathBuf;
 /// The arguments of the `state` command.
 #[derive(Debug, Clone)]
 pub struct StateOptions {
-    /// Base folder.
+    /// The folder that holds the peer's configuration, identity and state.
     pub base: PathBuf,
     /// The subcommand to run.
     pub command: StateCommand,
 }
 
-/// The questions that are asked before the state is replaced or removed.
+/// Confirmation prompts shown before the state is replaced or removed.
 const IMPORT_QUESTION: &str = "The pinset (state) of this peer will be replaced. Continue? [y/n]:";
 const RESTORE_QUESTION: &str = "The state of this peer will be replaced by the backup. Continue? [y/n]:";
 const CONVERT_QUESTION: &str = "The state of this peer will be rebuilt for the other consensus, and its configuration changed. Continue? [y/n]:";

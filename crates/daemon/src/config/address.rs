@@ -7,13 +7,13 @@ use std::net::Ipv4Addr;
 /// The purpose of a configured address, which determines the forms it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AddressUse {
-    /// Any address of the peer-to-peer network.
+    /// Any libp2p multiaddress.
     Any,
     /// An address that ends in `/p2p/<id>`, or a `/dnsaddr/<domain>` that resolves to such addresses.
     Peers,
-    /// A TCP port of a host, or a Unix socket.
+    /// A host and TCP port, or a Unix socket.
     Tcp,
-    /// A UDP or TCP port of a host, to which traces are sent.
+    /// The host and UDP or TCP port of a trace collector.
     Collector,
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn parse(text: &str) -> Option<Multiaddr> {
     }
 }
 
-/// Builds the address of a TCP port.
+/// Builds the multiaddress `/ip4/<ip>/tcp/<port>`.
 pub(crate) fn tcp(ip: Ipv4Addr, port: u16) -> Multiaddr {
     Multiaddr::empty().with(Protocol::Ip4(ip)).with(Protocol::Tcp(port))
 }
@@ -69,7 +69,7 @@ fn tcp_or_unix(address: &Multiaddr) -> bool {
     }
 }
 
-/// Returns whether this is a UDP or TCP port of a host.
+/// Returns whether `address` is a host followed by a UDP or TCP port.
 fn udp_or_tcp(address: &Multiaddr) -> bool {
     let mut parts = address.iter();
     let parts = (parts.next(), parts.next(), parts.next());

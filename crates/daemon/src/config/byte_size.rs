@@ -6,8 +6,7 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ByteSize(u64);
 
-/// Units, in the order in which they are tried when a size is shown. The first one that divides the size without a
-/// remainder is used.
+/// Unit suffixes and their sizes in bytes. A size is displayed in the first unit that divides it evenly.
 const UNITS: [(&str, u64); 9] = [
     ("TiB", 1 << 40),
     ("GiB", 1 << 30),

@@ -1,4 +1,4 @@
-//! Changes the consensus in a configuration file.
+//! Switches a configuration file from CRDT to Raft consensus, or the other way round.
 
 use super::{
     consensus::ConsensusKind, environment::Environment, error::ConfigError, format::ConfigFormat,
@@ -11,10 +11,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Why a configuration was not changed.
+/// An error while switching the consensus in a configuration file.
 #[derive(Debug, thiserror::Error)]
 pub enum ChangeConsensusError {
-    /// The file has mistakes.
+    /// The existing configuration cannot be loaded.
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The configuration file or its `.old` backup cannot be written.
@@ -22,7 +22,7 @@ pub enum ChangeConsensusError {
     Write {
         /// The file that cannot be written.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }
@@ -43,7 +43,8 @@ impl Config {
         let new = match format {
             ConfigFormat::Toml => config.to_toml(),
             ConfigFormat::Json => {
-                // Keep the section for Go IPFS Cluster's datastore, if there is one.
+                // Go IPFS Cluster needs a section for one of its datastores. Name the same datastore as the old file
+                // did, or else the default.
                 config.to_json(loaded.go_stores.first().unwrap_or(&GO_STORES[0]))
             }
         };

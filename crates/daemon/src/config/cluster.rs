@@ -163,8 +163,8 @@ impl PubsubConfig {
     }
 }
 
-/// A factor of 0 counts as not set (reference/configuration.md#cluster). If neither factor is set, every peer holds
-/// each pin.
+/// A replication factor of 0 counts as unset (reference/configuration.md#cluster). If both the minimum and the maximum
+/// are unset, pins are replicated to every peer.
 impl HasKeys for ReplicationFactors {
     fn keys(&mut self, walk: &mut Walk<'_>) {
         let factor = || key(-1).at_least(i32::MIN.into());

@@ -18,7 +18,7 @@ use cluster_core::PeerId;
 use serde_json::Value;
 use std::time::Duration;
 
-/// The consensus of this peer, with its settings.
+/// The consensus protocol that this peer uses, with its settings.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ConsensusConfig {
     /// Merkle-CRDT.
@@ -80,7 +80,7 @@ keys! {
 pub enum TrustedPeers {
     /// All peers (`*`).
     Everyone,
-    /// This peer and those listed.
+    /// Only this peer and the listed peers.
     Only(Vec<PeerId>),
 }
 
@@ -100,7 +100,7 @@ impl ConsensusConfig {
         }
     }
 
-    /// Returns the name that commands use: `crdt` or `raft`.
+    /// Returns the consensus name used on the command line: `crdt` or `raft`.
     pub fn name(&self) -> &'static str {
         self.kind().name()
     }
@@ -147,7 +147,7 @@ impl Default for ConsensusConfig {
 }
 
 impl ConsensusKind {
-    /// Returns the name that commands use: `crdt` or `raft`.
+    /// Returns the consensus name used on the command line: `crdt` or `raft`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Crdt => "crdt",

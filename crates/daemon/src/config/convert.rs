@@ -36,7 +36,7 @@ impl std::fmt::Debug for Converted {
 /// Failure to convert a configuration. The messages contain no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum ConvertError {
-    /// The file has mistakes.
+    /// The input configuration cannot be loaded.
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The name of the file ends neither in `.toml` nor in `.json`.
@@ -47,7 +47,7 @@ pub enum ConvertError {
         /// The file.
         path: PathBuf,
     },
-    /// The given name is not that of a datastore of Go IPFS Cluster.
+    /// The requested datastore is not one that Go IPFS Cluster supports.
     #[error("{found:?} is not a datastore of Go IPFS Cluster; choose pebble, badger3, badger or leveldb")]
     Datastore {
         /// The name that was given.
@@ -65,7 +65,7 @@ pub enum ConvertError {
         /// The format to which the file was to be converted.
         format: ConfigFormat,
     },
-    /// The file to write exists.
+    /// The output file already exists.
     #[error("{} already exists: use --force to overwrite it", path.display())]
     Exists {
         /// The file that exists already.
@@ -76,7 +76,7 @@ pub enum ConvertError {
     Write {
         /// The file that cannot be written.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
 }

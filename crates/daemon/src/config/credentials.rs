@@ -1,4 +1,4 @@
-//! Users and their passwords: a table in the configuration, or a separate file.
+//! Parses HTTP basic auth credentials, given either as a table in the configuration or in a separate file.
 
 use super::{
     key_type::{KeyType, Wrong, text, wrong},
@@ -45,8 +45,8 @@ impl KeyType for Option<Credentials> {
     }
 }
 
-/// Reads lines of `user:password`, or the JSON table that a `service.json` would hold. Errors do not quote the text,
-/// since it holds passwords.
+/// Parses a credentials file: either `user:password` lines, or a JSON object as in `service.json`. Errors never quote
+/// `text`, since it contains passwords.
 fn in_file(text: &str) -> Result<Credentials, String> {
     if text.trim_start().starts_with('{') {
         return serde_json::from_str(text)

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 /// Settings of the store.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DatastoreConfig {
-    /// The engine.
+    /// The storage engine.
     pub engine: EngineKind,
     /// Folder of the store, relative to the base folder.
     pub folder: PathBuf,

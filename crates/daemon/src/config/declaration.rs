@@ -1,4 +1,4 @@
-//! The macro `keys!`, which declares settings and their keys in the configuration.
+//! The `keys!` macro, which declares a settings struct together with the configuration key of each field.
 
 use super::{
     key::Key,
@@ -61,7 +61,7 @@ pub(crate) trait Entry<T> {
     /// Returns the default of the field.
     fn default(self) -> T;
 
-    /// Passes the field's keys to `walk`, which lists, reads or writes them.
+    /// Passes the field's configuration keys to the visitor `walk`, which lists, reads or writes them.
     fn keys(self, name: &str, about: &str, value: &mut T, walk: &mut Walk<'_>);
 }
 

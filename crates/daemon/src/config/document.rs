@@ -33,9 +33,9 @@ pub(crate) struct Document {
     format: ConfigFormat,
     /// Unknown keys of a `service.json`, which are ignored.
     pub(super) warnings: Vec<Mistake>,
-    /// The folders that are configured for datastores of Go IPFS Cluster.
+    /// The folder configured for each Go IPFS Cluster datastore, by datastore name.
     pub(super) go_folders: BTreeMap<&'static str, PathBuf>,
-    /// Datastores of Go IPFS Cluster for which the file has a section with settings.
+    /// Names of the Go IPFS Cluster datastores (such as `pebble`) that have a non-empty section in the file.
     pub(super) go_stores: Vec<&'static str>,
 }
 
@@ -58,7 +58,8 @@ impl Document {
         Self { layers, mistakes, format, warnings, go_folders: BTreeMap::new(), go_stores: Vec::new() }
     }
 
-    /// Reads a file. A value of the wrong type is a mistake. An unknown key is a mistake in TOML and a warning in JSON.
+    /// Collects the values of a parsed file. A value of the wrong type is an error. An unknown key is an error in TOML,
+    /// but only a warning in JSON.
     pub(crate) fn of_file(root: &Node, format: ConfigFormat) -> Self {
         let mut document = Self::new(Layers::default(), format);
         document.read_table("", root);
@@ -71,7 +72,7 @@ impl Document {
         document
     }
 
-    /// Gives missing keys the values that Go IPFS Cluster assumes for them.
+    /// Fills in missing keys with the values that Go IPFS Cluster would use.
     fn fill_as_go(&mut self) {
         for section in table::SECTIONS.iter() {
             if section.optional && !self.has(section.path) {
@@ -130,7 +131,7 @@ impl Document {
         self.layers.set("api.restapi.http_listen_multiaddress".to_owned(), listen.into(), Origin::Default);
     }
 
-    /// Trusts every peer, which is the default of a new cluster.
+    /// Sets `trusted_peers` to `"*"` (everyone), the default for a new cluster.
     pub(crate) fn trust_everyone(&mut self) {
         self.layers.set("consensus.crdt.trusted_peers".to_owned(), vec!["*"].into(), Origin::Default);
     }
@@ -139,14 +140,14 @@ impl Document {
         self.layers.has(section)
     }
 
-    /// Turns the values into settings, or returns all mistakes. Paths of secret files are relative to `base`.
+    /// Validates the values and builds a `Config`, or returns all errors. Paths of secret files are relative to `base`.
     pub(crate) fn check(mut self, base: &Path) -> Result<Config, Vec<Mistake>> {
         self.settle_choices();
         self.settle_secrets();
         let mut config = Config::default();
         let mut mistakes = self.mistakes;
         mistakes.extend(Walk::read(&mut config, &self.layers, base));
-        // Sort by line of the file; mistakes without a line come last.
+        // Sort by line number. Errors without one, such as those in environment variables, come last.
         mistakes.sort_by_key(|mistake| match mistake.origin {
             Origin::Line(line) => line,
             Origin::Variable(_) | Origin::Default => usize::MAX,
@@ -198,7 +199,7 @@ impl Document {
 
     fn read_table(&mut self, path: &str, node: &Node) {
         let NodeValue::Table(entries) = &node.value else {
-            // The value is not shown, since it may be a secret in the wrong place.
+            // Keep the value out of the error message, since it may be a misplaced secret.
             self.mistake(path.to_owned(), node.describe(true), "a table", Origin::Line(node.line));
             return;
         };

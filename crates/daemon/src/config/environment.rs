@@ -17,28 +17,29 @@ impl Environment {
         Self(std::env::vars_os().collect())
     }
 
-    /// Makes an environment from pairs of name and value.
+    /// Creates an environment from `(name, value)` pairs.
     pub fn of<K: Into<OsString>, V: Into<OsString>>(pairs: impl IntoIterator<Item = (K, V)>) -> Self {
         Self(pairs.into_iter().map(|(k, v)| (k.into(), v.into())).collect())
     }
 
-    /// Returns a variable, even if it is empty.
+    /// Returns the value of the variable `name`, even if it is empty.
     pub fn get(&self, name: &str) -> Option<&OsStr> {
         self.0.get(OsStr::new(name)).map(OsString::as_os_str)
     }
 
-    /// Returns a variable that is not empty.
+    /// Returns the value of the variable `name`, or `None` if it is unset or empty.
     pub fn non_empty(&self, name: &str) -> Option<&OsStr> {
         self.get(name).filter(|value| !value.is_empty())
     }
 
-    /// Returns a variable that is not empty and is valid Unicode.
+    /// Returns the value of the variable `name`, or `None` if it is unset, empty or not valid Unicode.
     pub fn text(&self, name: &str) -> Option<&str> {
         self.non_empty(name).and_then(OsStr::to_str)
     }
 }
 
-/// Neither a flag nor a variable names the program's folder, and the user has no home folder.
+/// The configuration folder cannot be determined: no flag or environment variable sets it, and the user has no home
+/// folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("cannot find your home folder: give the configuration folder with --config")]
 pub struct NoHome;
@@ -58,7 +59,7 @@ pub fn program_folder(
     given.or_else(named).or_else(at_home).ok_or(NoHome)
 }
 
-/// Finds the user's home folder: `HOME`, else the one in the user database.
+/// Returns the user's home folder from `HOME`, falling back to the passwd database.
 fn user_home(environment: &Environment) -> Option<PathBuf> {
     if let Some(home) = environment.non_empty("HOME") {
         return Some(PathBuf::from(home));

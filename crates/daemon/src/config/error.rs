@@ -1,4 +1,4 @@
-//! Errors of loading the configuration.
+//! Errors that occur while loading the configuration.
 
 use super::{
     format::ConfigFormat,
@@ -30,7 +30,7 @@ pub enum ConfigError {
     OtherFile {
         /// The configuration file that the folder already has.
         exists: PathBuf,
-        /// Name of the file that was to be written.
+        /// Name of the configuration file that the command would have written.
         wanted: &'static str,
     },
     /// The folder has no configuration.
@@ -50,7 +50,7 @@ pub enum ConfigError {
     Read {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// The file is in an unsupported encoding.
@@ -64,7 +64,7 @@ pub enum ConfigError {
     /// The text is not valid TOML or JSON.
     #[error("{place} is not valid {}:{}", format.name(), lines(mistakes))]
     Syntax {
-        /// The file, or the URL.
+        /// The path or URL that the configuration was read from.
         place: String,
         /// The expected format.
         format: ConfigFormat,
@@ -76,7 +76,7 @@ pub enum ConfigError {
     Mistakes {
         /// Where the errors were found: a file, a URL, or the environment.
         place: String,
-        /// All mistakes.
+        /// All errors found in the configuration.
         mistakes: Vec<Mistake>,
     },
     /// The configuration cannot be loaded from the URL in the file's `source` key.

@@ -11,7 +11,7 @@ pub struct ConfigFiles {
 }
 
 impl ConfigFiles {
-    /// Returns the paths of both files in a base folder.
+    /// Returns the paths of `service.toml` and `service.json` in `base`.
     pub fn of(base: &Path) -> Self {
         let file = |format: ConfigFormat| base.join(format.file_name());
         Self { toml: file(ConfigFormat::Toml), json: file(ConfigFormat::Json) }

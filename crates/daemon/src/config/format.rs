@@ -12,7 +12,7 @@ pub enum ConfigFormat {
 }
 
 impl ConfigFormat {
-    /// Returns the name of the file.
+    /// Returns the configuration file name for this format: `service.toml` or `service.json`.
     pub fn file_name(self) -> &'static str {
         match self {
             Self::Toml => "service.toml",

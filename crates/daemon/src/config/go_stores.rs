@@ -1,7 +1,7 @@
 //! Go IPFS Cluster's datastores, one of which is configured in a `service.json`. We read only the `folder` setting, in
 //! order to detect state left by a Go peer.
 
-/// Names of the datastores, the default first. By default, the folder of a datastore has the datastore's name.
+/// Names of Go IPFS Cluster's datastores, starting with its default. Each name is also that datastore's default folder.
 pub(crate) const GO_STORES: [&str; 4] = ["pebble", "badger3", "badger", "leveldb"];
 
 /// Returns the name of the Go datastore for a section path such as `datastore.pebble`.

@@ -15,7 +15,7 @@ use cluster_core::Multiaddr;
 use serde_json::Value;
 use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, time::Duration};
 
-/// Response headers that web pages of other origins may read, as in Go IPFS Cluster.
+/// Default value of the CORS header `Access-Control-Expose-Headers`, as in Go IPFS Cluster.
 const EXPOSED_HEADERS: [&str; 4] =
     ["Content-Type", "X-Stream-Output", "X-Chunked-Output", "X-Content-Length"];
 
@@ -96,7 +96,7 @@ pub struct TlsFiles {
 }
 
 impl HttpApiConfig {
-    /// Returns the default settings of an API, with this port on the loopback address.
+    /// Returns the default settings for an API that listens on `127.0.0.1:<port>`.
     pub(super) fn on_port(port: u16) -> Self {
         Self { http_listen_multiaddress: vec![tcp(Ipv4Addr::LOCALHOST, port)], ..Self::default() }
     }

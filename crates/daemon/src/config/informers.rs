@@ -12,14 +12,14 @@ use super::{
 use serde_json::Value;
 use std::{collections::BTreeMap, time::Duration};
 
-/// Settings of the informers. An informer whose settings are `None` does not run.
+/// Settings of the informers, which broadcast this peer's metrics. `None` disables an informer.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct InformersConfig {
     /// Broadcasts free or used space of the IPFS repository.
     pub disk: Option<DiskConfig>,
-    /// Broadcasts this peer's tags, such as its region. Pins are spread over peers with different values.
+    /// Broadcasts this peer's tags, such as its region. A pin's replicas are spread across different tag values.
     pub tags: Option<TagsConfig>,
-    /// Broadcasts how many pins wait to be pinned on this peer.
+    /// Broadcasts the length of this peer's pin queue.
     pub pinqueue: Option<PinqueueConfig>,
 }
 
@@ -58,9 +58,9 @@ keys! {
 /// What the disk informer measures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskMetric {
-    /// Bytes left.
+    /// Free space in the IPFS repository, in bytes.
     FreeSpace,
-    /// Bytes used.
+    /// Size of the IPFS repository, in bytes.
     RepoSize,
 }
 

@@ -24,8 +24,8 @@ impl Config {
         document.check(base).map_err(of_environment)
     }
 
-    /// Makes the configuration that `init` starts from: every section with its defaults, every peer trusted, no secret,
-    /// overridden by the environment (reference/cluster-service.md#init).
+    /// Builds the configuration that `init` starts from. It has default settings, trusts every peer and has no secret,
+    /// unless environment variables override these (reference/cluster-service.md#init).
     ///
     /// # Errors
     /// Environment variables have mistakes, which are reported together.

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// How deep tables and lists may be nested; known keys need six levels.
+/// Maximum nesting depth of JSON objects and arrays. The deepest known key needs six levels.
 const MAX_DEPTH: usize = 32;
 
 /// Parses JSON. Syntax errors give a line and column but never quote the input, which may contain secrets. As in Go, a

@@ -20,7 +20,7 @@ impl Config {
         let mut root = Table::default();
         let store = format!("datastore.{datastore}");
         for section in self.sections() {
-            // A file without a section for the store means fjall with its defaults, so the section can be left out.
+            // A missing datastore section implies fjall with default settings, so omit a section that says only that.
             let is_usual = section.path == "datastore.fjall" && section.path != store;
             if is_usual && section.keys.iter().all(table::has_default) {
                 continue;

@@ -26,13 +26,13 @@ pub(crate) struct Key<T: KeyType> {
 /// Flags that control how a key is treated when a configuration file is read or written.
 #[derive(Clone, Default)]
 pub(crate) struct Marks {
-    /// Written only if it differs from its default.
+    /// Omit the key from generated files while it has its default value.
     pub(super) hidden: bool,
-    /// Unknown to Go IPFS Cluster: written to a `service.json` only if it differs from its default.
+    /// Go IPFS Cluster does not have this key, so omit it from `service.json` while it has its default value.
     pub(super) ours: bool,
     /// The value to use if a `service.json` omits the key; `None` to use the regular default.
     pub(super) missing_in_json: Option<KeyValue>,
-    /// Why the key has no effect; `None` for a key that has an effect.
+    /// If the key is accepted but ignored, the explanation to show to the user.
     pub(super) without_effect: Option<&'static str>,
 }
 
@@ -43,19 +43,20 @@ pub(crate) fn key<T: KeyType>(default: T) -> Key<T> {
 }
 
 impl<T: KeyType> Key<T> {
-    /// Marks a key that is written only if it differs from its default.
+    /// Omits the key from generated files while it has its default value.
     pub(crate) fn hidden(mut self) -> Self {
         self.marks.hidden = true;
         self
     }
 
-    /// Marks a key that Go IPFS Cluster does not know.
+    /// Marks the key as an extension that Go IPFS Cluster does not have.
     pub(crate) fn ours(mut self) -> Self {
         self.marks.ours = true;
         self
     }
 
-    /// Sets the value that Go assumes if a `service.json` lacks the key; needed only if it is not our default.
+    /// Sets the value to use if `service.json` lacks the key. Only needed if Go IPFS Cluster's fallback differs from
+    /// our default.
     pub(crate) fn missing_in_json(mut self, value: T) -> Self {
         self.marks.missing_in_json = Some(value.write());
         self

@@ -21,8 +21,8 @@ pub(crate) trait KeyType: Sized {
     /// The constraint used if a key's declaration does not specify one.
     const RULE: Self::Rule;
 
-    /// Converts a value from the configuration. The caller has checked that it has the form [`Self::KIND`], and is not
-    /// an empty text.
+    /// Converts a configuration value to `Self`. The caller has checked that `value` matches [`Self::KIND`] and is not
+    /// an empty string.
     fn read(value: &Value, rule: Self::Rule) -> Result<Self, Vec<Wrong>>;
 
     /// Serialises the value as [`Self::KIND`], or as null if it is unset.
@@ -115,7 +115,7 @@ macro_rules! whole_numbers {
 
 whole_numbers! { i32 u32 u64 usize }
 
-/// A number for which 0 means `None`.
+/// An optional number, where 0 in the configuration is read as `None`.
 impl KeyType for Option<u64> {
     const KIND: Kind = Kind::Integer;
     type Rule = ();
@@ -155,7 +155,7 @@ impl KeyType for Duration {
     }
 }
 
-/// A duration for which zero means `None`.
+/// An optional duration, where `0s` in the configuration is read as `None`.
 impl KeyType for Option<Duration> {
     const KIND: Kind = Kind::Duration;
     type Rule = ();

@@ -24,7 +24,7 @@ impl Deref for KeyValue {
 }
 
 impl KeyValue {
-    /// Returns whether this is null, an empty text or an empty list.
+    /// Returns whether the value is null, an empty string or an empty list.
     pub(crate) fn is_empty(&self) -> bool {
         self.is_null() || self.as_str() == Some("") || self.as_array().is_some_and(Vec::is_empty)
     }

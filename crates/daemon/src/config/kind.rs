@@ -1,4 +1,4 @@
-//! The kinds of values that keys accept.
+//! The value types of configuration keys.
 
 use super::node::{Node, NodeValue};
 use cluster_core::pasted::bare;
@@ -31,7 +31,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// Returns whether a value must never be shown.
+    /// Returns whether values of this kind are secrets, which must be kept out of messages.
     pub(crate) fn is_secret(self) -> bool {
         matches!(self, Self::Secret | Self::SecretMap)
     }

@@ -29,7 +29,7 @@ impl Layers {
         self.sections.remove(section);
     }
 
-    /// Sets a value, and replaces an earlier one.
+    /// Sets the value of the key at `path`, overriding any earlier value.
     pub(crate) fn set(&mut self, path: String, value: KeyValue, origin: Origin) {
         self.values.insert(path, (value, origin));
     }

@@ -1,4 +1,4 @@
-//! Finds the line and column of a byte in a text.
+//! Converts byte offsets to line and column numbers.
 
 /// An index of the byte offsets at which the lines of `text` start.
 pub(super) struct Lines<'a> {

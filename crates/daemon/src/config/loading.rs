@@ -31,11 +31,11 @@ pub(super) struct Loaded {
     pub(super) warnings: Vec<Mistake>,
     /// Where each key was set. Keys missing from the map have their default values.
     pub(super) origins: BTreeMap<String, Origin>,
-    /// Datastores of Go IPFS Cluster for which the file has a section with settings.
+    /// Names of the Go IPFS Cluster datastores (such as `pebble`) that have a non-empty section in the file.
     pub(super) go_stores: Vec<&'static str>,
 }
 
-/// Who uses the configuration.
+/// The kind of peer that the configuration is loaded for.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Role<'a> {
     /// An ordinary peer.
@@ -140,8 +140,8 @@ impl Config {
         Ok(Zeroizing::new(text.into_owned()))
     }
 
-    /// Reads the text of a configuration file. Paths of secret files are relative to the folder of `path`. Also returns
-    /// the unknown keys, which are ignored.
+    /// Parses `text`, the contents of the configuration file at `path`. Returns the configuration and a warning for
+    /// each ignored unknown key. Paths of secret files are relative to the folder of `path`.
     ///
     /// # Errors
     /// Some settings in `text` or the environment are invalid (all are reported together), or `text` has a `source` URL
@@ -203,7 +203,7 @@ impl Config {
         match result {
             Ok(mut config) => {
                 if let Role::Follower { .. } = role {
-                    // A follower always has these settings, whatever file and environment say.
+                    // Force these settings for a follower, overriding the file and environment variables.
                     config.cluster.follower_mode = true;
                     config.metrics.enable_stats = false;
                     config.tracing.enable_tracing = false;
@@ -221,7 +221,7 @@ impl Config {
 }
 
 impl Loaded {
-    /// Logs the keys that are unknown, and those without effect.
+    /// Warns about unknown keys and keys that have no effect, then returns the configuration.
     fn log_warnings(self, place: &str) -> Config {
         log_mistakes(&self.warnings, place);
         for line in self.config.settings_without_effect() {
@@ -239,7 +239,7 @@ fn read_root(text: &str, place: &str, format: ConfigFormat) -> Result<Node, Conf
     root.map_err(|mistakes| ConfigError::Syntax { place: place.to_owned(), format, mistakes })
 }
 
-/// Logs keys that are ignored.
+/// Logs a warning for each ignored configuration key.
 fn log_mistakes(warnings: &[Mistake], place: &str) {
     for warning in warnings {
         tracing::warn!(target: "config", "ignoring a setting in {place}: {warning}");

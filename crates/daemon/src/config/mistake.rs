@@ -1,4 +1,4 @@
-//! The mistakes that a configuration can have.
+//! Syntax and validation errors in a configuration.
 
 use std::fmt;
 
@@ -13,18 +13,18 @@ pub enum Origin {
     Default,
 }
 
-/// One mistake: the key, what is wrong with it, and where it was found.
+/// A validation error for one configuration key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistake {
     /// Dotted path of the key.
     pub key: String,
     /// What is wrong with the key or its value.
     pub problem: Problem,
-    /// Where the mistake was found.
+    /// The source of the offending value, such as a line of the file or an environment variable.
     pub origin: Origin,
 }
 
-/// The kinds of mistakes. None of them carries the value of a secret.
+/// The ways in which a configuration key can be invalid. No variant contains a secret's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Problem {
     /// There is no such key.
@@ -32,14 +32,14 @@ pub enum Problem {
         /// The known key with the most similar name, if any.
         suggestion: Option<String>,
     },
-    /// A wrong value.
+    /// The key's value is invalid.
     Value {
         /// The value, or a description of it.
         found: String,
         /// What a valid value looks like.
         expected: String,
     },
-    /// A key or section that this file may not have.
+    /// The key or section is not allowed in this file.
     Refused {
         /// Why the key is rejected, and what the user should do instead.
         reason: &'static str,
@@ -49,11 +49,11 @@ pub enum Problem {
 /// One syntax error of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyntaxMistake {
-    /// Line of the error, from 1.
+    /// Line number of the error, starting at 1.
     pub line: usize,
-    /// Column of the error in characters, from 1.
+    /// Column of the error in characters, starting at 1.
     pub column: usize,
-    /// What is wrong there.
+    /// Description of the syntax error.
     pub message: String,
 }
 

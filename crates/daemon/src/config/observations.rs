@@ -46,7 +46,8 @@ impl TracingConfig {
     }
 }
 
-/// The default of Go IPFS Cluster: the usual port of Jaeger's agent. Here, 0.0.0.0 stands for this machine.
+/// Returns Go IPFS Cluster's default collector address: the standard Jaeger agent port on 0.0.0.0, which as a
+/// destination means the local machine.
 fn jaeger() -> Multiaddr {
     Multiaddr::from(Ipv4Addr::UNSPECIFIED).with(Protocol::Udp(6831))
 }

@@ -3,7 +3,7 @@
 use super::{address, format::ConfigFormat, sections::Config};
 use cluster_core::Multiaddr;
 
-/// Other machines could use an API without a password.
+/// The error for an API that is reachable from other machines but has no password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "refusing to start: {section} has no password, and other machines can reach its address {listen}. Set \
@@ -11,11 +11,11 @@ use cluster_core::Multiaddr;
      firewall or proxy protects the API, start with --allow-open-api"
 )]
 pub struct OpenApiError {
-    /// Section of the API.
+    /// The API's section in the configuration.
     pub section: &'static str,
     /// The address that other machines can reach.
     pub listen: Multiaddr,
-    /// The environment variable that sets the address, if one does.
+    /// The environment variable that set the address, if any.
     pub variable: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Replaces the ports of listeners by free ones (reference/cluster-service.md#init, `--randomports`).
+//! Changes the listen addresses to use unused ports (reference/cluster-service.md#init, `--randomports`).
 
 use super::{environment::Environment, http_api::HttpApiConfig, sections::Config};
 use cluster_core::Multiaddr;

@@ -23,13 +23,13 @@ const HIDDEN: &str = "XXX_hidden_XXX";
 pub struct Report {
     /// The path or URL that the configuration was read from.
     pub place: String,
-    /// The settings as a `service.toml`, each with its origin.
+    /// The settings in `service.toml` format, each annotated with where its value came from.
     pub text: String,
     /// Unknown keys of the file.
     pub warnings: Vec<Mistake>,
     /// One message for each setting that was changed from its default but has no effect.
     pub without_effect: Vec<String>,
-    /// APIs that anyone on the network could use.
+    /// APIs that are reachable from other machines but have no password.
     pub open_apis: Vec<OpenApiError>,
 }
 

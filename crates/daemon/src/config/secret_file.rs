@@ -4,7 +4,7 @@ use cluster_core::text::{self, NotText};
 use std::{fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
 use zeroize::Zeroizing;
 
-/// Largest file that is read, in bytes. No secret is that long, so a larger file must be the wrong one.
+/// Maximum size of a secret file, in bytes. A larger file was almost certainly named by mistake.
 const LARGEST: u64 = 64 * 1024;
 
 /// Why a file cannot be used.

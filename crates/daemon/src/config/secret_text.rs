@@ -14,7 +14,7 @@ impl SecretText {
         Self(Zeroizing::new(text.to_owned()))
     }
 
-    /// Returns the text, for parsing or comparing it.
+    /// Returns the secret in plain text, for parsing or comparison.
     pub fn expose(&self) -> &str {
         &self.0
     }

@@ -30,21 +30,21 @@ pub struct Config {
     pub pinsvcapi: Option<HttpApiConfig>,
     /// The IPFS proxy.
     pub ipfsproxy: Option<ProxyConfig>,
-    /// The IPFS daemon.
+    /// The connection to the IPFS daemon.
     pub ipfshttp: IpfsHttpConfig,
     /// The pin tracker.
     pub tracker: TrackerConfig,
-    /// The monitor.
+    /// The monitor, which watches for expired peer metrics.
     pub monitor: MonitorConfig,
-    /// The allocator.
+    /// The allocator, which chooses the peers that hold each pin.
     pub allocator: AllocatorConfig,
-    /// The informers.
+    /// The informers, which broadcast this peer's metrics.
     pub informers: InformersConfig,
     /// Prometheus metrics.
     pub metrics: MetricsConfig,
-    /// Traces of requests.
+    /// Request tracing.
     pub tracing: TracingConfig,
-    /// The store.
+    /// The on-disk datastore.
     pub datastore: DatastoreConfig,
     /// Format of the file that the settings were read from.
     pub format: ConfigFormat,

@@ -21,10 +21,10 @@ use std::{
 };
 use zeroize::Zeroizing;
 
-/// Name of the key that holds the URL.
+/// The configuration key that holds the URL of a remote configuration.
 const KEY: &str = "source";
 
-/// Why a configuration cannot be loaded from its source. The messages contain no secrets.
+/// An error while loading a remote configuration from its `source` URL. The messages contain no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
     /// The URL cannot be fetched, and there is no cached copy to fall back on.
@@ -47,7 +47,7 @@ pub enum SourceError {
          containing the settings"
     )]
     Nested {
-        /// The URL, or the file.
+        /// The URL or path that the configuration was read from.
         place: String,
     },
 }

@@ -3,9 +3,9 @@
 use super::table;
 use std::collections::BTreeSet;
 
-/// Returns the path of the closest known key or section, when there is one close enough to be worth naming.
+/// Returns the known key or section most similar to `path`, for a "did you mean" hint; `None` if none is close.
 pub(crate) fn closest(path: &str) -> Option<String> {
-    // All keys, and all tables that contain keys.
+    // The candidates are the paths of all keys and of their parent tables.
     let known: BTreeSet<String> = table::keys()
         .flat_map(|key| {
             let ends = key.path.match_indices('.').map(|(at, _)| at).chain([key.path.len()]);

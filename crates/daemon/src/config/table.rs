@@ -6,8 +6,8 @@ use super::{
 };
 use std::sync::LazyLock;
 
-/// All sections in the order in which files list them, with the default values. Sections that exclude each other are
-/// all included.
+/// All configuration sections with their default values, in file order. Includes mutually exclusive sections, such as
+/// `consensus.crdt` and `consensus.raft`.
 pub(crate) static SECTIONS: LazyLock<Vec<Section>> = LazyLock::new(|| Walk::list(&mut Config::default()));
 
 pub(crate) fn section(path: &str) -> Option<&'static Section> {

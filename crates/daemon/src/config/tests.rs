@@ -134,7 +134,7 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
     }
 }
 
-/// Returns other variables that must be set for a key's value to be valid.
+/// Returns the other environment variables that must be set along with the key at `path` to pass validation.
 fn companions(path: &str) -> Vec<(&'static str, &'static str)> {
     match path {
         "cluster.replication_factor_min" => vec![("CLUSTER_REPLICATIONFACTORMAX", "2")],

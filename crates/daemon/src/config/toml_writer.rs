@@ -11,8 +11,8 @@ const HEADING: &str = "\
 ";
 
 impl Config {
-    /// Writes the configuration as a commented `service.toml`: all sections that are present. Keys marked `hidden` are
-    /// written only if they differ from their defaults. The text contains the secrets.
+    /// Serializes the configuration as a commented `service.toml`. Keys marked `hidden` are omitted while they have
+    /// their default values. The result contains secrets in plain text.
     pub fn to_toml(&self) -> Zeroizing<String> {
         let mut text = Zeroizing::new(HEADING.to_owned());
         for section in self.sections() {

@@ -7,7 +7,7 @@ use super::{json_text, kind::Kind};
 use cluster_core::pasted::{bare, unquoted};
 use serde_json::{Map, Value};
 
-/// Converts a text into a JSON value of the given kind; `None` if that is impossible.
+/// Parses an environment variable's value into a JSON value of type `kind`; `None` if it does not parse.
 pub(super) fn read(kind: Kind, text: &str) -> Option<Value> {
     let lines = text.trim_end_matches(['\r', '\n']);
     match kind {
@@ -63,7 +63,7 @@ pub(super) fn pair(text: &str) -> Option<(&str, &str)> {
     text.split_once(':').filter(|(name, value)| unquoted(name).is_none() && unquoted(value).is_none())
 }
 
-/// Splits a list at commas and line breaks; an empty text is an empty list.
+/// Splits `text` at commas and line breaks, skipping empty items.
 fn parts(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', '\n']).map(str::trim).filter(|part| !part.is_empty())
 }

@@ -39,7 +39,7 @@ enum Purpose<'a> {
     Write,
 }
 
-/// A section that a walk has visited.
+/// A configuration section, as recorded by the `Walk` visitor.
 pub(crate) struct Section {
     /// Dotted path of the table (`api.restapi`).
     pub(crate) path: &'static str,
@@ -51,13 +51,13 @@ pub(crate) struct Section {
     pub(crate) keys: Vec<FoundKey>,
 }
 
-/// A key that a walk has visited.
+/// A configuration key, as recorded by the `Walk` visitor.
 pub(crate) struct FoundKey {
     /// The name relative to the section; `table.key` for a key in a nested table.
     pub(crate) name: String,
-    /// Dotted path from the root.
+    /// The key's full dotted path, such as `cluster.secret`.
     pub(crate) path: String,
-    /// Its environment variable (reference/configuration.md#variables).
+    /// The environment variable that overrides the key (reference/configuration.md#variables).
     pub(crate) variable: String,
     /// The type of the key's value.
     pub(crate) kind: Kind,
@@ -65,7 +65,7 @@ pub(crate) struct FoundKey {
     pub(crate) about: String,
     /// Flags such as `hidden`, which control when the key is written to a file.
     pub(crate) marks: Marks,
-    /// Its value; null if it has none.
+    /// The key's value, or null if it is unset.
     pub(crate) value: KeyValue,
 }
 
@@ -75,7 +75,7 @@ impl<'a> Walk<'a> {
         Self::go(Purpose::List, settings).sections
     }
 
-    /// Lists the keys of given settings with their values.
+    /// Collects the keys of `settings` with their current values, ready to be written to a file.
     pub(crate) fn write(settings: &mut impl HasKeys) -> Vec<Section> {
         Self::go(Purpose::Write, settings).sections
     }
@@ -126,7 +126,7 @@ impl<'a> Walk<'a> {
         self.group("", settings);
     }
 
-    /// Visits keys whose names share a prefix.
+    /// Visits the keys of the nested struct `settings`, prepending `prefix` to their names.
     pub(crate) fn group(&mut self, prefix: &str, settings: &mut impl HasKeys) {
         let outside = self.prefix.len();
         self.prefix.push_str(prefix);
@@ -134,7 +134,7 @@ impl<'a> Walk<'a> {
         self.prefix.truncate(outside);
     }
 
-    /// Visits a key: sets its value or lists it, depending on the purpose of the walk.
+    /// Visits one key. When reading a configuration, this sets `value`; otherwise it records the key in the output.
     pub(crate) fn key<T: KeyType>(&mut self, name: &str, about: &str, value: &mut T, key: Key<T>) {
         if !matches!(self.purpose, Purpose::Read(..)) {
             return self.list_key(name, about, value, key);

@@ -30,7 +30,7 @@ use tokio::sync::{Notify, mpsc};
 /// connect while the queue is full are skipped.
 const FOREIGN_PEERS: usize = 64;
 
-/// The parts of a peer, connected with each other.
+/// All components of a peer, wired together.
 pub(super) struct Assembly {
     pub(super) opened: OpenedState,
     pub(super) swarm: Swarm,
@@ -67,7 +67,7 @@ pub(super) struct WorkerParts {
 }
 
 impl Assembly {
-    /// Opens the state and connects all parts of the peer. API and background jobs do not run yet.
+    /// Opens the store and wires up the peer's components. Does not start the APIs or background jobs.
     pub(super) async fn make(
         prepared: &Prepared,
         bootstrap: &Bootstrap,

@@ -134,7 +134,7 @@ impl Assembly {
         Ok(())
     }
 
-    /// Starts joining the peers that `--bootstrap` names.
+    /// Starts joining the cluster through the `--bootstrap` peers, in the background.
     pub(super) fn start_joining(&self, bootstrap: &Bootstrap, jobs: &Tasks) {
         for address in &bootstrap.addresses {
             let (peer, informers) = (self.peer.clone(), self.informers.clone());

@@ -20,10 +20,10 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// A consensus that is not connected to other peers yet. The pinset's writer runs already.
+/// The consensus component before it is connected to the network. Its pinset writer thread is already running.
 pub(super) struct OpenedConsensus {
     kind: Opened,
-    /// The thread of the pinset's writer. [`Self::connect`] returns it, together with `tracker_feed`.
+    /// The thread that commits pinset changes. Held here until [`Self::connect`] hands it to the caller.
     pub(super) writer: WorkerThread,
     pub(super) tracker_feed: Feed<Vec<TrackerSignal>>,
 }
@@ -40,15 +40,15 @@ struct CrdtWork {
     messages: CrdtMessages,
 }
 
-/// A consensus that is connected to other peers.
+/// The consensus component after it has been connected to the network.
 pub(super) struct RunningConsensus {
     pub(super) port: Arc<dyn Consensus>,
     pub(super) tracker: Arc<dyn TrackerPort>,
     pub(super) heads: Arc<dyn HeadsExchange>,
     pub(super) batches: watch::Receiver<u64>,
-    /// The list of members; only Raft has one.
+    /// Access to the Raft membership; `None` with CRDT consensus.
     pub(super) members: Option<Arc<dyn Members>>,
-    /// Whether the pinset of this peer can be read yet.
+    /// Becomes `true` once this peer is ready to serve pinset reads.
     pub(super) ready: watch::Receiver<bool>,
     /// This peer's Raft node; `None` with the Merkle-CRDT.
     pub(super) raft: Option<Arc<RaftNode>>,
@@ -56,7 +56,7 @@ pub(super) struct RunningConsensus {
 }
 
 impl OpenedConsensus {
-    /// Starts the pinset's writer on a store.
+    /// Opens the configured consensus, and starts the thread that commits pinset changes to the store.
     pub(super) fn open(
         prepared: &Prepared,
         store: &Arc<dyn Datastore>,
@@ -96,7 +96,8 @@ impl OpenedConsensus {
         }
     }
 
-    /// Connects the consensus to other peers. Returns the writer's thread and the tracker's feed as well.
+    /// Connects the consensus to the network. Also returns the pinset writer thread, and the feed that notifies the pin
+    /// tracker of commits.
     pub(super) async fn connect(
         self,
         store: &Arc<dyn Datastore>,
@@ -142,7 +143,7 @@ impl OpenedConsensus {
 }
 
 impl RunningConsensus {
-    /// Starts the worker that exchanges heads and blocks with other peers; Raft has none.
+    /// Starts the CRDT worker, which exchanges heads and blocks with other peers. Does nothing with Raft.
     pub(super) fn start_worker(
         &mut self,
         prepared: &Prepared,

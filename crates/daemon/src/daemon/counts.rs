@@ -20,8 +20,8 @@ impl Counts {
         Self { store, in_flight }
     }
 
-    /// Reads how many blocks are merged and how many are missing, and counts the pins by status. `None` if the store
-    /// fails, which is logged elsewhere.
+    /// Returns the numbers of merged and missing CRDT blocks, and the pin counts by status. Returns `None` on a store
+    /// error, which is logged elsewhere.
     pub(crate) async fn read(&self) -> Option<(WalkProgress, Totals)> {
         let Self { store, in_flight } = self.clone();
         let read = tokio::task::spawn_blocking(move || {

@@ -14,7 +14,7 @@ pub(super) const LOOK_EVERY: Duration = Duration::from_secs(60);
 #[derive(Clone)]
 pub(super) struct Drops {
     pub(super) swarm: Swarm,
-    /// `None` with Raft.
+    /// The inbox for CRDT messages from other peers; `None` if this peer uses Raft.
     pub(super) crdt: Option<CrdtInbox>,
     pub(super) board: MetricsBoard,
 }

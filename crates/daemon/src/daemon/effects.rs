@@ -1,4 +1,4 @@
-//! Tells the tracker, and the worker of the consensus if there is one, about each commit.
+//! Notifies the pin tracker of each pinset commit, and also the consensus worker if there is one.
 
 use cluster_core::pinset::TrackerSignal;
 use cluster_runtime::{Effects, FeedSender};

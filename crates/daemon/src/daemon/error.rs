@@ -1,4 +1,4 @@
-//! Why a peer did not start, or did not stop in an orderly way.
+//! Errors during a peer's startup or shutdown.
 
 use crate::state::StateError;
 use cluster_api::{BindError, StartProxyError};
@@ -8,7 +8,7 @@ use cluster_ipfs::KuboConfigError;
 use cluster_swarm::SwarmError;
 use std::{path::PathBuf, time::Duration};
 
-/// Failure of a peer.
+/// An error while starting, running or stopping a peer.
 #[derive(Debug, thiserror::Error)]
 pub enum DaemonError {
     /// Spawning a thread or installing a signal handler failed.
@@ -20,7 +20,7 @@ pub enum DaemonError {
     /// The store failed while it was being closed.
     #[error("closing the store: {0}")]
     Store(#[from] StoreError),
-    /// Raft does not start.
+    /// The Raft node failed to start.
     #[error("starting raft: {0}")]
     Raft(#[from] StartRaftError),
     /// The IPFS daemon's address cannot be used.
@@ -32,7 +32,7 @@ pub enum DaemonError {
     /// The list of peers banned with `peers rm --forget` cannot be read.
     #[error("reading {}: {cause}", path.display())]
     Forgotten {
-        /// Path of the list.
+        /// Path of the file that lists the banned peers.
         path: PathBuf,
         /// Why the list cannot be read.
         cause: std::io::Error,
@@ -43,7 +43,7 @@ pub enum DaemonError {
     /// The Pinning Service API cannot bind its port.
     #[error("starting the Pinning Service API: {0}")]
     BindPinning(BindError),
-    /// The IPFS proxy cannot be served.
+    /// The IPFS proxy failed to start.
     #[error("starting the IPFS proxy: {0}")]
     BindProxy(#[from] StartProxyError),
     /// Two Prometheus metrics were registered under the same name, which is a bug.
@@ -55,7 +55,7 @@ pub enum DaemonError {
     /// A task or thread failed, or did not end in time.
     #[error("cannot shut down cleanly: a background task failed, or did not end within {}s", limit.as_secs())]
     Stop {
-        /// How long each part of the peer may take to stop.
+        /// The shutdown timeout for each component.
         limit: Duration,
     },
 }

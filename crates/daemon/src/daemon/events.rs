@@ -18,16 +18,16 @@ use tokio::sync::mpsc;
 
 /// Receives the swarm's events.
 pub(super) struct SwarmEvents {
-    /// `None` with Raft.
+    /// The inbox for CRDT messages from other peers; `None` if this peer uses Raft.
     pub(super) crdt: Option<CrdtInbox>,
     pub(super) board: MetricsBoard,
     pub(super) informers: Informers,
     pub(super) trust: Arc<TrustSet>,
-    /// Connected peers of other implementations, such as Go IPFS Cluster.
+    /// The connected peers that run another implementation, such as Go IPFS Cluster.
     pub(super) foreign: ForeignPeers,
     /// Queue of newly connected peers of other implementations. While it is full, new arrivals are skipped.
     pub(super) foreign_arrivals: mpsc::Sender<PeerId>,
-    /// Untrusted peers that announce heads.
+    /// Tracks the peers that announce CRDT heads but are not trusted by this peer.
     pub(super) untrusted: UntrustedPeers,
 }
 
@@ -63,8 +63,8 @@ impl UntrustedPeers {
 pub(super) struct ForeignPeers(Mutex<BTreeSet<PeerId>>);
 
 impl ForeignPeers {
-    /// Applies an event. Returns `true` if the first peer of another implementation has now connected, `false` if the
-    /// last one has disconnected, and otherwise `None`.
+    /// Updates the set of connected peers that run another implementation. Returns `Some(true)` if the set just became
+    /// non-empty, `Some(false)` if it just became empty, and `None` otherwise.
     fn on_peer(&self, event: PeerEvent) -> Option<bool> {
         let mut peers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let before = peers.is_empty();

@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Name of the file in the base folder.
+/// The file in the base folder that lists the peers banned with `peers rm --forget`.
 const FILE: &str = "forgotten_peers";
 
 /// A handle to the `forgotten_peers` file.

@@ -11,7 +11,7 @@ use futures_util::StreamExt;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
-/// Time before a join that failed is tried again.
+/// Delay before retrying a failed attempt to join the cluster.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
 /// Options for joining a cluster at startup.
@@ -19,9 +19,9 @@ const RETRY_PAUSE: Duration = Duration::from_secs(30);
 pub struct Bootstrap {
     /// The peers to join: addresses that end in `/p2p/<id>`, or `/dnsaddr/<domain>` addresses that resolve to them.
     pub addresses: Vec<Multiaddr>,
-    /// Whether these peers are trusted from now on.
+    /// Whether to add the bootstrap peers to this peer's trusted peers.
     pub trusted: bool,
-    /// What to do if the folder has the state of a Go peer, and the store is empty.
+    /// What to do if our store is empty but the base folder holds a Go IPFS Cluster peer's state.
     pub beside_go: BesideGo,
 }
 

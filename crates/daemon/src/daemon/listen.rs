@@ -15,7 +15,7 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::compat::FuturesAsyncReadCompatExt;
 
-/// How many libp2p streams may wait for the server; further ones are dropped.
+/// Maximum number of incoming libp2p streams queued for the HTTP server. Any more are dropped.
 const WAITING_STREAMS: usize = 64;
 
 /// If configured, starts a separate libp2p host that also serves the API (reference/rest-api.md#over-libp2p). The host
@@ -37,7 +37,7 @@ pub(super) async fn with_libp2p<A>(
     Ok(server.with_streams(HttpStreams { name: addresses.join(", "), incoming: Mutex::new(incoming) }))
 }
 
-/// Makes the settings and limits of a server. Files are relative to `base`.
+/// Builds an HTTP server's settings and connection limits from `api`, resolving file paths against `base`.
 pub(super) fn server_config(api: &HttpApiConfig, base: &Path) -> (ServerConfig, ConnectionLimits) {
     let settings = ServerConfig {
         listen: api.http_listen_multiaddress.clone(),

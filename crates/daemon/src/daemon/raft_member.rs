@@ -10,7 +10,7 @@ use cluster_core::{
 };
 use std::{sync::Arc, time::Duration};
 
-/// How much longer than `wait_for_leader_timeout` a peer waits before it logs that it is not ready.
+/// A peer logs that it is still not ready after `wait_for_leader_timeout` plus this margin.
 const EXTRA_WAIT: Duration = Duration::from_secs(5);
 
 /// How long a peer that has no Raft state but knows other peers waits before creating a new cluster. It may already be
@@ -97,7 +97,7 @@ pub(super) async fn log_twins(raft: Arc<RaftNode>, network: Arc<dyn Network>) {
 pub enum Membership {
     /// The peer is still a member.
     Kept,
-    /// The peer left or was removed, so its state is of no use any more.
+    /// The peer left the cluster or was removed from it, so its stored Raft state is obsolete.
     Lost,
 }
 

@@ -93,12 +93,12 @@ impl RunningPeer {
         self.assembly.opened.store.clone()
     }
 
-    /// Returns a counter of the peer's blocks and pins.
+    /// Returns a handle for querying the peer's block and pin counts.
     pub(crate) fn counts(&self) -> Counts {
         Counts::new(self.assembly.opened.store.clone(), self.assembly.in_flight.clone())
     }
 
-    /// Starts a task that stops together with the API.
+    /// Spawns `work` as a task that is cancelled when the peer's APIs shut down.
     pub(crate) fn run_beside(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
         self.serving.run_until_stop(name, OnEnd::Nothing, work);
     }

@@ -1,4 +1,4 @@
-//! Converts the configuration into the settings of each part of the peer. For the HTTP servers, `listen` does that.
+//! Converts the configuration into each component's settings. The HTTP servers' settings are in the `listen` module.
 
 use crate::{
     config::{Config, ConsensusConfig, CrdtConfig, DiskMetric, PinOnlyOn, RaftConfig, TrustedPeers},
@@ -11,14 +11,14 @@ use cluster_peer::{DiskInformer, InformersConfig, PeerConfig, PinqueueInformer, 
 use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
 
-/// How many requests to the IPFS daemon may run at once, unless `concurrent_pins` needs more.
+/// Limit on concurrent requests to the IPFS daemon. It is raised if `concurrent_pins` requires more.
 const IPFS_CONNECTIONS: usize = 64;
 
 /// Number of heartbeats that a Raft leader sends per `heartbeat_timeout`. Kept low, so that even a member on another
 /// continent can reply before the next heartbeat.
 const HEARTBEATS: u32 = 3;
 
-/// Pause before the first retry of a failed pin. Further pauses are longer.
+/// Initial backoff before retrying a failed pin.
 const FIRST_RETRY: Duration = Duration::from_secs(5);
 
 pub(crate) fn kubo(config: &Config) -> KuboConfig {

@@ -17,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-/// Default port of collectors for OTLP over HTTP.
+/// The standard port for OTLP over HTTP.
 const OTLP_PORT: u16 = 4318;
 
 /// Timeout for sending one batch of spans to the collector.

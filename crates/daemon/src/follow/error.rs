@@ -57,7 +57,7 @@ pub enum FollowError {
     Folder {
         /// Path of the folder.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// The API socket's path is not valid UTF-8, so it cannot be used in a multiaddress.
@@ -69,10 +69,10 @@ pub enum FollowError {
         /// Path of the socket.
         path: PathBuf,
     },
-    /// An environment variable has a mistake.
+    /// An environment variable has an invalid value.
     #[error("reading the environment: {0}")]
     Environment(#[source] ConfigError),
-    /// The configuration has mistakes, or cannot be loaded.
+    /// The configuration is invalid or cannot be loaded.
     #[error("reading the configurations in {}: {source}", path.display())]
     Config {
         /// Folder of the follower.
@@ -83,7 +83,7 @@ pub enum FollowError {
     /// The identity is not valid.
     #[error("loading identity: {0}")]
     Identity(#[from] IdentityError),
-    /// The peer is running, or another command uses the folder.
+    /// The follower's folder is locked by the running peer or by another command.
     #[error(
         "obtaining execution lock: lock {}: {}. The follower peer for \"{name}\" is running already, or another \
          command uses its folder. To stop the follower, run: {program} {name} stop",
@@ -97,7 +97,7 @@ pub enum FollowError {
         /// Name of the cluster.
         name: String,
     },
-    /// The lock cannot be taken, although no other process has it.
+    /// Locking the folder failed for a reason other than contention, such as missing permissions.
     #[error(
         "obtaining execution lock: lock {}: {cause}. Make sure that the folder is writable for the user running {program}.",
         path.display()
@@ -121,7 +121,7 @@ pub enum FollowError {
     NoIpfs {
         /// Address of the IPFS daemon.
         node: String,
-        /// Why the last query of the daemon failed.
+        /// The error from the last attempt to reach the IPFS daemon.
         cause: String,
     },
     /// A signal stopped the command before the peer had started.
@@ -133,7 +133,7 @@ pub enum FollowError {
     /// A thread or signal handler failed.
     #[error("a thread or signal handler of this process failed: {0}")]
     Runtime(#[source] io::Error),
-    /// The peer did not start, or did not stop in an orderly way.
+    /// The peer failed to start or to shut down cleanly.
     #[error("{0}")]
     Daemon(#[from] DaemonError),
     /// The stored pins cannot be read.
@@ -148,7 +148,7 @@ pub enum FollowError {
     /// The running peer cannot be stopped.
     #[error("cannot stop the running peer: {0}")]
     Stop(#[source] io::Error),
-    /// The running peer does not end in time.
+    /// The peer's process was told to stop, but did not exit in time.
     #[error("the peer was told to stop, but process {pid} still runs after {}s: see its log", limit.as_secs())]
     StillRunning {
         /// ID of the peer's process.

@@ -1,10 +1,10 @@
-//! Figures that show how far a follower has synced.
+//! Counters for a follower's sync progress.
 
 use cluster_consensus::crdt::WalkProgress;
 use cluster_core::{TrackerStatus, ports::browse_api::Totals};
 use std::fmt;
 
-/// How far a follower has synced: the blocks of the cluster's history (a DAG) that it has, and the states of its pins.
+/// A follower's sync progress: counts of the CRDT blocks it has merged or is missing, and of its pins by status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SyncFigures {
     /// Number of history blocks already applied to the pinset.
@@ -44,7 +44,7 @@ impl SyncFigures {
         })
     }
 
-    /// Returns whether anything is known about the cluster's history, from this run or an earlier one.
+    /// Returns whether the follower has learned of at least one CRDT block, whether or not it has fetched it.
     pub(super) fn is_anything_known(&self) -> bool {
         self.merged + self.missing > 0
     }

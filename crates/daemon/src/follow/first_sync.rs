@@ -9,7 +9,7 @@ use cluster_core::go_duration;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often a terminal shows new figures.
+/// How often the progress line on the terminal is refreshed.
 const SHOW_EVERY: Duration = Duration::from_secs(1);
 
 /// How often progress is logged if there is no terminal.

@@ -15,8 +15,8 @@ pub(super) struct Place {
     pub(super) by_gateway: bool,
 }
 
-/// Reads where to fetch a configuration: from an HTTP URL, a name in IPNS (`example.org`, `/ipns/example.org` or
-/// `ipns://example.org`, each with or without a path after it), or a path in IPFS (`/ipfs/…` or `ipfs://…`).
+/// Resolves `text` to the URL of a configuration. Accepts an HTTP URL, an IPNS name with an optional path
+/// (`example.org`, `/ipns/example.org`, `ipns://example.org`), or an IPFS path (`/ipfs/…`, `ipfs://…`).
 pub(super) fn resolve(text: &str, gateway: &str) -> Result<Place, FollowError> {
     let text = text.trim();
     if text.is_empty() {

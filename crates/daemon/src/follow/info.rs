@@ -16,24 +16,24 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// The state of a follower's configuration source and IPFS daemon.
 #[derive(Debug)]
 pub struct Info {
-    /// Where its configuration comes from, and whether it can be fetched.
+    /// Where the follower's configuration comes from, and whether it can be fetched.
     pub source: SourceState,
-    /// Whether its IPFS daemon answers.
+    /// Whether the follower's IPFS daemon is reachable.
     pub ipfs_online: bool,
 }
 
 /// Where the configuration of a follower comes from, and whether it can be fetched.
 #[derive(Debug)]
 pub enum SourceState {
-    /// The URL serves the configuration.
+    /// The configuration was fetched successfully from this URL.
     Available(SourceUrl),
-    /// The URL does not serve the configuration.
+    /// Fetching the configuration failed.
     Failed {
         /// The URL.
         url: SourceUrl,
-        /// Why the URL does not serve the configuration.
+        /// Why the fetch failed.
         reason: String,
-        /// Whether there is an earlier copy of the configuration, which the next start can use.
+        /// Whether a cached copy of the configuration exists for the follower to fall back on at startup.
         has_copy: bool,
     },
     /// The whole configuration is in this file, so no URL is needed.

@@ -13,10 +13,10 @@ use std::{
     path::Path,
 };
 
-/// The arguments of the command line.
+/// The arguments of `cluster-follow <name> init`.
 #[derive(Debug, Clone)]
 pub struct InitFollower {
-    /// The URL of the configuration, or a name that the gateway resolves.
+    /// The URL of the configuration, or an IPNS name or IPFS path to fetch through `gateway`.
     pub url: Option<String>,
     /// URL of the IPFS gateway that resolves names (`--gateway`).
     pub gateway: String,
@@ -58,7 +58,8 @@ pub fn init(
     Ok(())
 }
 
-/// Fills a temporary folder and then renames it.
+/// Creates the follower's folder atomically: writes the identity and configuration to a temporary folder, then renames
+/// that folder to `base`.
 fn make(base: &Path, identity: &Identity, file: &str, text: &[u8]) -> Result<(), FollowError> {
     let failed = |source: io::Error| FollowError::Folder { path: base.to_owned(), source };
     let parent = base.parent().unwrap_or(Path::new("/"));

@@ -16,7 +16,7 @@ use std::io::Write;
 /// The status shown for every pin while the follower is stopped.
 const OFFLINE: &str = "offline";
 
-/// Rows read at a time.
+/// Number of rows to read from the store per page.
 const PAGE: usize = 4096;
 
 /// Formats the line for one pin.
@@ -25,7 +25,7 @@ pub fn line(status: &str, cid: &str, name: &str, error: &str) -> String {
     format!("{status:<20} {cid} {name}{error}\n")
 }
 
-/// Lists the pins in the store of a follower. If it has never run there is no store, and none is made.
+/// Lists the pins in a stopped follower's store. Does not create a store if the follower has never run.
 ///
 /// # Errors
 /// The follower is running or not initialised, or its store cannot be read.

@@ -1,4 +1,4 @@
-//! `<name> remove`: removes the folder of a follower that does not run.
+//! `cluster-follow <name> remove`: deletes a stopped follower's folder.
 
 use super::{FollowError, Follower};
 use crate::init::confirm_on_terminal;
@@ -9,11 +9,11 @@ use std::fs;
 pub enum RemoveAnswer {
     /// The folder was removed.
     Removed,
-    /// The user answered no.
+    /// The user declined the confirmation prompt.
     Kept,
 }
 
-/// Removes the folder with identity, configuration and pinset. The IPFS daemon keeps its pins.
+/// Deletes the follower's folder, including its identity, configuration and pinset. Nothing is unpinned from IPFS.
 ///
 /// # Errors
 /// The follower is not initialised or is running, the confirmation prompt gets no answer, or a file cannot be removed.

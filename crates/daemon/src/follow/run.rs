@@ -15,7 +15,7 @@ use cluster_runtime::StopSignal;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long to wait for the IPFS daemon.
+/// How long to wait at startup for the IPFS daemon to become reachable.
 const IPFS_LIMIT: Duration = Duration::from_secs(120);
 
 /// Pause before the IPFS daemon is queried again.
@@ -33,7 +33,7 @@ const LOCK_LIMIT: Duration = Duration::from_secs(2);
 /// Pause between two attempts to take the lock.
 const LOCK_EVERY: Duration = Duration::from_millis(20);
 
-/// Runs a follower until a signal stops it. A terminal shows the progress of the first sync.
+/// Runs a follower until a signal stops it. When run in a terminal, displays the progress of the initial sync.
 ///
 /// # Errors
 /// The folder is locked, the IPFS daemon or the configuration is unavailable, or the peer fails to start or to shut

@@ -1,4 +1,4 @@
-//! `<name> stop`: stops the running peer in an orderly way, whoever started it.
+//! `cluster-follow <name> stop`: gracefully shuts down the running follower, regardless of how it was started.
 
 use super::{FollowError, Follower};
 use crate::ExecutionLock;
@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 /// How long to wait for the peer to exit. Longer than all of the peer's own shutdown timeouts combined.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Pause between two checks whether the peer has ended.
+/// How often to check whether the peer's process has exited.
 const POLL: Duration = Duration::from_millis(20);
 
 /// The outcome of `stop`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopAnswer {
-    /// The peer has ended.
+    /// The peer was running and has now exited.
     Stopped,
     /// No peer was running.
     NotRunning,

@@ -20,7 +20,7 @@ pub(super) struct Pace(VecDeque<(Instant, SyncFigures)>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TimeLeft {
     left: Duration,
-    /// Whether the sync may take longer, because missing blocks may link to others that are not known yet.
+    /// Whether the estimate is only a lower bound, because missing blocks may link to more blocks not yet discovered.
     at_least: bool,
 }
 
@@ -39,7 +39,7 @@ impl Pace {
         }
         let walking = seen.missing > 0;
         let blocks = if walking { height.max(seen.merged + seen.missing) } else { seen.merged };
-        // Assume that the missing blocks hold as many pins each as the merged ones.
+        // Extrapolate the total number of pins from the average per block merged so far.
         let pins = scaled(seen.pins, blocks, seen.merged);
         let left = [
             (blocks - seen.merged, seen.merged.saturating_sub(before.merged)),
@@ -122,9 +122,9 @@ mod tests {
             ..SyncFigures::default()
         };
         pace.note(start, seen(0, 0), 100);
-        // 80 of 100 blocks are left at 2 a second, and 950 of 1000 pins at 5 a second.
+        // 80 blocks remain at 2 blocks/s (40 s), and 950 pins at 5 pins/s (190 s). The longer time is reported.
         assert_eq!(text(pace.note(after(10, start), seen(20, 50), 100)), "at least 3m10s left");
-        // 40 of 100 blocks are left at 2 a second, and 430 of 1000 pins at 19 a second.
+        // 40 blocks remain at 2 blocks/s (20 s), and 430 pins at 19 pins/s (23 s).
         assert_eq!(text(pace.note(after(30, start), seen(60, 570), 100)), "at least 23s left");
         // The DAG's height (7) is only a lower bound on its size, and more blocks than that (100) are already merged.
         assert_eq!(text(pace.note(after(50, start), seen(100, 1000), 7)), "at least 1s left");

@@ -1,4 +1,4 @@
-//! Errors of reading and writing an identity.
+//! Errors that occur while reading or writing a peer's identity.
 
 use cluster_core::text::NotText;
 use std::{io, path::PathBuf};
@@ -6,7 +6,7 @@ use std::{io, path::PathBuf};
 /// Failure to read or write an identity. The messages never contain any part of the key.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    /// ID and key do not belong together.
+    /// The peer ID does not match the private key.
     #[error("identity ID does not match the private_key")]
     Mismatch,
     /// The private key is not base64.
@@ -35,7 +35,7 @@ pub enum IdentityError {
     File {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// The file is in an unsupported encoding.
@@ -54,12 +54,12 @@ pub enum IdentityError {
     Form {
         /// The file.
         path: PathBuf,
-        /// Line of the mistake, counted from 1.
+        /// Line number of the error, starting at 1.
         line: usize,
-        /// Column of the mistake, counted from 1.
+        /// Column of the error, starting at 1.
         column: usize,
     },
-    /// The value of a variable is not valid UTF-8.
+    /// An environment variable is not valid UTF-8.
     #[error("the value of the environment variable {name} is not valid UTF-8")]
     Variable {
         /// Name of the variable.
@@ -68,7 +68,7 @@ pub enum IdentityError {
     /// Wraps another error with the file or environment variable that caused it.
     #[error("{place}: {source}")]
     In {
-        /// The file or variable.
+        /// The file or environment variable that holds the invalid value.
         place: String,
         /// The underlying error.
         source: Box<IdentityError>,
@@ -76,7 +76,7 @@ pub enum IdentityError {
 }
 
 impl IdentityError {
-    /// Adds the file or variable that the error is about.
+    /// Wraps the error with the name of the file or environment variable that caused it.
     pub(super) fn at(self, place: impl ToString) -> Self {
         Self::In { place: place.to_string(), source: Box::new(self) }
     }

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 const ID_VARIABLE: &str = "CLUSTER_ID";
 const KEY_VARIABLE: &str = "CLUSTER_PRIVATEKEY";
 
-/// The JSON object in the file. Its fields are written in the order in which they are declared here.
+/// The contents of `identity.json`. Fields are serialized in declaration order.
 #[derive(Serialize, Deserialize)]
 struct RawIdentity {
     id: String,
@@ -24,7 +24,7 @@ struct RawIdentity {
 }
 
 impl Identity {
-    /// Returns the path of the file in a base folder.
+    /// Returns the path of `identity.json` in `base`.
     pub fn path(base: &Path) -> PathBuf {
         base.join("identity.json")
     }

@@ -12,22 +12,22 @@ use std::{io, path::PathBuf};
 /// Why `init` failed. Each message starts with the step that failed, and contains no secrets.
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
-    /// There is no such consensus.
+    /// The value of `--consensus` is not recognised.
     #[error("choosing consensus: {0}")]
     Consensus(UnknownChoice),
-    /// There is no such datastore.
+    /// The value of `--datastore` is not recognised.
     #[error("choosing datastore: {0}")]
     Datastore(UnknownChoice),
-    /// There is no such format.
+    /// The value of `--format` is not recognised.
     #[error("choosing format: {0}")]
     Format(UnknownChoice),
-    /// The source of the configuration is not a URL.
+    /// The URL given for a remote configuration is invalid.
     #[error("choosing configuration: the source is not a URL such as https://example.org/service.json: {0}")]
     Source(#[from] SourceUrlError),
     /// An address in `--peers` is not valid.
     #[error("parsing --peers: {found:?} is not {expected}", expected = cluster_core::Named::EXPECTED)]
     Peer {
-        /// The element of the list that is not valid.
+        /// The invalid address.
         found: String,
     },
     /// `--peers` has a `/dnsaddr` address, but initial Raft members need explicit peer IDs.
@@ -35,16 +35,16 @@ pub enum InitError {
         "parsing --peers: {found:?} has no peer ID: the address of each initial Raft member must end in /p2p/<peer ID>"
     )]
     MemberByDomain {
-        /// The element of the list that is a domain.
+        /// The `/dnsaddr` address.
         found: String,
     },
-    /// Another process uses the folder.
+    /// The base folder cannot be locked, usually because another process is using it.
     #[error("obtaining execution lock: {0}")]
     Lock(#[from] LockError),
     /// The folder has a configuration that must not be overwritten.
     #[error("writing configuration: {0}")]
     Existing(#[from] ConfigError),
-    /// An environment variable has a mistake.
+    /// An environment variable has an invalid value.
     #[error("reading the environment: {0}")]
     Environment(#[source] ConfigError),
     /// The user was asked for confirmation, but did not answer.
@@ -70,7 +70,7 @@ pub enum InitError {
     Write {
         /// Path of the file or folder.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }

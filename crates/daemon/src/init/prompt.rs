@@ -10,13 +10,13 @@ const ATTEMPTS: usize = 3;
 /// Why a prompt did not get an answer.
 #[derive(Debug, thiserror::Error)]
 pub enum PromptError {
-    /// Input ended before an answer.
+    /// The input reached EOF before the user answered.
     #[error("standard input was closed before the prompt was answered; use --force to skip the prompt")]
     Closed,
     /// The user pressed Ctrl-C instead of entering a secret, or the input ended.
     #[error("no secret was given")]
     NoSecret,
-    /// The terminal failed.
+    /// Reading from or writing to the terminal failed.
     #[error("{0}")]
     Io(#[from] io::Error),
 }
@@ -43,7 +43,7 @@ pub fn confirm(question: &str, input: &mut dyn BufRead, output: &mut dyn Write) 
     Ok(false)
 }
 
-/// Asks a question on standard input and output.
+/// Prints a yes/no question to standard output, and reads the answer from standard input.
 ///
 /// # Errors
 /// As [`confirm`].
@@ -81,8 +81,8 @@ impl Hidden {
         }
         let before = tcgetattr(&stdin).ok()?;
         let mut quiet = before.clone();
-        // Without ISIG, Ctrl-C arrives as a character instead of ending the process, so that the terminal's settings
-        // are always restored.
+        // Clear `ISIG` so that Ctrl-C is read as a character. Otherwise it would kill the process before the terminal's
+        // settings are restored.
         quiet.local_modes.remove(LocalModes::ECHO | LocalModes::ISIG);
         tcsetattr(&stdin, OptionalActions::Flush, &quiet).ok()?;
         Some(Self(before))

@@ -13,7 +13,7 @@ use tracing_subscriber::{
     registry::LookupSpan,
 };
 
-/// Writes `level`, `ts`, `logger` and `msg`, and then the other fields of the event.
+/// Formats each log event as a line of JSON: `level`, `ts`, `logger` and `msg`, followed by the event's other fields.
 pub(super) struct JsonLines;
 
 impl<S, N> FormatEvent<S, N> for JsonLines
@@ -53,7 +53,7 @@ impl Serialize for Line<'_> {
     }
 }
 
-/// Returns the level's name in Go's logger, which has no level below `debug`.
+/// Returns Go IPFS Cluster's name for a log level. Go has no `trace` level, so that maps to `debug`.
 fn level(level: Level) -> &'static str {
     match level {
         Level::ERROR => "error",

@@ -1,4 +1,4 @@
-//! Levels of the components' logs.
+//! Per-component log levels.
 
 use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -37,10 +37,9 @@ const COMPONENTS: [&str; 27] = [
 /// Default levels of the components that a bare level does not affect. They must be named explicitly, as in
 /// `swarm2:debug`.
 const EXTRAS: [(&str, LevelFilter); 10] = [
-    // The library logs every heartbeat that does not reach a member. Our own messages about Raft are in the component
-    // `raft`.
+    // openraft is noisy: it logs every failed heartbeat. Our own Raft messages use the `raft` component instead.
     ("openraft", LevelFilter::ERROR),
-    // The library logs each message that it drops for a slow peer. We count these messages instead.
+    // gossipsub logs every message that it drops for a slow peer. Suppress those lines; we count the drops instead.
     ("libp2p_gossipsub", LevelFilter::ERROR),
     // Kademlia warns whenever this peer has no connected peers.
     ("libp2p_kad", LevelFilter::ERROR),
@@ -53,10 +52,10 @@ const EXTRAS: [(&str, LevelFilter); 10] = [
     ("pebble", LevelFilter::WARN),
 ];
 
-/// The level of everything that is not listed above, that is, of other libraries.
+/// Default log level for third-party crates that are not listed above.
 const OTHERS: LevelFilter = LevelFilter::WARN;
 
-/// The levels of all components.
+/// The log level of each component.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LogLevels {
     levels: BTreeMap<String, LevelFilter>,
@@ -64,10 +63,10 @@ pub struct LogLevels {
     overwritten: Vec<String>,
 }
 
-/// What is wrong with a list of levels.
+/// An error while parsing a list of log levels, such as the value of `--loglevel`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LogLevelError {
-    /// An element has more than one colon.
+    /// An entry has more than one colon, so it is neither `level` nor `component:level`.
     #[error("log level not in expected format \"identifier:loglevel\" or \"loglevel\"")]
     Form,
     /// There is no such level.

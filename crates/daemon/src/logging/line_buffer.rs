@@ -17,7 +17,7 @@ const WAIT: Duration = Duration::from_millis(25);
 /// ever dropped.
 const ROOM: usize = 256 * 1024;
 
-/// Collects lines and writes them to `O`: warnings and errors at once, others within [`WAIT`].
+/// Buffers log lines for the output `O`. Warnings and errors are flushed immediately, other lines within [`WAIT`].
 #[derive(Debug)]
 pub(super) struct LineBuffer<O> {
     waiting: Mutex<Vec<u8>>,
@@ -29,11 +29,11 @@ pub(super) struct LineBuffer<O> {
 #[derive(Debug)]
 struct Output<O> {
     inner: O,
-    /// The status that a terminal shows below the last log line, without a line end.
+    /// The status line displayed below the log on a terminal, without a trailing newline.
     status: String,
 }
 
-/// Moves to the first column and erases the line.
+/// Terminal escape sequence that moves the cursor to the first column and erases the line.
 pub(super) const ERASE_LINE: &str = "\r\x1b[K";
 
 impl<O: Write + Send + 'static> LineBuffer<O> {
@@ -68,8 +68,7 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
             return;
         }
         if !output.status.is_empty() {
-            // Erase the status, and show it again below the new lines. A single write does all this, so that it does
-            // not flicker.
+            // Erase the status line and redraw it below the new log lines, all in a single write to avoid flicker.
             lines = [ERASE_LINE.as_bytes(), &lines, output.status.as_bytes()].concat();
         }
         output.write(&lines);
@@ -111,7 +110,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Adapts a `LineBuffer` for use as the `tracing` subscriber's writer.
 pub(super) struct Lines<O>(pub(super) Arc<LineBuffer<O>>);
 
-/// Passes one log line to the buffer.
+/// A writer that appends one log line to the `LineBuffer`.
 pub(super) struct Line<'a, O> {
     buffer: &'a LineBuffer<O>,
     at_once: bool,

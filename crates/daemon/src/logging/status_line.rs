@@ -20,9 +20,9 @@ pub(crate) struct StatusLine(Place);
 
 #[derive(Debug)]
 enum Place {
-    /// Standard error, which the log writes to as well.
+    /// Draw the status line on standard error, below the log output.
     BelowLog(Arc<LineBuffer<Stderr>>),
-    /// Standard output, where nothing else is written meanwhile.
+    /// Draw the status line on standard output, which nothing else writes to while the line is shown.
     Output,
 }
 
@@ -80,9 +80,9 @@ fn width(terminal: impl AsFd) -> usize {
         .unwrap_or(USUAL_WIDTH)
 }
 
-/// Cuts a text so that it stays within one line of a terminal.
+/// Truncates `text` to fit on one line of a terminal that is `width` columns wide.
 fn fitted(text: &str, width: usize) -> String {
-    // Leave the last column empty: on a full line, the cursor would move to the next one.
+    // Leave the last column empty, because filling it would wrap the cursor to the next line.
     let room = width.saturating_sub(1);
     if text.chars().count() <= room {
         return text.to_owned();

@@ -1,4 +1,4 @@
-//! `state backup`: copies the whole state with its history, so that `state restore` brings back exactly the same.
+//! `state backup`: copies the whole store, including the consensus history, for later use by `state restore`.
 
 use super::{
     BackupError, BesideGo, OpenedState, StateError,
@@ -21,7 +21,7 @@ use std::{
 /// Rows read at a time. Kept small, because a row may hold a block of several megabytes.
 const PAGE: usize = 64;
 
-/// Bytes collected before they are written.
+/// Size of the write buffer, in bytes.
 const BUFFER: usize = 1 << 20;
 
 pub(super) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> {

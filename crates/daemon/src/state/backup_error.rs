@@ -1,8 +1,8 @@
-//! Errors of backing up and restoring.
+//! Errors from `state backup` and `state restore`.
 
 use std::path::PathBuf;
 
-/// Why a backup was not written or restored. Nothing was changed.
+/// An error while writing or restoring a backup. The peer's state is left unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The folder for the backup is not empty.
@@ -11,10 +11,10 @@ pub enum BackupError {
         /// The folder.
         path: PathBuf,
     },
-    /// There is no manifest.
+    /// The backup's manifest file is missing.
     #[error("{path} does not exist: the folder is not a backup, or the backup is incomplete")]
     Missing {
-        /// Path at which a backup has its manifest.
+        /// The path where the manifest was expected.
         path: PathBuf,
     },
     /// The manifest is not valid.
@@ -30,10 +30,10 @@ pub enum BackupError {
     Newer {
         /// The manifest.
         path: PathBuf,
-        /// Program and version.
+        /// Name and version of the program that wrote the backup.
         written_by: String,
     },
-    /// The backup is of another peer.
+    /// The backup belongs to a different peer.
     #[error(
         "cannot restore the backup {path}: it belongs to peer {bound}, but the local peer ID is {found}. Restore \
          the matching identity.json first, or transfer the pins with `state export` and `state import`"
@@ -46,7 +46,7 @@ pub enum BackupError {
         /// ID of the peer that is being restored.
         found: String,
     },
-    /// The manifest names a file in another folder.
+    /// The manifest refers to a file outside the backup folder.
     #[error("invalid backup in {folder}: its manifest lists the file {name:?}, which is outside the folder")]
     Name {
         /// Folder of the manifest.
@@ -54,7 +54,7 @@ pub enum BackupError {
         /// The file's name in the manifest.
         name: String,
     },
-    /// A file does not have the size that the manifest says.
+    /// A backup file's size does not match the manifest.
     #[error(
         "the backup file {path} has {found} bytes, but the manifest says {expected}. The restore was aborted and \
          nothing was changed; use another backup"
@@ -67,7 +67,7 @@ pub enum BackupError {
         /// Real size of the file, in bytes.
         found: u64,
     },
-    /// A file has changed since it was written.
+    /// A backup file's checksum does not match the manifest.
     #[error(
         "the backup file {path} is damaged: its checksum does not match the manifest. The restore was aborted and \
          nothing was changed; use another backup"
@@ -87,7 +87,7 @@ pub enum BackupError {
         /// How many bytes had been read when the damage was noticed.
         position: u64,
     },
-    /// The backup does not have as many rows as its manifest says.
+    /// The number of rows in the backup does not match the manifest.
     #[error(
         "the backup file {path} holds {found} rows, but the manifest says {expected}. The restore was aborted and \
          nothing was changed"

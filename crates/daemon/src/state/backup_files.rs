@@ -1,5 +1,5 @@
-//! The files of a backup: a manifest, and one file with the rows of all trees, in a format that every engine can
-//! restore.
+//! The backup format, which is independent of the storage engine: a manifest, plus one file with the rows of every
+//! `Tree` (table) in the store.
 //!
 //! A row consists of the number of its tree (one byte), the lengths of key and value (four bytes each, little-endian),
 //! the key and the value. The manifest is written last: a backup without one is incomplete.
@@ -15,7 +15,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Version of this format.
+/// Current version of the backup format.
 pub(super) const FORMAT: u32 = 1;
 
 pub(super) const MANIFEST: &str = "manifest.json";
@@ -23,7 +23,7 @@ pub(super) const MANIFEST: &str = "manifest.json";
 /// Name of the file with the rows.
 pub(super) const ROWS: &str = "rows";
 
-/// Bytes read at a time.
+/// Size of the read buffer, in bytes.
 const BUFFER: usize = 1 << 20;
 
 /// The metadata and file list of a backup.
@@ -33,30 +33,30 @@ pub(super) struct Manifest {
     pub(super) format: u32,
     /// Version of the store format in which the rows are encoded.
     pub(super) store_format: u32,
-    /// Program that wrote it, with its version.
+    /// Name and version of the program that wrote the backup.
     pub(super) written_by: String,
     /// Time of the backup, in milliseconds since 1970.
     pub(super) created_unix_ms: u64,
     /// ID of the peer that the backup belongs to.
     pub(super) peer: String,
-    /// Number of all rows.
+    /// Total number of rows in the backup.
     pub(super) rows: u64,
     /// The backup's data files, which are in the same folder as the manifest.
     pub(super) files: Vec<ManifestFile>,
 }
 
-/// One file of a backup.
+/// The manifest's entry for one backup file.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ManifestFile {
-    /// Its name, in the manifest's folder.
+    /// File name, relative to the manifest's folder.
     pub(super) name: String,
-    /// Its size in bytes.
+    /// File size in bytes.
     pub(super) size: u64,
-    /// SHA-256 of its bytes, in hexadecimal digits.
+    /// Hex-encoded SHA-256 of the file.
     pub(super) sha256: String,
 }
 
-/// A backup whose manifest was read.
+/// An opened backup, with its parsed manifest.
 pub(super) struct Backup {
     pub(super) manifest: Manifest,
     folder: PathBuf,
@@ -82,7 +82,7 @@ impl Backup {
         Ok(Self { manifest, folder })
     }
 
-    /// Reads all files once and compares them with the manifest.
+    /// Checks the size and checksum of each backup file against the manifest.
     pub(super) fn verify(&self) -> Result<(), StateError> {
         for file in &self.manifest.files {
             let path = self.path(file)?;
@@ -126,7 +126,7 @@ impl Backup {
         Ok(())
     }
 
-    /// Returns the path of a file, which must be beside the manifest.
+    /// Returns the path of `file`, or an error if its name points outside the manifest's folder.
     fn path(&self, file: &ManifestFile) -> Result<PathBuf, BackupError> {
         match Path::new(&file.name).file_name() {
             Some(name) if name == file.name.as_str() => Ok(self.folder.join(name)),
@@ -148,7 +148,7 @@ pub(super) fn write_row(out: &mut impl Write, tree: Tree, (key, value): &Row) ->
     out.write_all(value)
 }
 
-/// Reads a row; `None` at the end.
+/// Reads the next row from `input`, or returns `None` at EOF.
 fn read_row(input: &mut impl Read) -> io::Result<Option<(Tree, Row)>> {
     let mut number = [0];
     if input.read(&mut number)? == 0 {
@@ -170,7 +170,7 @@ fn read_row(input: &mut impl Read) -> io::Result<Option<(Tree, Row)>> {
     Ok(Some((tree, (take(lengths[0])?, take(lengths[1])?))))
 }
 
-/// Counts and hashes the bytes that are read or written through it.
+/// Wraps a reader or writer, counting and hashing the bytes that pass through.
 pub(super) struct Summed<T> {
     inner: T,
     hash: Sha256,

@@ -19,9 +19,9 @@ pub enum StateCommand {
     Restore(StateRestore),
     /// Check the stored indexes and counters against the pins.
     Check,
-    /// Convert the state and the configuration to the other consensus.
+    /// Switch the state and the configuration from CRDT to Raft consensus, or the other way round.
     Convert(StateConvert),
-    /// Inspect the history of the Merkle-CRDT, or mark it as incomplete or complete.
+    /// Inspect the Merkle-CRDT's DAG, or set or clear the flag that says blocks may be missing.
     Crdt(CrdtCommand),
     /// Recover from failures that Raft cannot handle automatically.
     Raft(RaftCommand),
@@ -93,12 +93,12 @@ pub struct StateImport {
     pub allocations: Vec<PeerId>,
 }
 
-/// A text is not a peer ID.
+/// The argument is not a valid peer ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a peer ID: expected a value such as 12D3KooW…")]
 pub struct NoPeerId;
 
-/// Reads one of the peers of [`StateImport::allocations`].
+/// Parses a peer ID for [`StateImport::allocations`].
 ///
 /// # Errors
 /// The text is not a peer ID.
@@ -106,12 +106,12 @@ pub fn parse_allocation(text: &str) -> Result<PeerId, NoPeerId> {
     peer_id(text.trim()).ok_or(NoPeerId)
 }
 
-/// The text is not the name of a consensus.
+/// The argument is neither `crdt` nor `raft`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("unknown consensus type: choose crdt or raft")]
 pub struct NoConsensus;
 
-/// Reads the consensus of [`StateConvert`].
+/// Parses the target consensus for [`StateConvert`]: `crdt` or `raft`.
 ///
 /// # Errors
 /// The text is not the name of a consensus.
@@ -147,9 +147,9 @@ pub struct StateRestore {
 pub enum CrdtCommand {
     /// Print the heads and the height of the DAG, and whether blocks may be missing.
     Info,
-    /// Draw the DAG, in the language of Graphviz.
+    /// Write the DAG in Graphviz DOT format.
     Dot(StateCrdtDot),
-    /// Have the next start look for missing blocks.
+    /// Flag the DAG as incomplete, so that the peer searches for missing blocks when it next starts.
     MarkDirty,
     /// Undo [`CrdtCommand::MarkDirty`].
     MarkClean,

@@ -1,4 +1,4 @@
-//! `state convert`: converts the state and the configuration to the other consensus.
+//! `state convert`: switches the state and the configuration from CRDT to Raft consensus, or the other way round.
 //!
 //! The new state is built beside the old one, which is kept; then the configuration is changed. After a crash between
 //! the two steps, the peer refuses to start and says why. Running the command again completes the conversion.
@@ -21,7 +21,7 @@ use cluster_core::{
 };
 use cluster_datastore::BuildPurpose;
 
-/// Pins read at a time.
+/// Number of pins to read from the store per page.
 const PAGE: usize = 256;
 
 pub(super) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateError> {
@@ -83,7 +83,7 @@ fn pins(view: &dyn Snapshot) -> impl Iterator<Item = Chunk> {
     })
 }
 
-/// Changes the consensus in the configuration. The previous file is kept beside it.
+/// Rewrites the configuration file to use the `wanted` consensus, keeping a copy of the old file in the same folder.
 fn write_config(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateError> {
     if prepared.config.consensus.kind() == wanted {
         return Ok(());

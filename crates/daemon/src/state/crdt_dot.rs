@@ -1,4 +1,4 @@
-//! `state crdt dot`: draws the DAG in the language of Graphviz (reference/state.md#the-drawing-of-the-dag).
+//! `state crdt dot`: writes the CRDT's DAG in Graphviz DOT format (reference/state.md#the-drawing-of-the-dag).
 
 use super::{BesideGo, OpenedState, StateCrdtDot, StateError, output};
 use crate::prepared::Prepared;

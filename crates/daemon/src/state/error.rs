@@ -14,7 +14,7 @@ pub enum StateError {
     /// The store cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// The store failed.
+    /// Reading from or writing to the store failed.
     #[error("{0}{cause}", cause = Cause(.0))]
     Store(#[from] StoreError),
     /// A Raft member's store is corrupt. It cannot resume from a backup, which would lack log entries that the member
@@ -27,7 +27,7 @@ pub enum StateError {
         path.display()
     )]
     DamagedMember {
-        /// The file, or the folder if the file is not known.
+        /// The corrupt file, or the store's folder if the exact file is unknown.
         path: PathBuf,
         /// What is wrong with the file.
         detail: String,
@@ -60,13 +60,13 @@ pub enum StateError {
         /// URL of the configuration.
         url: String,
     },
-    /// The configuration cannot be changed.
+    /// `state convert` converted the state, but failed to update the configuration file.
     #[error(
         "converted the state, but cannot update the configuration. Fix the following error, and run the command \
          again: {0}"
     )]
     Configuration(#[source] ChangeConsensusError),
-    /// The consensus is not Raft.
+    /// A Raft-only command was run on a peer that does not use Raft.
     #[error(
         "cannot recover from a lost majority: the command is only for Raft, and this peer's consensus is not raft"
     )]
@@ -85,7 +85,7 @@ pub enum StateError {
     /// Recovering from a lost majority failed.
     #[error(transparent)]
     Recover(#[from] RecoverError),
-    /// The state belongs to another consensus.
+    /// The state was written under a different consensus from the configured one.
     #[error(
         "the state in {} belongs to {kept_by} consensus, but the configuration says {wanted}: restore the section \
          consensus.{kept_by}, or convert the state with `state convert {wanted}`", path.display()
@@ -93,7 +93,7 @@ pub enum StateError {
     OtherConsensus {
         /// Folder of the store.
         path: PathBuf,
-        /// The consensus that the state belongs to.
+        /// The consensus under which the state was written.
         kept_by: &'static str,
         /// The consensus that is configured.
         wanted: &'static str,
@@ -108,7 +108,7 @@ pub enum StateError {
          - start without pins: move the folder away"
     )]
     GoState {
-        /// Go IPFS Cluster's folder.
+        /// The folder that holds the Go IPFS Cluster peer's state.
         folder: PathBuf,
         /// A hint for the message about extra flags needed to join the cluster; may be empty.
         bootstrap: &'static str,
@@ -116,11 +116,11 @@ pub enum StateError {
     /// A file cannot be read or written.
     #[error("cannot {action} {path}: {source}")]
     File {
-        /// The failed action, as a verb.
+        /// The operation that failed, as a verb for the error message.
         action: &'static str,
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// A thread could not be spawned.
@@ -132,27 +132,27 @@ pub enum StateError {
     /// The input is not a sequence of JSON objects.
     #[error("object {number} of the input cannot be read, nothing was changed: {source}")]
     Json {
-        /// Number of the object in the input; the first is 1.
+        /// Position of the JSON object in the input, starting at 1.
         number: u64,
         /// Why the object cannot be read.
         source: serde_json::Error,
     },
-    /// An object of the input is not a pin.
+    /// A JSON object in the input is not a valid pin.
     #[error("object {number} of the input is not a pin, nothing was changed: {source}")]
     Pin {
-        /// Number of the object in the input; the first is 1.
+        /// Position of the JSON object in the input, starting at 1.
         number: u64,
         /// Why the object is not a pin.
         source: ConvertError,
     },
-    /// The replication factors of a pin, from the input or from the flags, contradict each other.
+    /// A pin's minimum and maximum replication factors, taken from the input or command-line flags, are inconsistent.
     #[error(
         "object {number} of the input has contradictory replication factors, nothing was changed: {source}"
     )]
     Replication {
-        /// Number of the object in the input; the first is 1.
+        /// Position of the JSON object in the input, starting at 1.
         number: u64,
-        /// The rule that the factors break.
+        /// Why the replication factors are invalid.
         source: ReplicationError,
     },
     /// A pin is too large.
@@ -160,14 +160,14 @@ pub enum StateError {
         "object {number} of the input takes {size} bytes, but a pin may take at most {limit}; nothing was changed"
     )]
     TooLarge {
-        /// Number of the object in the input; the first is 1.
+        /// Position of the JSON object in the input, starting at 1.
         number: u64,
         /// Size of the pin as it would be stored, in bytes.
         size: usize,
-        /// Largest size of a pin, in bytes.
+        /// Maximum allowed size of a pin, in bytes.
         limit: usize,
     },
-    /// Rows that are derived from the pins, such as indexes and counters, do not match them.
+    /// The store's indexes or counters are inconsistent with its pins.
     #[error(
         "the store's indexes or counters are inconsistent: {mismatches} stored rows do not match the pins"
     )]
@@ -177,7 +177,7 @@ pub enum StateError {
     },
 }
 
-/// Shows the cause of a store error, which the error's own text leaves out.
+/// Displays the underlying cause of a `StoreError`, which the error's own `Display` output omits.
 struct Cause<'a>(&'a StoreError);
 
 impl std::fmt::Display for Cause<'_> {

@@ -1,4 +1,4 @@
-//! `state export`: writes the pins in key order, one JSON object a line (reference/state.md#exports).
+//! `state export`: writes the pins in key order, one JSON object per line (reference/state.md#exports).
 
 use super::{
     BesideGo, OpenedState, StateError, StateExport,
@@ -14,7 +14,7 @@ use cluster_core::{
 };
 use std::path::Path;
 
-/// Rows read at a time.
+/// Number of rows to read from the store per page.
 const PAGE: usize = 4096;
 
 pub(super) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), StateError> {

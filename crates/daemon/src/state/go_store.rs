@@ -1,4 +1,5 @@
-//! Finds a Go peer's state in the base folder, so that nobody starts with an empty pinset by mistake.
+//! Detects state left in the base folder by Go IPFS Cluster, so that a migrated peer does not accidentally start with
+//! an empty pinset.
 
 use super::StateError;
 use crate::config::{ConsensusKind, GO_STORES};
@@ -8,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// Folder in which a Go peer with Raft consensus keeps its state.
 const RAFT: &str = "raft";
 
-/// What to do if a base folder has the state of a Go peer, and our store is empty.
+/// What to do if our store is empty but the base folder holds a Go IPFS Cluster peer's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum BesideGo {
     /// Fail, because an empty pinset would make the operator think that the pins were lost.
@@ -26,11 +27,11 @@ pub(super) fn find(base: &Path, configured: &[PathBuf]) -> Option<PathBuf> {
     configured.iter().map(|folder| base.join(folder)).chain(default).find(|folder| folder.is_dir())
 }
 
-/// Makes the error for an empty store beside the state of a Go peer in `folder`.
+/// Builds the error reported when our store is empty but `folder` holds a Go IPFS Cluster peer's state.
 pub(super) fn refuse(folder: PathBuf, consensus: ConsensusKind) -> StateError {
     let bootstrap = match consensus {
         ConsensusKind::Crdt => "",
-        // Without --bootstrap, a Raft peer would found a new cluster.
+        // Without `--bootstrap`, a Raft peer would create a new cluster instead of joining the existing one.
         ConsensusKind::Raft => ", together with --bootstrap and the address of an ipfs-cluster-rs peer",
     };
     StateError::GoState { folder, bootstrap }

@@ -1,8 +1,7 @@
-//! `state import`: replaces the pinset by the pins of a file (reference/state.md#exports).
+//! `state import`: replaces the pinset with the pins read from a file (reference/state.md#exports).
 //!
-//! The pins are written to a new store beside the current one, as ordinary changes of a new history, so that other
-//! peers receive them. The new store replaces the current one only after the last object was read, so invalid input
-//! changes nothing.
+//! The pins are committed to a new store as ordinary pin operations, so they replicate to other peers as usual. The new
+//! store replaces the current one only after the whole input has been read, so invalid input changes nothing.
 
 use super::{
     StateError, StateImport, cleanup, go_store,
@@ -76,7 +75,7 @@ fn import(
     }
     drop(store);
     old.close()?;
-    // This closes the new store too, which syncs everything that was committed without a sync.
+    // `finish` also closes the new store, which flushes any unsynced commits to disk.
     cleanup::finish(prepared, building)?;
     drop(progress);
     tracing::info!(target: "service", pins = count, "state imported");

@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// How many old states are kept if the configuration has no `consensus.raft.backups_rotate`.
+/// How many replaced stores to keep as backups if `consensus.raft.backups_rotate` is not configured.
 const KEEP: u32 = 6;
 
 /// Rotates the `store.old.<n>` folders, deleting any beyond the limit. Returns the freed path, `store.old.0`.

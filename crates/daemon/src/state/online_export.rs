@@ -17,10 +17,10 @@ use std::{
 
 /// How long connecting to the peer may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
-/// How long the peer may pause while it sends the pins.
+/// Idle timeout while receiving the pins from the running peer.
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 
-/// Where the API of a peer is reachable from this machine.
+/// The address at which this machine can reach the running peer's REST API.
 enum Place {
     Port(SocketAddr),
     Socket(PathBuf),
@@ -59,7 +59,7 @@ impl std::fmt::Display for Place {
     }
 }
 
-/// Exports the pinset of a running peer with this configuration.
+/// Exports a running peer's pinset through its REST API, whose address is taken from `config`.
 ///
 /// # Errors
 /// The peer's REST API cannot be used. An existing output file is left unchanged.
@@ -125,7 +125,7 @@ async fn write_pins(
         };
         match frame.into_data() {
             Ok(data) => {
-                // Each pin is one line.
+                // The response has one pin per line, so count newlines to track progress.
                 progress.advance(data.iter().filter(|byte| **byte == b'\n').count() as u64);
                 out.write(&data)?;
             }

@@ -1,6 +1,6 @@
-//! Errors of exporting from a running peer.
+//! Errors that occur while exporting the pinset from a running peer.
 
-/// Why a running peer does not export its pinset.
+/// An error while exporting the pinset through a running peer's REST API.
 #[derive(Debug, thiserror::Error)]
 pub enum OnlineExportError {
     /// The peer has no REST API, or none that is reachable from this machine.
@@ -20,7 +20,7 @@ pub enum OnlineExportError {
         /// Why the API does not answer.
         cause: String,
     },
-    /// The API wants a password that this command was not given.
+    /// The API requires a password, and the command has no valid credentials.
     #[error(
         "the peer's REST API at {place} needs a password: export again with \
          CLUSTER_RESTAPI_BASICAUTHCREDENTIALS=<user>:<password>. Or stop the peer first: the export then reads the store \

@@ -21,7 +21,7 @@ use std::{
 pub struct OpenedState {
     /// The store's generations: subfolders that each hold a complete store, one of which is current.
     pub generations: Generations,
-    /// The generation in use.
+    /// The open store of the current generation.
     pub store: Arc<dyn Datastore>,
     /// Folder of the store.
     pub path: PathBuf,
@@ -38,7 +38,7 @@ pub(super) fn options(config: &Config) -> StoreOptions {
 }
 
 impl OpenedState {
-    /// Opens the state of a base folder, and makes an empty one if there is none.
+    /// Opens the peer's store, creating an empty one if none exists.
     ///
     /// # Errors
     /// The store is corrupt, locked, written by a newer version, or belongs to another peer or consensus. Also fails,
@@ -79,7 +79,7 @@ impl OpenedState {
     }
 }
 
-/// A state that is about to be replaced.
+/// The existing store, which a `state` command is about to replace.
 pub(super) struct OldState {
     pub(super) generations: Generations,
     pub(super) path: PathBuf,
@@ -133,7 +133,7 @@ impl OpenedState {
         }
     }
 
-    /// Returns the consensus that the state belongs to; `None` if it is empty.
+    /// Returns the consensus under which the store was written, or `None` if the store is empty.
     pub(super) fn kept_by(&self) -> Result<Option<ConsensusKind>, StoreError> {
         let view = self.store.snapshot()?;
         for (kept_by, trees) in KEPT {
@@ -147,7 +147,7 @@ impl OpenedState {
     }
 }
 
-/// Upgrades a store to the current format, and records that it belongs to `peer`. Fails if it belongs to another one.
+/// Upgrades `store` to the current format and records `peer` as its owner. Fails if another peer already owns it.
 pub(super) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> Result<(), StateError> {
     format::ensure(store, path)?;
     match format::bind_peer(store, &peer.to_bytes())? {

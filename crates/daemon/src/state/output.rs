@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Bytes collected before they are written.
+/// Size of the write buffer, in bytes.
 const BUFFER: usize = 1 << 20;
 
 /// A writer, together with its path for use in error messages.
@@ -27,13 +27,13 @@ impl Output<'_> {
         self.out.write_all(bytes).map_err(|source| self.failed(source))
     }
 
-    /// Adds the path to an error.
+    /// Converts an I/O error into a `StateError` that names the output file.
     pub(super) fn failed(&self, source: io::Error) -> StateError {
         failed(self.path, source)
     }
 }
 
-/// Calls `write` with an output to `file`, or to standard output if `file` is `None`. Returns the result of `write`.
+/// Opens `file`, or standard output if `file` is `None`, passes it to the `write` closure and returns the result.
 pub(super) fn write<T>(
     file: Option<&Path>,
     write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,
@@ -47,8 +47,8 @@ pub(super) fn write<T>(
     }
 }
 
-/// Writes to a temporary file beside the target and then renames it, so that a command that fails leaves an older file
-/// alone. Pipes and other special files are written directly.
+/// Writes to a temporary file and then renames it to `file`, so that a failed command leaves any existing file intact.
+/// Pipes and other special files are written directly.
 fn write_file<T>(
     file: &Path,
     write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,

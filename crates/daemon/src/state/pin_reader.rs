@@ -1,5 +1,5 @@
-//! Reads the pins of an import in constant memory. The input is a sequence of JSON objects, as `state export` writes
-//! it, or a list of them, as `jq -s` and the REST API write it.
+//! Parses the input of `state import` in constant memory. Accepts a stream of JSON objects (as written by `state
+//! export`) or a JSON array (as written by `jq -s` and the REST API).
 
 use super::{StateError, StateImport};
 use cluster_api_types::Pin as WirePin;
@@ -13,7 +13,7 @@ use std::{
     io::{BufRead, BufReader, Read},
 };
 
-/// Bytes read at a time.
+/// Size of the read buffer, in bytes.
 const BUFFER: usize = 64 * 1024;
 
 /// Passes each pin to `take`. Reading ends after an invalid pin, which is passed as an error, or when `take` returns
@@ -44,8 +44,7 @@ pub(super) fn read(
     }
 }
 
-/// Returns the first character that is not blank, without consuming it. A read error is ignored here: the next read
-/// reports it.
+/// Peeks at the first non-whitespace byte of `input`. Ignores I/O errors, which the next read will report.
 fn first_letter(input: &mut impl BufRead) -> Option<u8> {
     loop {
         let bytes = input.fill_buf().ok().filter(|bytes| !bytes.is_empty())?;
@@ -60,7 +59,7 @@ fn first_letter(input: &mut impl BufRead) -> Option<u8> {
 struct Reading<'a, F> {
     options: &'a StateImport,
     take: F,
-    /// Number of the object that was read last; the first one is 1.
+    /// Position in the input of the most recently read JSON object, starting at 1.
     number: u64,
     goes_on: bool,
 }

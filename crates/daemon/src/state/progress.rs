@@ -1,4 +1,4 @@
-//! Shows the progress of a long state command: on one line if standard error is a terminal, else not at all.
+//! A progress bar for long-running `state` commands, shown only if standard error is a terminal.
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
@@ -23,13 +23,13 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Shows how much of a file was read. A pipe or other special file has no known size.
+    /// Creates a progress bar for reading `file`. It shows no total if `file` is a pipe or other special file.
     pub(super) fn of_file(doing: &'static str, file: &File) -> Self {
         let size = file.metadata().ok().filter(|metadata| metadata.is_file()).map(|metadata| metadata.len());
         Self::shown(doing, size, if size.is_some() { BYTES } else { SOME_BYTES })
     }
 
-    /// Shows how many bytes of an input of unknown size were read.
+    /// Creates a progress indicator that counts the bytes read from an input of unknown size.
     pub(super) fn of_input(doing: &'static str) -> Self {
         Self::shown(doing, None, SOME_BYTES)
     }
@@ -43,7 +43,7 @@ impl Progress {
         Self::shown(doing, pins, if pins.is_some() { PINS } else { SOME_PINS })
     }
 
-    /// Shows how many rows were written; their total is not known.
+    /// Creates a progress indicator that counts the rows written, without a total.
     pub(super) fn of_rows(doing: &'static str) -> Self {
         Self::shown(doing, None, SOME_ROWS)
     }
@@ -62,7 +62,7 @@ impl Progress {
         self.bar.inc(by);
     }
 
-    /// Counts every byte that is read from `input` as progress.
+    /// Wraps `input` so that reading from it advances the progress bar.
     pub(super) fn reading<R: Read>(&self, input: R) -> impl Read + use<R> {
         self.bar.wrap_read(input)
     }
@@ -75,7 +75,7 @@ impl Drop for Progress {
 }
 
 fn style(template: &str) -> ProgressStyle {
-    // A test checks the templates above, so this does not fail.
+    // The fallback is never used: a test checks that all templates are valid.
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar())
 }
 

@@ -5,7 +5,7 @@ use super::{BesideGo, OpenedState, RaftRecovery, StateError, export, output};
 use crate::prepared::Prepared;
 use cluster_consensus::raft::{Recovered, recover_from_lost_majority};
 
-/// Default file for the exported pins.
+/// Default file to which the pins are exported as a precaution before the recovery.
 const EXPORT: &str = "pins-before-recovery.json";
 
 pub(super) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), StateError> {

@@ -1,4 +1,4 @@
-//! `state restore`: restores a backup with its heads and blocks, so that the peer goes on with the same history.
+//! `state restore`: restores a backup, including the CRDT heads and blocks, so that the peer keeps its history.
 //!
 //! The rows are written to a new store, which replaces the current one only once it has all rows. The current store is
 //! not opened, since it may be damaged.
@@ -20,10 +20,10 @@ use cluster_core::{
 };
 use cluster_datastore::{BuildPurpose, Generations};
 
-/// Bytes of rows written at a time.
+/// Target size of each write batch, in bytes.
 const BATCH: usize = 1 << 20;
 
-/// Estimated bytes that a row takes besides its key and value.
+/// Estimated overhead per row in addition to its key and value, in bytes.
 const ROW: usize = 32;
 
 pub(super) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), StateError> {

@@ -3,7 +3,7 @@
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
 use std::sync::Arc;
 
-/// One store under test, which can be reopened and crashed.
+/// Manages the store under test, so that a test case can reopen it and simulate crashes.
 pub trait Fixture {
     /// Opens the store, or reopens it after a close or crash. All earlier handles must have been closed or crashed.
     fn open(&mut self) -> Arc<dyn Datastore>;

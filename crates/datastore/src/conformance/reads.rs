@@ -158,8 +158,8 @@ pub(super) fn cursor(fixture: &mut dyn Fixture) {
         seen.extend(page.iter().map(|(key, _)| key[0]));
         if let Some(last) = seen.last().copied() {
             let mut batch = Batch::new();
-            // A new row before the cursor must not be returned, and deleting the last row read must not disturb the
-            // cursor.
+            // Insert a row behind the cursor, and delete the row it returned last. Neither may affect the rest of the
+            // scan.
             batch.put(TREE, [last.saturating_sub(1)], "behind");
             batch.delete(TREE, [last]);
             if last == 110 {

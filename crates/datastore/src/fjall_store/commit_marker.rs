@@ -5,11 +5,11 @@
 //! order, so an unreadable batch followed by a valid one is not necessarily corrupt. It is corrupt if a later marker
 //! says that it had already been synced.
 
-/// Key of the marker's row. All other keys begin with the number of a tree, and no tree has the number 0xff.
+/// Key of the commit marker row. It cannot collide with data keys, which start with a `Tree` number (never 0xff).
 const KEY: [u8; 2] = [0xff, b'n'];
 const VALUE_LEN: usize = 16;
 
-/// The number of a commit, and how far the journal was synced before it.
+/// A record in each journal batch, holding the commit's sequence number and that of the last synced commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct CommitMarker {
     /// Number of this commit. The first commit has number 1, and there are no gaps.
@@ -30,7 +30,7 @@ impl CommitMarker {
         value
     }
 
-    /// Decodes a row; `None` if it is not a marker.
+    /// Decodes a commit marker from a row, or returns `None` if the row is not a marker.
     pub(super) fn decode(key: &[u8], value: &[u8]) -> Option<Self> {
         if key != KEY {
             return None;

@@ -33,7 +33,7 @@ const ROOM_POLL: Duration = Duration::from_millis(2);
 /// Timeout for flushing full memtables to SSTables.
 const REST_DEADLINE: Duration = Duration::from_secs(60);
 
-/// The engine, open on the folder `<generation>/db`. Dropping the last reference stops its threads.
+/// The open fjall database in the store's `db` folder. Dropping the last reference stops fjall's background threads.
 pub(super) struct Engine {
     pub(super) database: Database,
     spaces: Vec<Keyspace>,
@@ -43,8 +43,8 @@ pub(super) struct Engine {
 }
 
 impl Engine {
-    /// Opens the engine, and returns it with the marker of its last commit. If `complete` is false, the store is new or
-    /// its creation was interrupted, and the engine creates its files.
+    /// Opens the fjall database, and returns it with the `CommitMarker` of its last commit. Creates the database files
+    /// if `complete` is false, meaning that the store is new or its creation was interrupted.
     pub(super) fn open(
         folder: &Path,
         budget: MemoryBudget,
@@ -94,7 +94,7 @@ impl Engine {
         let found = database.list_keyspace_names();
         let mut spaces = Vec::with_capacity(Space::ALL.len());
         for space in Space::ALL {
-            // Without this check, the engine would replace a missing keyspace by an empty one.
+            // Without this check, fjall would silently recreate a missing keyspace as an empty one.
             if complete && !found.iter().any(|name| **name == *space.name()) {
                 let detail = format!("the keyspace {} is missing", space.name());
                 return Err(StoreError::Damaged { path: folder.to_owned(), detail });
@@ -127,7 +127,7 @@ impl Engine {
         }
     }
 
-    /// Returns whether a background thread failed. The engine refuses writes then.
+    /// Returns whether a fjall background thread has failed, after which fjall rejects all writes.
     pub(super) fn is_poisoned(&self) -> bool {
         matches!(self.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned))
     }

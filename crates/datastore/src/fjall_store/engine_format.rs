@@ -1,11 +1,11 @@
-//! The version of the engine's file format. The engine stores it in the file `version`: `FJL` and one byte.
+//! Checks fjall's on-disk format version. fjall's `version` file holds the magic bytes `FJL` and a version byte.
 
 use cluster_core::ports::datastore::StoreError;
 use std::path::Path;
 use std::{fs, io};
 
 const MAGIC: [u8; 3] = *b"FJL";
-/// The only version that this build's engine reads and writes.
+/// The only on-disk format version that our version of fjall supports.
 pub(super) const SUPPORTED: u8 = 3;
 
 /// Fails if `database` has an unsupported format version. Must run before anything else reads the files: a newer

@@ -26,13 +26,13 @@ pub(super) use folder::list;
 /// The result of checking the journals of a store.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct JournalReport {
-    /// Marker of the last batch, if the journals hold one.
+    /// Commit marker of the last valid batch in the journals, if any.
     pub(super) last: Option<CommitMarker>,
     /// Number of bytes truncated.
     pub(super) cut: u64,
 }
 
-/// The result of reading one file.
+/// The result of scanning one journal file.
 struct Scanned {
     path: PathBuf,
     first: Option<CommitMarker>,
@@ -45,11 +45,11 @@ struct Scanned {
 enum Tail {
     /// Only zero padding, if anything, follows the last valid batch.
     Clean,
-    /// Bytes that are not a valid batch, from `valid_len` on.
+    /// The data from offset `valid_len` onwards is not a valid batch.
     Garbage,
 }
 
-/// Checks every journal in `folder`, and cuts off what follows the last valid batch.
+/// Validates every journal file in `folder`, and truncates any data after the last valid batch.
 ///
 /// # Errors
 /// [`StoreError::Damaged`], naming the file, if a batch that was synced is unreadable.

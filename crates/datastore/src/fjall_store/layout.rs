@@ -47,7 +47,7 @@ impl Space {
         }
     }
 
-    /// Returns the engine's name of the keyspace. It must never change: existing stores use it.
+    /// Returns the keyspace's name in fjall. The names are stored on disk, so they must never change.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Pins => "pins",

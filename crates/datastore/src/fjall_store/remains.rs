@@ -20,7 +20,7 @@ pub(super) struct Remains {
 }
 
 impl Remains {
-    /// Adds the number of rows that a commit deleted.
+    /// Adds the rows deleted by a commit to the tombstone count.
     pub(super) fn add(&self, deleted: usize) {
         self.deleted.fetch_add(deleted as u64, Ordering::Relaxed);
     }

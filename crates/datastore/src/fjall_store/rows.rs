@@ -1,4 +1,4 @@
-//! Prepares a batch for the engine.
+//! Converts a `Batch` into the sorted, deduplicated rows that are written to fjall.
 
 use super::layout::Space;
 use crate::stored_key::stored_key;
@@ -6,7 +6,7 @@ use cluster_core::ports::datastore::{Batch, StoreError};
 use std::io;
 use std::path::Path;
 
-/// Longest key that the engine stores, in bytes, including the number of the tree.
+/// fjall's maximum key length in bytes, which includes our one-byte `Tree` prefix.
 const LONGEST_KEY: usize = u16::MAX as usize;
 
 /// A row to write, or to delete if it has no value.
@@ -31,8 +31,8 @@ pub(super) fn deduplicated(batch: Batch, folder: &Path) -> Result<Vec<StoredRow>
         }
         rows.push(StoredRow { space: Space::of(write.tree), key, value: write.value });
     }
-    // The sort is stable, so writes to the same key stay in their order. Equal keys are in the same keyspace, since the
-    // first byte is the tree's number.
+    // The sort is stable, so writes to the same key keep their order. There is no need to compare keyspaces: a key's
+    // first byte is its `Tree` number, which determines the keyspace.
     rows.sort_by(|a, b| a.key.cmp(&b.key));
     rows.dedup_by(|later, kept| {
         let same = later.key == kept.key;

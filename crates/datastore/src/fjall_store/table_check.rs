@@ -20,7 +20,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Longest plausible table of contents, in bytes. Real ones have a few hundred.
+/// Sanity limit on the size of a fjall file's table of contents, which is normally a few hundred bytes.
 const LONGEST_CONTENTS: u64 = 1024 * 1024;
 
 /// Verifies the table list of every keyspace in `folder`, and the table of contents of every listed SSTable.

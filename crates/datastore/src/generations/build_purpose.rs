@@ -1,8 +1,8 @@
-//! The purposes for which a generation is built.
+//! Records which operation is building a replacement store (a new generation).
 
 use std::fmt;
 
-/// Why a generation is being built.
+/// The operation that is building a replacement store (a new generation).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BuildPurpose {
     /// An import of exported pins.
@@ -15,9 +15,9 @@ pub enum BuildPurpose {
         /// Where the backup comes from.
         source: String,
     },
-    /// A cleanup: the new state is empty.
+    /// `state cleanup`, which replaces the store with an empty one.
     Cleanup,
-    /// A conversion: the same pins with another consensus.
+    /// `state convert`, which copies the pins into a store for a different consensus.
     Convert {
         /// Name of the new consensus.
         consensus: String,
@@ -34,15 +34,15 @@ impl BuildPurpose {
         }
     }
 
-    /// Returns the content of the file `BUILDING`: purpose, source, and an empty line.
+    /// Serializes `self` for the `BUILDING` marker file as three lines: the purpose, the source and an empty line.
     pub(super) fn text(&self) -> String {
         let (purpose, source) = self.parts();
-        // The source may be a path with line breaks, but must fit on one line.
+        // The file format is line-based, so replace any line breaks in the source path.
         let source = source.replace(['\n', '\r'], " ");
         format!("{purpose}\n{source}\n\n")
     }
 
-    /// Reads the content of the file `BUILDING`.
+    /// Parses the contents of the `BUILDING` marker file.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut lines = text.lines();
         let (purpose, source) = (lines.next()?, lines.next().unwrap_or_default().to_owned());

@@ -1,4 +1,4 @@
-//! A generation that is being built.
+//! Builds a replacement store (a new generation) next to the current one.
 
 use super::notes::{BUILDING, BUILT, CURRENT};
 use crate::{durable_file, folder_lock::FolderLock};
@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-/// A new generation beside the current one. If it is dropped without [`Building::finish`] it is removed.
+/// A replacement store (a new generation) under construction. Dropping it before [`Building::finish`] deletes it.
 pub struct Building {
     root: PathBuf,
     name: String,
@@ -38,7 +38,7 @@ impl Building {
         self.root.join(&self.name)
     }
 
-    /// Returns the store to fill.
+    /// Returns the new store, for the caller to populate.
     ///
     /// # Errors
     /// [`StoreError::Closed`] after the build was finished.
@@ -88,7 +88,7 @@ impl Building {
 impl Drop for Building {
     fn drop(&mut self) {
         let Some(store) = self.store.take() else { return };
-        // The data is not needed any more, so an error while closing does not matter.
+        // The unfinished store is being discarded, so ignore any error from closing it.
         let _ = store.close();
         drop(store);
         if let Err(error) = durable_file::remove_folder(&self.folder()) {

@@ -1,6 +1,6 @@
 //! Write failures that tests can inject.
 
-/// How the next write fails.
+/// The kind of failure to inject into the next write of a `MemoryStore`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum FailMode {
     /// The disk is full, and nothing is written.

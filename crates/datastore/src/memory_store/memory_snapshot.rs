@@ -1,18 +1,18 @@
-//! Snapshots of the store in memory.
+//! Read snapshots of the in-memory store.
 
 use super::state::Locked;
 use crate::stored_key::is_empty_range;
 use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
 use std::ops::Bound;
 
-/// The state after commit `at`. The store keeps the row versions of that state until the snapshot is dropped.
+/// A read snapshot as of commit number `at`. The store retains the row versions it sees until it is dropped.
 pub(super) struct MemorySnapshot {
     state: Locked,
     at: u64,
 }
 
 impl MemorySnapshot {
-    /// Makes a snapshot. The caller must have added it to `State::views`.
+    /// Creates a snapshot as of commit `at`. The caller must already have registered `at` in `State::views`.
     pub(super) fn new(state: Locked, at: u64) -> Self {
         Self { state, at }
     }

@@ -1,4 +1,4 @@
-//! The rows of the store in memory, and which of them would survive a power cut.
+//! The in-memory store's rows, and a record of which commits would survive a simulated power cut.
 
 use super::{fail_mode::FailMode, versions::Versions};
 use crate::views::Views;
@@ -39,7 +39,7 @@ pub(super) struct State {
     pub(super) rows: Versions,
     /// Number of the last commit.
     pub(super) latest: u64,
-    /// Number of the last commit that survives a power cut.
+    /// Number of the last commit that would survive a simulated power cut.
     pub(super) durable: u64,
     pub(super) views: Views,
     pub(super) mode: Mode,

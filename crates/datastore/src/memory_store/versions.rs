@@ -10,7 +10,7 @@ type Value = Option<Arc<[u8]>>;
 /// The versions of a row, oldest first, each with the number of the commit that wrote it. Never empty.
 type History = Vec<(u64, Value)>;
 
-/// All rows of all trees, with their versions.
+/// Multi-version storage for the rows of every `Tree`.
 pub(super) struct Versions {
     trees: Vec<BTreeMap<Arc<[u8]>, History>>,
     /// The queue for `prune`: each overwritten row, with the number of the commit that overwrote it.
@@ -24,7 +24,8 @@ impl Default for Versions {
 }
 
 impl Versions {
-    /// Writes a value as part of commit `number`. The numbers must not decrease.
+    /// Writes a row as part of commit `number`, or deletes it if `value` is `None`. `number` must not decrease from one
+    /// call to the next.
     pub(super) fn put(&mut self, tree: Tree, key: Vec<u8>, number: u64, value: Option<Vec<u8>>) {
         let key: Arc<[u8]> = key.into();
         let value: Value = value.map(Into::into);
@@ -63,7 +64,7 @@ impl Versions {
         rows.filter_map(move |(key, history)| Some((&**key, visible(history, at)?)))
     }
 
-    /// Forgets versions that are only visible in commits before `oldest`.
+    /// Drops row versions that no snapshot of commit `oldest` or later can see.
     pub(super) fn prune(&mut self, oldest: u64) {
         while let Some((number, _, _)) = self.stale.front()
             && *number <= oldest

@@ -1,4 +1,4 @@
-//! Makes the engine's files durable.
+//! Syncs sled's data files to disk.
 
 use crate::durable_file;
 use cluster_core::ports::datastore::StoreError;
@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 
 /// Name of sled's log file, which holds all pages except oversized ones.
 pub(super) const LOG: &str = "db";
-/// Folder with one file for each page that is too large for the log.
+/// The folder in which sled stores pages that are too large for its log, one file ("blob") per page.
 const BLOBS: &str = "blobs";
 /// File name suffix of a page table snapshot that sled has not finished writing.
 const UNFINISHED: &str = ".generating";
@@ -22,7 +22,7 @@ pub(super) struct DataFiles {
     log_path: PathBuf,
     log: File,
     blobs: PathBuf,
-    /// Blobs that were synced.
+    /// The blob files that have already been synced to disk.
     synced: Mutex<BTreeSet<PathBuf>>,
     /// Whether a sync has ever failed. Stored because the kernel reports a write error only once per open file.
     has_failed: AtomicBool,

@@ -1,5 +1,4 @@
-//! The open engine: one tree of sled, and an overlay in memory ([`Recent`]) with the commits that sled does not have
-//! yet.
+//! The open sled database: a single sled tree, plus an in-memory overlay ([`Recent`]) of commits not yet written to it.
 
 use super::data_files::{DataFiles, LOG, remove_unfinished_snapshots};
 use super::failure::{guarded, translate};
@@ -35,8 +34,8 @@ pub(super) struct Engine {
 }
 
 impl Engine {
-    /// Opens the engine on `folder` with `cache` bytes for pages. If `complete` is false, the store is new or its
-    /// creation was interrupted, and the engine creates its files.
+    /// Opens sled in `folder` with a page cache of `cache` bytes. Creates the database files if `complete` is false,
+    /// meaning that the store is new or its creation was interrupted.
     pub(super) fn open(
         folder: &Path,
         cache: u64,
@@ -96,7 +95,7 @@ impl Engine {
         self.views.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Registers a new snapshot, and returns the number of the commit that it shows.
+    /// Registers a new snapshot, and returns the number of the latest commit visible to it.
     pub(super) fn begin_view(&self, is_long: bool) -> u64 {
         // Keep `recent` locked until the snapshot is registered, so that the row versions it needs cannot be pruned in
         // between.
@@ -115,7 +114,7 @@ impl Engine {
         self.views().any_long()
     }
 
-    /// Returns how many bytes wait for the next flush.
+    /// Returns the size in bytes of the commits not yet written to sled.
     pub(super) fn pending_bytes(&self) -> usize {
         self.recent().pending_bytes()
     }
@@ -177,7 +176,7 @@ impl Engine {
         self.files.lost_writes()
     }
 
-    /// Forgets row versions that no snapshot needs.
+    /// Drops old row versions that no open read snapshot can still see.
     pub(super) fn prune(&self) {
         self.prune_in(&mut self.recent_mut());
     }
@@ -196,7 +195,7 @@ impl Engine {
         }
     }
 
-    /// Reads a row from the engine itself, without the overlay.
+    /// Reads a row directly from sled, bypassing the in-memory overlay of recent commits.
     fn held(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let row = self.row(key)?;
         row.map(|row| self.value_of(key, &row)).transpose()

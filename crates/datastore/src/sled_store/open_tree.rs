@@ -33,7 +33,7 @@ pub(super) fn wait_until_released(folder: &Path) -> Result<(), StoreError> {
     let deadline = Instant::now() + RELEASE_DEADLINE;
     loop {
         match log.try_lock() {
-            // Dropping the file releases the lock.
+            // Getting the lock shows that sled has released it. Our own lock is released when the file is dropped.
             Ok(()) => return Ok(()),
             Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(RELEASE_POLL),
             Err(TryLockError::WouldBlock) => return Err(StoreError::Locked { path: folder.to_owned() }),
@@ -49,7 +49,7 @@ pub(super) struct OpenTree {
 }
 
 impl OpenTree {
-    /// Opens the tree in `folder`, or creates it, with `cache` bytes for pages.
+    /// Opens or creates the sled database in `folder`, with a page cache of `cache` bytes.
     pub(super) fn open(folder: &Path, cache: u64) -> Result<Self, StoreError> {
         let config = sled::Config::new()
             .path(folder)
@@ -73,7 +73,7 @@ impl OpenTree {
         &self.folder
     }
 
-    /// Calls the engine; `action` is the verb for error messages.
+    /// Runs an operation on the sled database. `action` names the operation in error messages.
     pub(super) fn call<T>(
         &self,
         action: &'static str,
@@ -87,7 +87,7 @@ impl OpenTree {
 impl Drop for OpenTree {
     fn drop(&mut self) {
         let tree = self.tree.take();
-        // The engine flushes and syncs when it is dropped, and panics if that fails.
+        // sled flushes and syncs on drop, and panics if that fails.
         if catch_unwind(AssertUnwindSafe(move || drop(tree))).is_err() {
             tracing::error!(
                 folder = %self.folder.display(),

@@ -12,7 +12,7 @@ use std::path::Path;
 /// so it stays small enough to be stored in the log rather than in a blob file.
 pub(super) const PIECE: usize = 16 * 1024;
 
-/// Size of a segment of the engine's log, in bytes. A page that is larger than a quarter of it gets its own file.
+/// sled's log segment size, in bytes. sled stores any page larger than a quarter of a segment in a separate file.
 pub(super) const SEGMENT: usize = 2 * 1024 * 1024;
 
 /// Tag byte for a value that is stored unsplit.
@@ -22,7 +22,7 @@ const IN_PIECES: u8 = 1;
 /// Key prefix for pieces, distinct from every `Tree` number.
 const PIECE_KEY: u8 = 0xfe;
 
-/// Adds the write or the removal of a row to `batch`. `before` is the length of the old value, if there is one.
+/// Adds a write of `key` to `batch`, or a deletion if `value` is `None`. `before` is the old value's length, if any.
 pub(super) fn put(batch: &mut Batch, key: &[u8], before: Option<usize>, value: Option<&[u8]>) {
     let needed = value.map_or(0, |value| count(value.len()));
     for number in needed..before.map_or(0, count) {
@@ -41,7 +41,7 @@ pub(super) fn put(batch: &mut Batch, key: &[u8], before: Option<usize>, value: O
     }
 }
 
-/// Returns the value of a row. If it is stored in pieces, they are read with `read`.
+/// Returns a row's full value. If the value was split into pieces, fetches them with `read` and joins them.
 ///
 /// # Errors
 /// [`StoreError::Damaged`] when the row is malformed or a piece is missing, and the errors of `read`.
@@ -71,13 +71,13 @@ pub(super) fn value_of(
     }
 }
 
-/// Returns the number of pieces of a value of this length; 0 when it is stored whole.
+/// Returns how many pieces a value of `len` bytes is split into, or 0 if it is short enough not to be split.
 fn count(len: usize) -> usize {
     if len <= PIECE { 0 } else { len.div_ceil(PIECE) }
 }
 
-/// Returns the key of a piece. The number at its end has a fixed length, so pieces of different rows never have the
-/// same key.
+/// Returns the sled key for piece `number` of the value at `key`. The piece number is a fixed-width suffix, so pieces
+/// of different rows cannot collide.
 fn piece_key(key: &[u8], number: usize) -> Vec<u8> {
     let mut piece = with_first(PIECE_KEY, key);
     piece.extend_from_slice(&u32::try_from(number).unwrap_or(u32::MAX).to_be_bytes());

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 use std::sync::Arc;
 
-/// A value; `None` when there is no such row.
+/// A row's value, or `None` if the row was deleted or never existed.
 pub(super) type Value = Option<Arc<[u8]>>;
 
 /// The versions of a row, oldest first, each with the number of the commit that wrote it. Number 0 is the value that
 /// sled held when the row entered the overlay.
 type History = Vec<(u64, Value)>;
 
-/// One row of a commit.
+/// A row written or deleted by a commit.
 pub(super) struct StagedRow {
     pub(super) key: Arc<[u8]>,
     pub(super) value: Value,
@@ -22,7 +22,7 @@ pub(super) struct StagedRow {
 /// A pending write to sled.
 pub(super) struct Change {
     pub(super) key: Arc<[u8]>,
-    /// Length of the value that the engine stores for this key now; `None` if it has no such row.
+    /// Length of the value currently stored in sled for this key, if any.
     pub(super) before: Option<usize>,
     pub(super) value: Value,
 }
@@ -32,25 +32,25 @@ pub(super) struct Change {
 #[derive(Default)]
 pub(super) struct Recent {
     rows: BTreeMap<Arc<[u8]>, History>,
-    /// Which rows each commit wrote, oldest first.
+    /// The commit number and row key of each write, oldest first.
     order: VecDeque<(u64, Arc<[u8]>)>,
     /// Number of the last commit.
     latest: u64,
-    /// Number of the last commit that new snapshots show.
+    /// Number of the latest commit visible to new snapshots.
     visible: u64,
     /// Number of the last commit durably written to sled.
     written: u64,
-    /// Size of the commits after `written`, in bytes.
+    /// Size in bytes of the commits not yet written to sled.
     pending: usize,
 }
 
 impl Recent {
-    /// Returns the last commit that new snapshots show.
+    /// Returns the number of the latest commit visible to new snapshots.
     pub(super) fn visible(&self) -> u64 {
         self.visible
     }
 
-    /// Returns how many bytes wait for the next flush.
+    /// Returns the size in bytes of the commits not yet written to sled.
     pub(super) fn pending_bytes(&self) -> usize {
         self.pending
     }
@@ -60,7 +60,7 @@ impl Recent {
         self.rows.contains_key(key)
     }
 
-    /// Adds a commit, which is not visible yet.
+    /// Adds `rows` as a new commit, which stays invisible to snapshots until `show` is called.
     pub(super) fn stage(&mut self, rows: Vec<StagedRow>) {
         self.latest += 1;
         for StagedRow { key, value, before } in rows {
@@ -118,7 +118,7 @@ impl Recent {
         }
     }
 
-    /// Returns a row as of commit `at`; `None` when it must be read from the engine.
+    /// Returns a row as of commit `at`, or `None` if this overlay lacks it and the caller must read it from sled.
     pub(super) fn get(&self, key: &[u8], at: u64) -> Option<&Value> {
         visible(self.rows.get(key)?, at)
     }

@@ -6,7 +6,7 @@ use cluster_core::ports::datastore::{Row, Snapshot, StoreError, Tree};
 use std::ops::Bound;
 use std::sync::Arc;
 
-/// The state after commit `at`. The engine keeps the row versions of that state until the snapshot is dropped.
+/// A read snapshot as of commit number `at`. `Engine` retains the row versions it sees until it is dropped.
 pub(super) struct SledSnapshot {
     engine: Arc<Engine>,
     at: u64,

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// How often the thread checks for a failure.
+/// How often the background thread checks whether a sled write has failed.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// A background thread that works around a sled bug. If writing the log buffer that holds the start of a batch fails,
@@ -40,10 +40,10 @@ impl Waker {
 
 impl Drop for Waker {
     fn drop(&mut self) {
-        // The thread ends when its channel is closed.
+        // Dropping the sender closes the channel, which tells the thread to exit.
         self.stop.take();
         if let Some(thread) = self.thread.take() {
-            // The thread catches panics of the engine, so there is no result to check.
+            // The thread catches sled's panics itself, so the result of `join` can be ignored.
             let _ = thread.join();
         }
     }

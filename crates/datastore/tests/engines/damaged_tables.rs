@@ -1,4 +1,4 @@
-//! Damaged files cause an error when the store is opened or read, but never a panic or a wrong answer.
+//! Tests that corrupt files cause an error when the store is opened or read, never a panic or wrong data.
 
 use crate::stores::{ON_DISK, copy_folder, open, value_of, write};
 use cluster_core::ports::datastore::{Cursor, Durability, MAX_PAGE, StoreError, Tree};

@@ -1,4 +1,4 @@
-//! A full disk stops writes, but not reads, and no acknowledged commit is lost.
+//! Tests that on a full disk, writes fail, reads keep working, and no successful commit is lost.
 
 use crate::stores::{ON_DISK, numbers, open_with, write};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
@@ -7,14 +7,14 @@ use cluster_testkit::small_disk::SmallDisk;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// Returns the folder of the store on the disk.
+/// Returns the path of the test store on `disk`.
 fn store_on(disk: &SmallDisk) -> PathBuf {
     disk.folder().join("store")
 }
 
 fn block(number: u32) -> Batch {
     let mut batch = Batch::new();
-    // Pseudo-random, so that it cannot be compressed.
+    // Use pseudo-random data, so that compression cannot shrink it.
     let noise = (0..64 * 1024_u32).map(|at| ((at ^ number).wrapping_mul(2_654_435_761) >> 13) as u8);
     batch.put(Tree::Blocks, number.to_be_bytes(), noise.collect::<Vec<_>>());
     batch

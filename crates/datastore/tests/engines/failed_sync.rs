@@ -11,7 +11,7 @@ fn store_on(disk: &FailingDisk) -> PathBuf {
     disk.folder().join("store")
 }
 
-/// Key of a block that is written together with row 10.
+/// Key of the large value that `failed` adds to the commit that hits the disk failure.
 const BLOCK: &[u8] = b"block";
 
 fn block(store: &dyn Datastore) -> Option<Vec<u8>> {
@@ -65,7 +65,7 @@ fn what_is_stored_after_a_failed_sync_survives_a_power_cut() {
 fn the_next_process_does_not_believe_a_failed_sync_either() {
     for engine in ON_DISK {
         let Some(disk) = FailingDisk::mount().unwrap() else { return };
-        // Dropped without closing it, as if the process was killed.
+        // Drop the store without closing it, as if the process had been killed.
         drop(failed(engine, &disk));
         let store = open(engine, &store_on(&disk)).unwrap();
         all_survives(engine, &disk, &*store);

@@ -1,4 +1,4 @@
-//! Tests of generations: switching to a new one, interrupted builds, locks and engines.
+//! Tests of `Generations`: switching to a replacement store, interrupted builds, locking and the choice of engine.
 
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
 use cluster_datastore::{BuildPurpose, EngineKind, Generations, OpenError, StoreOptions};
@@ -106,7 +106,7 @@ fn after_a_crash_the_store_has_the_old_or_the_new_state() {
     }
 }
 
-/// Makes a store with a row that must not be lost.
+/// Creates a store with one row, so that a test can later check that the row survived.
 fn fill(root: &Path, engine: EngineKind) {
     let generations = Generations::open(root, options(engine)).unwrap();
     let store = generations.current().unwrap();

@@ -1,4 +1,4 @@
-//! `kill -9` at any moment loses no acknowledged commit.
+//! Tests that every successful `Durability::Flushed` commit survives a `kill -9` at any moment.
 
 use crate::stores::{numbers, open, write};
 use cluster_core::ports::datastore::Durability;

@@ -6,7 +6,7 @@ use cluster_datastore::{FjallStore, OpenError};
 use std::fs;
 use std::path::Path;
 
-/// Reads all files of the engine.
+/// Returns the path and contents of each of fjall's files.
 fn files(folder: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {
@@ -31,7 +31,7 @@ fn a_journal_of_a_newer_format_is_left_as_it_is() {
     copy_folder(live.path(), folder.path());
     let journal = &journals(folder.path())[0];
     let known = fs::read(journal).unwrap();
-    // Simulate batches of a format that this version does not know.
+    // Scramble the journal to simulate a format written by a newer version of fjall.
     let unknown: Vec<u8> = known.iter().map(|byte| if *byte == 0 { 0 } else { byte ^ 0x40 }).collect();
     fs::write(journal, unknown).unwrap();
     let version = folder.path().join("db/version");

@@ -1,4 +1,4 @@
-//! Closing a store while the engine still needs more than one journal.
+//! Tests closing a store while fjall still has more than one journal file in use.
 
 use crate::stores::journals;
 use cluster_core::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, Tree};
@@ -33,7 +33,7 @@ fn change(store: &FjallStore, rows: Range<u32>, change: impl Fn(&mut Batch, [u8;
     store.commit(batch, Durability::Lazy).unwrap();
 }
 
-/// Writes blocks until the engine begins the second journal, at 64 MB.
+/// Writes blocks until fjall rotates to a second journal file, which happens at 64 MB.
 fn fill_the_journal(folder: &Path, store: &FjallStore) {
     for number in 0..400_u32 {
         let mut batch = Batch::new();

@@ -9,12 +9,12 @@ use std::sync::Arc;
 /// The engines that store data on disk.
 pub(crate) const ON_DISK: [EngineKind; 2] = [EngineKind::Fjall, EngineKind::Sled];
 
-/// Opens a store of an engine on disk.
+/// Opens an on-disk store in `folder` using `engine`.
 pub(crate) fn open(engine: EngineKind, folder: &Path) -> Result<Arc<dyn Datastore>, OpenError> {
     open_with(engine, folder, BUDGET)
 }
 
-/// Opens a store of an engine on disk with a memory budget of `budget` bytes.
+/// Like `open`, but with a memory budget of `budget` bytes.
 pub(crate) fn open_with(
     engine: EngineKind,
     folder: &Path,
@@ -55,12 +55,12 @@ pub(crate) fn journals(store: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Writes row `number` with its value.
+/// Commits the test batch `numbered(number)`.
 pub(crate) fn write(store: &dyn Datastore, number: u32, durability: Durability) {
     store.commit(numbered(number), durability).unwrap();
 }
 
-/// Makes a batch of two rows in two trees.
+/// Builds a batch that writes the key `number` to both `Tree::Pins` and `Tree::Tracker`.
 pub(crate) fn numbered(number: u32) -> Batch {
     let mut batch = Batch::new();
     batch.put(Tree::Pins, number.to_be_bytes(), value_of(number));
@@ -68,7 +68,7 @@ pub(crate) fn numbered(number: u32) -> Batch {
     batch
 }
 
-/// Returns the value of row `number`.
+/// Generates the deterministic test value for the key `number`.
 pub(crate) fn value_of(number: u32) -> Vec<u8> {
     (0..130).map(|at| (number.wrapping_mul(2_654_435_761).wrapping_add(at) >> 7) as u8).collect()
 }

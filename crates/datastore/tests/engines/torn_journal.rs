@@ -6,7 +6,7 @@ use cluster_datastore::{FjallStore, OpenError};
 use std::fs;
 use tempfile::TempDir;
 
-/// The files of a store after a crash, and the positions in its journal where each commit ends.
+/// A copy of a store's files as a crash would leave them, with the journal offset at which each commit ends.
 struct Image {
     folder: TempDir,
     journal: Vec<u8>,
@@ -28,17 +28,17 @@ impl Image {
         let path = &journals(folder.path())[0];
         let mut journal = fs::read(path).unwrap();
         journal.truncate(*ends.last().unwrap());
-        // Leave out the zeros at the end, for speed.
+        // Write the journal back without its preallocated trailing zeros, to speed up the tests.
         fs::write(path, &journal).unwrap();
         Self { folder, journal, ends }
     }
 
-    /// Opens a copy of the image with this journal, and returns the rows.
+    /// Opens a copy of the crashed store with its journal replaced by `journal`. Returns the surviving row numbers.
     fn open_with(&self, journal: &[u8]) -> Result<Vec<u32>, OpenError> {
         self.open_with_files(&[journal])
     }
 
-    /// Opens a copy of the image with these journals, of which the last is the active one, and returns the rows.
+    /// Like `open_with`, but with several journal files. The last of `files` is the active journal.
     fn open_with_files(&self, files: &[&[u8]]) -> Result<Vec<u32>, OpenError> {
         let copy = tempfile::tempdir().unwrap();
         copy_folder(self.folder.path(), copy.path());
@@ -142,7 +142,7 @@ fn an_unreadable_batch_is_damage_if_a_later_one_says_that_it_was_synced() {
 fn unsynced_batches_may_reach_the_disk_in_any_order() {
     use Durability::{Flushed, Lazy};
     let image = Image::make(&[Flushed, Lazy, Lazy, Flushed]);
-    // A crash during the last flush: only the end of its data reached the disk.
+    // Simulate a crash during the last flush, in which later bytes reached the disk but earlier ones did not.
     let mut journal = image.journal.clone();
     journal[image.ends[0]..image.ends[2]].fill(0);
     assert_eq!(image.open_with(&journal).unwrap(), [0]);

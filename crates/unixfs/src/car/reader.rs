@@ -29,7 +29,7 @@ pub enum CarError {
     /// A header or block is longer than allowed.
     #[error("the CAR file has a header or block of {length} bytes, but the limit is {limit}")]
     TooLong {
-        /// The length that the file states.
+        /// The length declared in the CAR file.
         length: u64,
         /// The longest allowed length.
         limit: u64,
@@ -48,7 +48,8 @@ pub enum CarError {
     CutOff(u64),
 }
 
-/// Reads the blocks of a CAR file of version 1 or 2 and checks them. Uses no more memory than the largest block needs.
+/// A streaming CARv1 and CARv2 reader that verifies each block against its CID. Memory use is bounded by the size of
+/// the largest block.
 ///
 /// ```
 /// use cluster_unixfs::car::CarReader;
@@ -94,7 +95,7 @@ impl CarReader {
         Self { max_block, waiting, place, roots: None, left: None, blocks: 0 }
     }
 
-    /// Adds the next bytes of the file.
+    /// Feeds the next bytes of the CAR file to the reader.
     pub fn push(&mut self, bytes: &[u8]) {
         // Discard input after the end of a CARv2 payload: it can only be the index, which we do not use.
         if self.left != Some(0) {
@@ -102,7 +103,7 @@ impl CarReader {
         }
     }
 
-    /// Returns the roots, once the header has arrived.
+    /// Returns the root CIDs, or `None` if the CAR header has not been parsed yet.
     pub fn roots(&self) -> Option<&[LongCid]> {
         self.roots.as_deref()
     }
@@ -167,7 +168,8 @@ impl CarReader {
                 if self.waiting.len() < OUTER_HEADER {
                     return Ok(false);
                 }
-                // Skip the first 16 bytes: they describe the index, which is not needed.
+                // Skip the CARv2 header's 16-byte characteristics field. It only describes the index, which we do not
+                // use.
                 self.waiting.advance(16);
                 let (start, length) = (self.waiting.get_u64_le(), self.waiting.get_u64_le());
                 self.waiting.advance(8);

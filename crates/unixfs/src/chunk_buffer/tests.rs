@@ -2,7 +2,7 @@ use super::*;
 use rand::{Rng as _, RngCore as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-/// Splits `data`, which is read in pieces of random sizes.
+/// Feeds `data` to a `ChunkBuffer` in randomly sized pieces, and returns the lengths of the resulting chunks.
 fn chunk_lengths(chunker: Chunker, data: &[u8], random: &mut ChaCha8Rng) -> Vec<usize> {
     let mut chunks = ChunkBuffer::new(chunker);
     let (mut rest, mut found) = (data, Vec::new());

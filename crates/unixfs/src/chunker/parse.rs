@@ -17,13 +17,13 @@ pub enum ChunkerError {
     Number {
         /// The parameter.
         text: String,
-        /// What is wrong with it.
+        /// Why the parameter cannot be parsed as a number.
         cause: &'static str,
     },
     /// The chunk size is not positive.
     #[error("chunker size must be greater than 0")]
     Empty,
-    /// Chunks would be too long for a block.
+    /// The requested chunk size is too large to fit in a block.
     #[error("chunker parameters may not exceed the maximum chunk size of {MAX_CHUNK}")]
     TooLong,
     /// The minimum chunk size is smaller than the Rabin fingerprint's window.

@@ -3,7 +3,7 @@
 
 use super::scan::{self, Fingerprint};
 
-/// How many bytes a fingerprint depends on.
+/// Size of the rolling hash's window, in bytes.
 pub(super) const WINDOW: usize = 16;
 
 const POLYNOMIAL: u64 = 17_437_180_132_763_653;
@@ -50,7 +50,7 @@ pub(super) fn first_end(data: &[u8], from: usize, until: usize, average: usize) 
     scan::first_end::<Rabin>(data, from, until, mask)
 }
 
-/// Returns the remainder modulo the polynomial.
+/// Reduces `value` modulo the fixed Rabin polynomial.
 const fn modulo(mut value: u64) -> u64 {
     while value.leading_zeros() < 64 - DEGREE {
         value ^= POLYNOMIAL << (63 - value.leading_zeros() - DEGREE);

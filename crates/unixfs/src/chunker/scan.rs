@@ -16,7 +16,7 @@ pub(super) trait Fingerprint: Copy {
     /// Calculates the fingerprint of a whole window.
     fn of(window: &[u8]) -> Self;
 
-    /// Moves the window by one byte.
+    /// Updates the fingerprint as the window slides forward by one byte.
     fn roll(self, leaving: u8, entering: u8) -> Self;
 
     /// Returns whether this hash value marks a chunk boundary.

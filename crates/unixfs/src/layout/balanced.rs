@@ -1,4 +1,4 @@
-//! A tree in which all leaves have the same distance from the root.
+//! The balanced DAG layout, in which all leaves are at the same depth.
 
 use super::nodes::{Nodes, OpenNode, Part};
 use crate::{Attributes, ImportError, Link};

@@ -8,11 +8,11 @@ use crate::{
 };
 use std::collections::VecDeque;
 
-/// A subtree that is ready to be linked.
+/// A finished subtree, ready to be added to its parent node.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Part {
     pub(super) link: Link,
-    /// How many bytes of the file it contains.
+    /// Number of file bytes in this subtree.
     pub(super) file_size: u64,
 }
 
@@ -34,7 +34,7 @@ impl OpenNode {
     }
 }
 
-/// Finishes nodes: encodes them as the options say, and appends their blocks to `ready`.
+/// Encodes completed DAG nodes according to `options`, and appends the resulting blocks to `ready`.
 pub(super) struct Nodes<'a> {
     pub(super) options: &'a Options,
     pub(super) ready: &'a mut VecDeque<Block>,

@@ -1,9 +1,9 @@
-//! A tree in which the first leaves of the file are closest to the root.
+//! The trickle DAG layout, in which the first leaves of the file are closest to the root.
 
 use super::nodes::{Nodes, OpenNode, Part};
 use crate::{Attributes, ImportError, Link};
 
-/// How many subtrees of each depth a node has.
+/// A trickle node gets this many subtrees of one depth before moving on to the next depth.
 const REPEAT: usize = 4;
 
 /// The unfinished nodes on the path from the root down to the most recent leaf.
@@ -16,7 +16,7 @@ struct Branch {
     node: OpenNode,
     /// Exclusive upper bound on the depth of this node's subtrees; `None` for the root.
     limit: Option<usize>,
-    /// How many subtrees it has.
+    /// Number of subtrees started under this node so far.
     subtrees: usize,
 }
 
@@ -25,7 +25,7 @@ impl Branch {
         Self { node: OpenNode::default(), limit, subtrees: 0 }
     }
 
-    /// Starts the next subtree. Returns `None` if the limit allows no more.
+    /// Starts this node's next subtree, or returns `None` if its depth would reach `self.limit`.
     fn grow(&mut self) -> Option<Self> {
         let depth = 1 + self.subtrees / REPEAT;
         let is_below = self.limit.is_none_or(|limit| depth < limit);

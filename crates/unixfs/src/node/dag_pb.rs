@@ -3,7 +3,7 @@
 use super::fields::{Malformed, Value, bytes_len, next_field, put_bytes, put_header, put_varint, varint_len};
 use crate::LongCid;
 
-/// Writes a node, link by link.
+/// Encodes a DAG-PB node incrementally, one link at a time.
 #[derive(Debug, Default)]
 pub(crate) struct DagWriter {
     bytes: Vec<u8>,
@@ -12,7 +12,7 @@ pub(crate) struct DagWriter {
 }
 
 impl DagWriter {
-    /// Appends a link. Add links in the order of their names.
+    /// Appends a link. The caller must add links sorted by name.
     pub(crate) fn link(&mut self, name: &[&[u8]], cid: &[u8], cumulative_size: u64) {
         let name_len = name.iter().map(|part| part.len()).sum();
         put_header(&mut self.bytes, 2, link_fields_len(name_len, cid.len(), cumulative_size));
@@ -23,7 +23,7 @@ impl DagWriter {
         self.linked = self.linked.saturating_add(cumulative_size);
     }
 
-    /// Ends the node. Returns its bytes, and its size including everything that it links to.
+    /// Appends the `Data` field. Returns the encoded node and its cumulative size, which includes all linked blocks.
     pub(crate) fn finish(mut self, data: &[u8]) -> (Vec<u8>, u64) {
         put_bytes(&mut self.bytes, 1, data);
         let cumulative_size = self.linked.saturating_add(self.bytes.len() as u64);
@@ -31,7 +31,7 @@ impl DagWriter {
     }
 }
 
-/// Returns how many bytes a link takes in its node.
+/// Returns the encoded size of a link whose name and CID are `name` and `cid` bytes long.
 pub(crate) fn link_len(name: usize, cid: usize, cumulative_size: u64) -> usize {
     bytes_len(link_fields_len(name, cid, cumulative_size))
 }

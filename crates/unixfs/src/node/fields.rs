@@ -2,7 +2,7 @@
 
 use prost::encoding::{decode_varint, encode_varint, encoded_len_varint};
 
-/// Why bytes are not a valid node.
+/// An error while decoding a DAG-PB node or its UnixFS data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("malformed node: {0}")]
 pub struct Malformed(pub(crate) &'static str);
@@ -31,7 +31,7 @@ impl<'a> Value<'a> {
     }
 }
 
-/// Removes the next field from the front of `input`; `None` at the end.
+/// Decodes the next protobuf field and advances `input` past it. Returns `None` if `input` is empty.
 pub(crate) fn next_field<'a>(input: &mut &'a [u8]) -> Result<Option<(u64, Value<'a>)>, Malformed> {
     if input.is_empty() {
         return Ok(None);
@@ -66,7 +66,7 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, field: u64, number: u64) {
     encode_varint(number, out);
 }
 
-/// Appends the header of a bytes field or nested message, whose content follows.
+/// Appends the tag and length of a length-delimited field. The caller appends the content.
 pub(crate) fn put_header(out: &mut Vec<u8>, field: u64, length: usize) {
     encode_varint(field << 3 | 2, out);
     encode_varint(length as u64, out);

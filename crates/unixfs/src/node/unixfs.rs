@@ -1,4 +1,4 @@
-//! The UnixFS message, which makes a node a file, folder or symlink.
+//! The UnixFS protobuf message in a DAG-PB node's `Data` field, which marks the node as a file, folder or symlink.
 
 use super::fields::{Malformed, Value, bytes_len, next_field, put_bytes, put_header, put_varint, varint_len};
 use crate::{Attributes, Mtime};
@@ -7,13 +7,13 @@ use std::borrow::Cow;
 /// The type of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Kind {
-    /// Bytes of a file, in the leaves of trickle trees.
+    /// Raw file data, used for leaves in the trickle layout.
     #[default]
     Raw = 0,
     Folder = 1,
     File = 2,
     Symlink = 4,
-    /// A part of a sharded folder.
+    /// A HAMT shard of a large folder.
     Shard = 5,
 }
 
@@ -65,7 +65,7 @@ impl<'a> UnixFs<'a> {
         out
     }
 
-    /// Reads a message. Skips unknown fields, because other versions may have more.
+    /// Decodes a UnixFS message, skipping unknown fields for forward compatibility.
     pub(crate) fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let (mut read, mut kind) = (Self::default(), None);
         while let Some((field, value)) = next_field(&mut bytes)? {

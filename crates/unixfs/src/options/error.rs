@@ -1,4 +1,4 @@
-//! Options that Kubo would not accept.
+//! Errors for invalid import options, which Kubo rejects too.
 
 use crate::{ChunkerError, long_cid::MAX_INLINED};
 

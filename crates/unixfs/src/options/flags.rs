@@ -1,4 +1,4 @@
-//! The flags of `ipfs add`, and the import options that they stand for.
+//! Converts `ipfs add` flags into import options.
 
 use super::{Fanout, FileLinks, Layout, Options, OptionsError, Sharding, SizeEstimate};
 use crate::{CidFormat, HashFunction};
@@ -31,7 +31,7 @@ pub struct AddFlags {
     pub max_directory_links: Option<usize>,
     /// `--max-hamt-fanout`; 0 means the default
     pub max_hamt_fanout: Option<usize>,
-    /// `--inline` with its `--inline-limit`, which is 32 if not given
+    /// With `--inline`, the value of `--inline-limit` (32 by default); `None` without `--inline`
     pub inline: Option<usize>,
     /// Whether any of `--mode`, `--mtime`, `--preserve-mode` and `--preserve-mtime` was given
     pub has_attributes: bool,
@@ -42,7 +42,7 @@ pub struct AddFlags {
 }
 
 impl AddFlags {
-    /// Derives the options, as Kubo does.
+    /// Converts the flags into import options, using the same defaults and rules as Kubo.
     ///
     /// # Errors
     /// If a flag is invalid or two flags conflict. The message matches Kubo's.

@@ -1,4 +1,4 @@
-//! Named sets of options.
+//! Import profiles: named presets for the options that affect CIDs.
 
 use super::{AddFlags, SizeEstimate};
 

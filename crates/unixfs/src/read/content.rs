@@ -1,4 +1,4 @@
-//! Finds out whether a root block is that of a file, a folder or a symlink.
+//! Determines whether a root block represents a file, a folder or a symlink.
 
 use super::ReadError;
 use crate::{

@@ -19,7 +19,7 @@ pub struct FileReader {
     range: Range<u64>,
     /// A stack of the subtrees still to be read, with the next one on top.
     parts: Vec<Part>,
-    /// Bytes that were read but not returned yet.
+    /// File data that has been decoded but not yet returned by `step`.
     ready: Bytes,
     size: Option<u64>,
 }
@@ -27,7 +27,7 @@ pub struct FileReader {
 #[derive(Debug)]
 struct Part {
     cid: Bytes,
-    /// Where the part starts in the file.
+    /// Byte offset in the file at which this subtree's data starts.
     start: u64,
     /// The number of file bytes in this subtree, as declared by its parent; `None` for the root.
     length: Option<u64>,
@@ -51,7 +51,7 @@ impl FileReader {
         Self { range: start..end, parts: vec![root], ready: Bytes::new(), size: None }
     }
 
-    /// Returns the size of the whole file, once its root was read.
+    /// Returns the size of the whole file, or `None` if the root block has not been read yet.
     pub fn size(&self) -> Option<u64> {
         self.size
     }

@@ -13,16 +13,15 @@ use crate::{
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// Lists a folder. The entries are in the order of their names, or of the hashes of their names if the folder is
-/// sharded.
+/// Lists a folder's entries, ordered by name, or by name hash if the folder is sharded.
 #[derive(Debug)]
 pub struct FolderReader {
-    /// Blocks that are still to be read. The last element is the next block.
+    /// A stack of the blocks still to be read.
     blocks: Vec<(Bytes, Position)>,
     ready: VecDeque<Ready>,
 }
 
-/// An entry that was read but not returned yet.
+/// A folder entry that has been decoded but not yet returned by `step`.
 #[derive(Debug)]
 struct Ready {
     name: Bytes,
@@ -33,7 +32,7 @@ struct Ready {
 /// An entry of a folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FolderEntry {
-    /// Its name.
+    /// The entry's name.
     pub name: Bytes,
     /// The link to the entry. Its size is taken from the folder's node and is not verified.
     pub link: Link,

@@ -1,4 +1,4 @@
-//! Follows a path from a root.
+//! Resolves a UnixFS path relative to a root CID.
 
 use super::{
     Place, ReadError, Step,
@@ -13,7 +13,7 @@ use crate::{
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// Finds the entry at the end of a path. Does not follow symlinks on the way.
+/// Resolves a path to the entry that it names, without following symlinks.
 #[derive(Debug)]
 pub struct PathReader {
     /// The folder in which the next path component is looked up.

@@ -1,4 +1,4 @@
-//! The blocks of sharded folders.
+//! Helpers for reading the HAMT shards of large folders.
 
 use super::ReadError;
 use crate::{

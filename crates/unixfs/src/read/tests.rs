@@ -106,7 +106,7 @@ fn a_reader_says_what_it_will_need() {
     let mut reader = FileReader::new(&root, 25..70);
     assert_eq!((reader.size(), reader.ahead().count()), (None, 1));
     reader.supply(store[&cid_format::shorten(&root).unwrap()].clone()).unwrap();
-    // Five of the ten chunks are in the range.
+    // The requested byte range overlaps five of the file's ten chunks.
     let ahead: Vec<Cid> = reader.ahead().collect();
     assert_eq!((reader.size(), ahead.len()), (Some(100), 5));
     for cid in ahead {
@@ -118,8 +118,7 @@ fn a_reader_says_what_it_will_need() {
     assert_eq!(reader.supply(Bytes::new()), Err(ReadError::NotNeeded));
 }
 
-/// Makes a folder with `count` files and the symlink `below/one/link`. Returns the root of the folder, and the entries
-/// directly in it.
+/// Builds a folder with `count` files and the symlink `below/one/link`. Returns its CID and its direct children.
 fn folder(store: &mut Store, count: usize, threshold: usize) -> (LongCid, BTreeMap<Vec<u8>, LongCid>) {
     let mut options = AddFlags { max_hamt_fanout: Some(8), ..AddFlags::default() }.options().unwrap();
     options.sharding.threshold = threshold;

@@ -12,7 +12,7 @@ use crate::{
 /// The HAMT hash of an entry's name, and the entry's index.
 pub(super) type Key = (u64, u32);
 
-/// A finished folder.
+/// A folder that has already been encoded into blocks.
 #[derive(Debug, Default)]
 pub(super) struct Made {
     pub(super) name: Box<[u8]>,
@@ -50,7 +50,7 @@ impl<'a> Contents<'a> {
         }
     }
 
-    /// Lists the entries, except empty folders that the options leave out.
+    /// Iterates over the entries to link from this folder, omitting empty subfolders if `skip_empty_folders` is set.
     fn linked(self) -> impl Iterator<Item = (u32, Linked<'a>)> {
         let all = (0..self.entries.len() as u32).map(move |entry| (entry, self.get(entry)));
         all.filter(|(_, linked)| !linked.cid.is_empty())
@@ -81,14 +81,14 @@ impl<'a> Contents<'a> {
         sharding.threshold > 0 && (size > sharding.threshold || has_many())
     }
 
-    /// Hashes all names.
+    /// Returns each entry's HAMT name hash, paired with the entry's index.
     pub(super) fn keys(self) -> Vec<Key> {
         let mut keys = Vec::with_capacity(self.entries.len());
         keys.extend(self.linked().map(|(entry, linked)| (hamt::name_hash(linked.name), entry)));
         keys
     }
 
-    /// Returns the entries in the order of their names.
+    /// Returns the entries' indexes, sorted by entry name.
     pub(super) fn by_name(self) -> Vec<u32> {
         let mut order: Vec<u32> = self.linked().map(|(entry, _)| entry).collect();
         order.sort_unstable_by_key(|entry| self.get(*entry).name);

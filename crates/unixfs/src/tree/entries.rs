@@ -16,7 +16,7 @@ pub(super) struct Entries {
     /// Packed records of name length, CID length, name, CID and an integer. For a file or symlink, the integer is the
     /// cumulative size. For a folder, which has no CID yet, it is the index in `Tree::folders`.
     pieces: Vec<Vec<u8>>,
-    /// Where each record starts: index of the piece, and offset in it.
+    /// The start of each entry's record, as an index into `pieces` and a byte offset within that buffer.
     places: Vec<(u32, u32)>,
     by_name: HashTable<u32>,
 }
@@ -63,7 +63,7 @@ impl Entries {
         true
     }
 
-    /// Returns the target of a name.
+    /// Looks up the entry called `name`, and returns its target.
     pub(super) fn find(&self, name: &[u8]) -> Option<Target<'_>> {
         self.position(name).map(|entry| self.get(entry).1)
     }

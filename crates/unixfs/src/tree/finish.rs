@@ -1,4 +1,4 @@
-//! Turns folders into blocks, the deepest first, and then lists the folders.
+//! Encodes a tree's folders bottom-up, yielding first all their blocks and then each folder's path and CID.
 
 use super::{
     Folder,
@@ -16,7 +16,7 @@ pub enum FolderOutput {
     Folder(FinishedFolder),
 }
 
-/// A folder that is complete.
+/// A fully encoded folder, whose CID is now known.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FinishedFolder {
     /// The path relative to the root folder; empty for the root itself.

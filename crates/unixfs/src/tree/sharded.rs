@@ -10,12 +10,12 @@ use crate::{
 };
 use std::ops::Range;
 
-/// Builds the shards, the deepest first.
+/// Builds the HAMT shards of a large folder, bottom-up.
 #[derive(Debug)]
 pub(super) struct ShardedFolder {
     /// The entries sorted by name hash, so that each shard covers a contiguous range.
     keys: Vec<Key>,
-    /// The unfinished shards, the root first.
+    /// A stack of the shards under construction, with the root shard at the bottom.
     open: Vec<Shard>,
     attributes: Attributes,
 }
@@ -29,7 +29,7 @@ struct Shard {
     taken: Vec<u8>,
 }
 
-/// The result of one step.
+/// The shard produced by one call to `ShardedFolder::step`.
 pub(super) enum Step {
     /// A finished shard, with its block unless that is inlined in the CID.
     Shard(Option<Block>),
@@ -44,7 +44,7 @@ impl ShardedFolder {
         Self { keys, open: vec![root], attributes }
     }
 
-    /// Returns the entries in the order in which the shards contain them.
+    /// Returns the entries' indexes in HAMT order, that is, sorted by name hash.
     pub(super) fn order(&self) -> impl Iterator<Item = u32> {
         self.keys.iter().map(|(_, entry)| *entry)
     }

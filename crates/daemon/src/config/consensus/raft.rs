@@ -8,8 +8,7 @@ use crate::config::{
 use cluster_core::{PeerId, go_duration::print};
 use std::time::Duration;
 
-/// Shortest valid `heartbeat_timeout`. With a shorter one, processes on a busy machine would get the CPU too late to
-/// send and notice heartbeats in time.
+/// Minimum `heartbeat_timeout`. Below this, scheduling delays on a busy machine would cause missed heartbeats.
 const LEAST_HEARTBEAT: Duration = Duration::from_millis(5);
 
 /// Upper limit of `max_append_entries`.

@@ -18,12 +18,12 @@ const FILE: &str = "source-copy.json";
 /// cluster secret.
 pub(super) struct KeptCopy(PathBuf);
 
-/// The content of the file.
+/// The on-disk format of a cached remote configuration.
 #[derive(Serialize, Deserialize)]
 struct RawCopy {
-    /// The URL that served the text. The copy is ignored if the configuration names another URL.
+    /// The URL that `text` was fetched from. The cached copy is ignored if the configured URL has since changed.
     source: SecretText,
-    /// When it was fetched, in seconds since 1970.
+    /// When the configuration was fetched, in seconds since the Unix epoch.
     fetched_at: u64,
     text: SecretText,
 }

@@ -26,16 +26,16 @@ const LIMIT: Duration = Duration::from_secs(60);
 /// Timeout for connecting.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
-/// Largest configuration, in bytes.
+/// Maximum size of a downloaded configuration, in bytes.
 const LARGEST: usize = 4 << 20;
 
 /// The gzip magic number.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-/// How much of an error response is shown, in bytes.
+/// Maximum number of bytes of an HTTP error body to quote in the error message.
 const SHOWN: usize = 256;
 
-/// Why a configuration was not fetched.
+/// An error while downloading a configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
     /// The server answered with an error.
@@ -167,8 +167,8 @@ impl Resolve for LocalNames {
     }
 }
 
-/// Describes a failed request by the chain of its causes. The outermost message is left out, since it contains the URL,
-/// which may hold a password.
+/// Builds a `FetchError` from the source chain of `error`. Skips the top-level message, because it includes the URL,
+/// which may contain a password.
 fn failed(error: &reqwest::Error) -> FetchError {
     let mut texts = Vec::new();
     let mut cause = error.source();

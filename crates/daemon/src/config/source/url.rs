@@ -1,4 +1,4 @@
-//! The URL of a configuration.
+//! The URL from which a remote configuration is downloaded.
 
 use reqwest::Url;
 use std::fmt;
@@ -57,7 +57,7 @@ impl fmt::Display for SourceUrl {
         }
         let mut shown = self.url.clone();
         if shown.password().is_some() {
-            // This cannot fail: an HTTP URL has a host, and so can have a password.
+            // `set_password` fails only for URLs without a host, and HTTP URLs always have one.
             let _ = shown.set_password(Some("XXX_hidden_XXX"));
         }
         let has_query = shown.query().is_some();

@@ -1,5 +1,4 @@
-//! Generates the list of all keys in `docs/reference/configuration.md` from the declarations that the program itself
-//! uses.
+//! Generates the list of configuration keys in `docs/reference/configuration.md` from the `keys!` declarations.
 
 use super::{effective, nothing};
 use crate::config::{Config, ConsensusKind, kind::Kind, table};
@@ -9,10 +8,10 @@ use std::{fmt::Write, fs, path::Path};
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/configuration.md");
 
-/// The heading of the list. Everything above it is written by hand.
+/// The heading at which the generated part of the manual starts. The text above it is left unchanged.
 const HEADING: &str = "\n## All keys\n";
 
-/// Shown where a key has no default.
+/// Placeholder for the table cell of a key that has no default.
 const NOTHING: &str = "–";
 
 fn takes(kind: Kind) -> &'static str {
@@ -34,7 +33,7 @@ fn takes(kind: Kind) -> &'static str {
     }
 }
 
-/// Prints a default as a cell of a table.
+/// Formats a default value for a Markdown table cell.
 fn shown(value: &Value) -> String {
     match value {
         Value::Null => NOTHING.to_owned(),

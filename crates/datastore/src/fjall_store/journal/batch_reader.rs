@@ -1,10 +1,10 @@
-//! Reads the batches of a journal one by one, with little memory.
+//! A streaming reader for the write batches in a fjall journal file.
 
 use super::CommitMarker;
 use std::io::{self, Read};
 use xxhash_rust::xxh3::Xxh3;
 
-/// The first byte of an entry says what kind of entry it is.
+/// Type tags, stored in the first byte of each journal entry.
 pub(super) const START: u8 = 1;
 const ITEM: u8 = 2;
 const END: u8 = 3;
@@ -12,10 +12,10 @@ const CLEAR: u8 = 4;
 /// The magic bytes that terminate a batch's end entry.
 pub(super) const TRAILER: [u8; 4] = *b"FJL\x03";
 
-/// Highest value kind that an item can have: 0 is a value, 1 a tombstone, 2 a weak tombstone. The engine's other kinds
-/// never occur in a journal.
+/// Highest valid value type of a journal item: 0 is a value, 1 a tombstone, 2 a weak tombstone. fjall never writes its
+/// other value types to a journal.
 const LAST_VALUE_KIND: u8 = 2;
-/// Highest known compression: 0 is none, 1 is LZ4.
+/// Highest valid compression tag: 0 is uncompressed, 1 is LZ4.
 const LAST_COMPRESSION: u8 = 1;
 /// Length of a batch's start entry: kind, item count (u32), sequence number (u64).
 pub(super) const START_LEN: u64 = 13;
@@ -25,9 +25,9 @@ const ITEM_LEN: u64 = 21;
 
 /// The result of trying to read the next batch.
 pub(super) enum Next {
-    /// A complete batch and its marker, if it has one.
+    /// A complete batch, with its commit marker if it has one.
     Batch(Option<CommitMarker>),
-    /// A zero byte or the end of the file where a batch would start.
+    /// No more batches: the reader found zero padding or EOF instead of a batch header.
     Zeroes,
     /// Bytes that are not a complete batch.
     Invalid,
@@ -127,7 +127,7 @@ impl<R: Read> BatchReader<R> {
         }
     }
 
-    /// Fills `bytes` with the next `count` bytes; false when fewer are left.
+    /// Reads the next `count` bytes into `self.bytes`. Returns `false` if fewer than `count` remain.
     fn take(&mut self, count: u64) -> io::Result<bool> {
         if count > self.len - self.position {
             self.ran_out = true;

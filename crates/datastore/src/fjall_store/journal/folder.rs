@@ -4,7 +4,7 @@ use cluster_core::ports::datastore::StoreError;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Lists the journals in `folder` from the oldest to the one being written.
+/// Lists the journal files in `folder`, oldest first, so that the active journal comes last.
 ///
 /// # Errors
 /// When the folder cannot be read, or the name of a journal is not a number.

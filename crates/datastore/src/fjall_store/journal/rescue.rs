@@ -1,9 +1,9 @@
-//! Examines the end of a journal, from the first unreadable batch on.
+//! Searches a journal for valid batches that follow an unreadable batch.
 
 use super::CommitMarker;
 use super::batch_reader::{BatchReader, Next, START, START_LEN, TRAILER};
 
-/// Finds complete batches anywhere in `tail`, which begins with an unreadable one. Returns their markers.
+/// Returns the commit markers of all valid batches in `tail`, the part of a journal that starts at an unreadable batch.
 pub(super) fn find_later_batches(tail: &[u8]) -> impl Iterator<Item = CommitMarker> {
     let mut at = 1;
     std::iter::from_fn(move || {

@@ -18,7 +18,7 @@ fn written(commits: usize) -> Written {
         let mut batch = Batch::new();
         batch.put(Tree::Pins, [number as u8], [0xa5; 40]);
         batch.delete(Tree::Tracker, "some key");
-        // Long enough that the engine would compress it by default.
+        // Use a value long enough that fjall would compress it by default.
         batch.put(Tree::Blocks, "block", vec![0x5a; 5_000]);
         store.commit(batch, Durability::Flushed).unwrap();
         written.bytes = fs::read(&path).unwrap();
@@ -38,8 +38,8 @@ impl Written {
     }
 }
 
-/// Runs [`cut_torn_end`] on a folder with these journals. Returns the number of the last commit, and the files'
-/// lengths.
+/// Writes `files` as journals and runs [`cut_torn_end`] on them. Returns the number of the last surviving commit, and
+/// the resulting file lengths.
 fn after_the_cut(files: &[&[u8]]) -> Result<(u64, Vec<u64>), StoreError> {
     let folder = tempfile::tempdir().unwrap();
     let path = |number: usize| folder.path().join(format!("{number}.jnl"));

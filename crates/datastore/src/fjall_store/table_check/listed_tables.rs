@@ -5,7 +5,7 @@
 //! each run the number of tables (u32) and the tables. A table is its number (u64), kind of checksum (u8), checksum (16
 //! bytes) and sequence number (u64).
 
-/// Bytes of the trailer at the end of every file.
+/// Length of the trailer at the end of a fjall table or version file, in bytes.
 pub(super) const TRAILER_LEN: u64 = 38;
 
 const MAGIC: &[u8] = b"TOC!";
@@ -43,7 +43,7 @@ fn tables(mut section: Bytes<'_>) -> Option<Vec<u64>> {
     Some(numbers)
 }
 
-/// The bytes that are left to read.
+/// A parsing cursor that holds the unread part of a byte slice.
 struct Bytes<'a>(&'a [u8]);
 
 impl<'a> Bytes<'a> {

@@ -28,7 +28,7 @@ fn version_2(inner: &[u8]) -> Vec<u8> {
     file
 }
 
-/// Reads a file that arrives in pieces of `size` bytes.
+/// Parses the CAR `file`, feeding it to the reader `size` bytes at a time.
 fn read(file: &[u8], size: usize) -> Result<(Vec<LongCid>, Vec<Block>), CarError> {
     let (mut car, mut blocks) = (CarReader::new(1000), Vec::new());
     for piece in file.chunks(size) {
