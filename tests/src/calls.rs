@@ -7,7 +7,7 @@ use cluster_client::Cid;
 pub enum Argument {
     /// No argument: the caller closes its side of the stream.
     Nothing,
-    /// The empty struct.
+    /// No argument, encoded as Go's empty struct.
     Empty,
     /// A peer ID.
     Peer,
@@ -32,7 +32,7 @@ pub enum Argument {
 /// An RPC method of Go IPFS Cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Method {
-    /// Service and name, joined by a dot.
+    /// The RPC method's full name, such as `Cluster.ID`.
     pub name: &'static str,
     /// Whether arguments and replies are streams.
     pub streams: bool,
@@ -116,7 +116,7 @@ impl Method {
             Argument::Empty => vec![0x80],
             Argument::Peer => raw(peer),
             Argument::Peers => [&[0x91][..], &raw(peer)].concat(),
-            // /ip4/127.0.0.1/tcp/9/p2p/ and the peer ID.
+            // The binary form of the multiaddress `/ip4/127.0.0.1/tcp/9/p2p/<peer ID>`.
             Argument::Address => {
                 let there = [4, 127, 0, 0, 1, 6, 0, 9, 0xa5, 3, 38];
                 raw(&[&there[..], peer].concat())
@@ -131,18 +131,18 @@ impl Method {
         [call_to(self.name), argument].concat()
     }
 
-    /// Writes the header of a successful reply, which comes before its value.
+    /// Encodes the header that precedes the return value in a successful reply.
     pub fn success(&self) -> Vec<u8> {
         [&[0x81][..], &text("Service"), &call_to(self.name)].concat()
     }
 
-    /// Writes the whole reply of a method that failed.
+    /// Encodes a complete reply reporting that the method failed with `error`.
     pub fn failure(&self, error: &str) -> Vec<u8> {
         let header = [&[0x82][..], &text("Service"), &call_to(self.name)].concat();
         [header, text("Error"), text(error), vec![0xc0]].concat()
     }
 
-    /// Writes the whole reply to a caller who may not call the method.
+    /// Encodes the complete reply that an unauthorized caller receives.
     pub fn refusal(&self) -> Vec<u8> {
         let header = [&[0x83][..], &text("Service"), &call_to(self.name)].concat();
         let error = format!("client does not have permissions to call {}", self.name);

@@ -19,7 +19,7 @@ pub(crate) fn digest(seed: u64, index: u64) -> [u8; 32] {
     Sha256::digest(input).into()
 }
 
-/// Writes the CID of a hash as text.
+/// Formats a SHA-256 digest as a raw CIDv1 string.
 pub(crate) fn text_of(digest: &[u8; 32]) -> CidText {
     let mut bytes = [0u8; 36];
     bytes[..4].copy_from_slice(&PREFIX);
@@ -44,7 +44,7 @@ pub(crate) fn text(seed: u64, index: u64) -> CidText {
     text_of(&digest(seed, index))
 }
 
-/// Reads the hash out of a CID's text; `None` when it is not a raw sha2-256 CID of version 1 in base 32.
+/// Extracts the digest from a CID string. Returns `None` unless it is a base32 CIDv1 with the raw codec and SHA-256.
 pub(crate) fn parse(text: &[u8]) -> Option<[u8; 32]> {
     if text.len() != CID_LENGTH || text[0] != b'b' {
         return None;

@@ -48,12 +48,12 @@ impl fmt::Debug for Member {
 /// The peers and their temporary folder.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The peers. All others joined the first one.
+    /// The peers. `members[0]` is the bootstrap peer for the others.
     pub members: Vec<Member>,
     folder: tempfile::TempDir,
 }
 
-/// Makes a secret that no other cluster on this machine has.
+/// Generates a random cluster secret, which isolates the cluster from those of other tests.
 ///
 /// # Errors
 /// When the system has no randomness.
@@ -124,7 +124,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts a member again, and gives it a new client without connections to the old process.
+    /// Restarts a stopped member and replaces its API client, whose pooled connections are stale.
     ///
     /// # Errors
     /// When it does not start.
@@ -211,7 +211,7 @@ impl Cluster {
         Ok(self.members.iter().map(|m| by_peer.get(m.peer.id()).copied()).collect())
     }
 
-    /// Adds random content to the daemon of one member, unpinned.
+    /// Adds `size` random bytes to the IPFS daemon of member `number`, without pinning them.
     ///
     /// # Errors
     /// When the daemon fails.
@@ -224,7 +224,7 @@ impl Cluster {
         self.folder.path().join(name)
     }
 
-    /// Pins a CID through one member and returns what was stored.
+    /// Pins `cid` through the API of member `number` and returns the stored pin.
     ///
     /// # Errors
     /// When the peer refuses.
@@ -256,7 +256,7 @@ impl Cluster {
     }
 }
 
-/// Lists the pinset as one peer holds it: each pin with its name.
+/// Returns a peer's pinset as a map from CID to pin name.
 ///
 /// # Errors
 /// When the peer does not answer.

@@ -1,4 +1,4 @@
-//! Runs `cluster-follow`, as a person or a script does, with its own IPFS daemon.
+//! A test harness that runs the `cluster-follow` binary with its own IPFS daemon.
 
 use crate::one_peer::{LIMIT, OnePeer};
 use anyhow::{Context, Result, bail, ensure};
@@ -32,7 +32,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// A `cluster-follow` setup: the executable, its folder and its IPFS daemon (a [`Kubo`] or a [`MockKubo`]).
 #[derive(Debug)]
 pub struct Follower<D> {
-    /// The program.
+    /// The path of the `cluster-follow` binary.
     pub program: PathBuf,
     /// The IPFS daemon.
     pub ipfs: D,
@@ -41,7 +41,7 @@ pub struct Follower<D> {
 }
 
 impl Follower<MockKubo> {
-    /// Starts a mock IPFS daemon and prepares a follower for it, without running the program.
+    /// Starts a mock IPFS daemon and sets up a follower to use it. Does not start `cluster-follow`.
     ///
     /// # Errors
     /// When the mock does not start or the program cannot be built.
@@ -53,7 +53,7 @@ impl Follower<MockKubo> {
 }
 
 impl Follower<Kubo> {
-    /// Prepares a follower for a running Kubo, without running the program.
+    /// Sets up a follower to use a running Kubo. Does not start `cluster-follow`.
     ///
     /// # Errors
     /// When the program cannot be built.
@@ -91,7 +91,7 @@ impl<D> Follower<D> {
         self.folder().join("all").join(NAME)
     }
 
-    /// Returns the socket of its API.
+    /// Returns the path of the Unix socket on which the follower serves its API.
     pub fn socket(&self) -> PathBuf {
         self.base().join("api-socket")
     }
@@ -107,7 +107,7 @@ impl<D> Follower<D> {
         command
     }
 
-    /// Runs a command to its end.
+    /// Runs `cluster-follow` with `arguments` and waits for it to exit.
     ///
     /// # Errors
     /// When it cannot be run.
@@ -116,7 +116,7 @@ impl<D> Follower<D> {
         Ok(tokio::task::spawn_blocking(move || command.output()).await??)
     }
 
-    /// Runs a command to its end and returns what it printed.
+    /// Runs `cluster-follow` with `arguments`, expecting success, and returns its output.
     ///
     /// # Errors
     /// When it fails.
@@ -136,7 +136,7 @@ impl<D> Follower<D> {
         Ok(text(&output.stderr))
     }
 
-    /// Starts a command whose output goes to a file.
+    /// Spawns `cluster-follow` in the background, with its output redirected to a log file.
     ///
     /// # Errors
     /// When it cannot be started.

@@ -25,7 +25,7 @@ pub struct Block {
     pub needs_go: bool,
     /// Whether the block is a single long-running command. Marked by `daemon` after `sh` on the opening fence.
     pub is_daemon: bool,
-    /// The commands.
+    /// The shell commands in the code block.
     pub text: String,
 }
 
@@ -78,7 +78,7 @@ impl Section {
         Ok(Self { title: title.to_owned(), blocks })
     }
 
-    /// Takes the next block, which must contain `part`.
+    /// Returns the section's next code block, checking that it contains the text `part`.
     ///
     /// # Errors
     /// When no block is left or the next one lacks `part`. The guide has then changed, and its test needs updating.
@@ -136,8 +136,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Makes a machine that runs commands in `folder`, with the programs in `programs`. The API of its peer listens at
-    /// the multiaddress `rest`.
+    /// Creates a shell environment for a guide's commands. `folder` is the working directory, `programs` is the folder
+    /// of the binaries, and `rest` is the multiaddress of the peer's REST API.
     ///
     /// # Errors
     /// When the folder cannot be made.
@@ -151,7 +151,7 @@ impl Machine {
         Ok(Self { folder: folder.to_owned(), path, variables, rest: format!("{host}:{port}"), daemon: None })
     }
 
-    /// Sets a variable that commands may use.
+    /// Sets an environment variable for subsequent commands.
     pub fn set(&mut self, name: &str, value: impl Into<String>) {
         self.variables.retain(|(other, _)| other != name);
         self.variables.push((name.to_owned(), value.into()));
@@ -169,7 +169,7 @@ impl Machine {
         shell
     }
 
-    /// Runs commands and returns whether they succeeded, and what they printed.
+    /// Runs `text` in a shell and returns its exit status and output.
     ///
     /// # Errors
     /// When there is no shell.
@@ -179,7 +179,7 @@ impl Machine {
         Ok((output.status, String::from_utf8_lossy(&printed).into_owned()))
     }
 
-    /// Runs a block and returns what it printed.
+    /// Runs a code block from the guide and returns its output.
     ///
     /// # Errors
     /// When it fails; the error includes its output.
@@ -190,7 +190,7 @@ impl Machine {
         Ok(printed)
     }
 
-    /// Runs a block again and again until it succeeds.
+    /// Reruns a code block from the guide until it succeeds.
     ///
     /// # Errors
     /// On timeout. The error includes the last output.

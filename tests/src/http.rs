@@ -38,7 +38,7 @@ impl Connection {
         Self::open_to(("127.0.0.1", port))
     }
 
-    /// Connects to any address.
+    /// Connects to `address`.
     ///
     /// # Errors
     /// When nobody listens.

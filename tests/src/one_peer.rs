@@ -1,4 +1,4 @@
-//! One peer with one IPFS daemon and a client. Most tests of whole processes begin with this.
+//! The fixture for most end-to-end tests: one peer, its IPFS daemon and an API client.
 
 use crate::http::{Connection, Response};
 use anyhow::{Context, Result, bail};
@@ -53,7 +53,7 @@ impl OnePeer<Kubo> {
         Self::beside(kubo, &api, environment).await
     }
 
-    /// Adds random content to the daemon, unpinned.
+    /// Adds `size` random bytes to the IPFS daemon, without pinning them.
     ///
     /// # Errors
     /// When the daemon fails.
@@ -92,7 +92,7 @@ impl<D> OnePeer<D> {
         Ok(Self { peer, ipfs, client, folder })
     }
 
-    /// Starts the peer again, and makes a new client without connections to the old process.
+    /// Restarts the stopped peer and replaces the API client, whose pooled connections are stale.
     ///
     /// # Errors
     /// When the peer does not start.

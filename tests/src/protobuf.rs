@@ -1,4 +1,4 @@
-//! Writes Protocol Buffers, the encoding of gossip, heads and block requests, independently of the code under test.
+//! A minimal protobuf encoder for gossip, head announcements and block requests, independent of the code under test.
 
 /// Encodes a number as a varint.
 pub fn varint(mut number: u64) -> Vec<u8> {

@@ -29,8 +29,8 @@ pub fn status_path(cid: &str) -> String {
     format!("/pins/{cid}?local=true")
 }
 
-/// Replays a session to a fresh peer of ours and compares the results. Returns the requests that our peer sent to the
-/// replayed one.
+/// Impersonates the Go peer recorded in `session` towards a fresh Rust peer, and compares the Rust peer's results with
+/// the recording. Returns the requests that the Rust peer sent to the impersonated peer.
 ///
 /// # Errors
 /// When something differs. The error also has the log of our peer.
@@ -64,7 +64,7 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
         let found = (&health["blocks_merged"], &health["blocks_missing"], &health["dirty"]);
         let wanted = (&session.blocks.len().into(), &0.into(), &false.into());
         ensure!(found == wanted, "GET /health/crdt: {health}");
-        // The replayed peer counts as a member once its metrics have arrived.
+        // Our peer lists the impersonated Go peer as a member once it has received the replayed metrics.
         let graph: Value = serde_json::from_str(&get(peer, "/id")?)?;
         ensure!(graph["cluster_peers"].as_array().is_some_and(|all| all.len() == 2), "GET /id: {graph}");
         Ok(())

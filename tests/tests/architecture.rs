@@ -1,4 +1,4 @@
-//! Checks which crates import which: an import that is not in [`MAP`] fails. Also checks the cargo aliases.
+//! Checks that the workspace's crates depend on each other only as [`MAP`] allows. Also checks the cargo aliases.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::{

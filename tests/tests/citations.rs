@@ -1,4 +1,5 @@
-//! Checks that every link in a page, and every citation of the reference in a comment, names an existing heading.
+//! Checks that links in Markdown pages, and citations of the reference docs in code comments, point to existing
+//! headings.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::{
@@ -7,14 +8,14 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-/// The folder that comments name as `reference/`.
+/// The folder that the prefix `reference/` stands for in code comments.
 const REFERENCE: &str = "docs/reference";
 
 fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
-/// Reads all text files below a folder of the repository, by their paths.
+/// Recursively reads the text files under `folder` into `found`, keyed by path.
 fn texts(folder: &Path, found: &mut BTreeMap<PathBuf, String>) {
     for entry in fs::read_dir(top().join(folder)).unwrap() {
         let entry = entry.unwrap();

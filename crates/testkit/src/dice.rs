@@ -32,7 +32,7 @@ impl Dice {
         if end == 0 { 0 } else { self.next_u64() % end }
     }
 
-    /// Returns an index for a list with `len` entries; 0 if it is empty.
+    /// Returns a random index into a list of `len` entries, or 0 if `len` is 0.
     pub fn index(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }

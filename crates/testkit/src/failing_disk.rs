@@ -1,4 +1,4 @@
-//! A disk that fails on demand and can lose its power, with a real file system on it.
+//! A virtual disk with a real file system, on which tests can inject write errors and power failures.
 
 use anyhow::{Context, Result, ensure};
 use std::{
@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-/// Size of the disk that fails, in bytes. Only written data takes space.
+/// Size of the virtual disk, in bytes. Its image file is sparse.
 const DISK_LEN: u64 = 256 * 1024 * 1024;
 /// Size in bytes of the outer file system, which holds the failing disk's image file and copies of the image.
 const OUTER_LEN: u64 = 8 * DISK_LEN;
@@ -53,7 +53,7 @@ impl FailingDisk {
         run("chattr", &["+i"], &[&self.disk.image])
     }
 
-    /// Makes writes work again. Writes that failed stay lost.
+    /// Stops injecting write errors. The data of writes that already failed is not recovered.
     ///
     /// # Errors
     /// If the disk's file cannot be made writable again.

@@ -30,7 +30,7 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// The default name of clusters.
+/// The default cluster name.
 const CLUSTER_NAME: &str = "ipfs-cluster";
 
 /// Timeout for connecting to the peer under test and receiving its gossip subscriptions.
@@ -113,9 +113,9 @@ fn read_metric(bytes: &[u8]) -> Option<Metric> {
 /// The raw payload of a received gossip message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Heard {
-    /// Announced heads.
+    /// The payload of a message that announces DAG heads.
     Heads(Vec<u8>),
-    /// A metric.
+    /// The payload of a metric message.
     Metric(Vec<u8>),
 }
 

@@ -18,7 +18,7 @@ const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long to wait for a graceful shutdown before killing the daemon.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 
-/// Folder of the Go module that says which version of Kubo is built.
+/// Folder of the Go module that pins the Kubo version to build.
 const MODULE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/kubo");
 
 /// The Go package from which the `ipfs` program is built.
@@ -96,7 +96,7 @@ impl KuboBinary {
     }
 }
 
-/// Makes an identity with an RSA key, as old peers have. The programs of ipfs-cluster-rs only make Ed25519 keys.
+/// Uses Kubo to generate an RSA identity, like those of old cluster peers. Our own programs only generate Ed25519 keys.
 ///
 /// # Errors
 /// If the `ipfs` program fails.
@@ -126,7 +126,7 @@ fn target_folder() -> Result<PathBuf> {
     bail!("{} is not in a target folder", exe.display())
 }
 
-/// A daemon with its own folder.
+/// A Kubo daemon with its own temporary repository.
 #[derive(Debug)]
 pub struct Kubo {
     program: PathBuf,
@@ -241,7 +241,7 @@ impl Kubo {
         }
     }
 
-    /// Returns the multiaddress of the RPC.
+    /// Returns the multiaddress of the daemon's RPC API.
     pub fn api(&self) -> &str {
         &self.api
     }
@@ -417,7 +417,7 @@ impl Kubo {
 
 impl Drop for Kubo {
     fn drop(&mut self) {
-        // If the system cannot end the process, there is nothing else to do.
+        // Ignore the error: `drop` has no way to handle a failed kill.
         let _ = self.kill();
     }
 }

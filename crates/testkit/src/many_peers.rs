@@ -8,10 +8,10 @@ use cluster_daemon::{
 };
 use std::path::PathBuf;
 
-/// The base folder of a peer, made by `init`, and further settings for the peer.
+/// The configuration of one peer: its base folder (created by `init`) and its start-up settings.
 #[derive(Debug, Clone)]
 pub struct PeerFolder {
-    /// The folder.
+    /// The peer's base folder.
     pub base: PathBuf,
     /// Environment variables for the peer.
     pub variables: Vec<(String, String)>,

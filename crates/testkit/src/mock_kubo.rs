@@ -1,4 +1,4 @@
-//! A mock of Kubo's RPC in this process: it remembers pins, counts calls, and misbehaves as scripted.
+//! An in-process mock of Kubo's RPC API. It stores pins and counts calls, and tests can script delays and failures.
 
 mod answer;
 mod blocks;
@@ -86,12 +86,12 @@ impl MockKubo {
         Ok(())
     }
 
-    /// Returns the address on which it listens.
+    /// Returns the mock's listen address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Returns the multiaddress of the RPC.
+    /// Returns the multiaddress of the mock's RPC API.
     pub fn api(&self) -> String {
         format!("/ip4/{}/tcp/{}", self.address.ip(), self.address.port())
     }
@@ -121,7 +121,7 @@ impl MockKubo {
         }
     }
 
-    /// Returns how a CID is pinned.
+    /// Returns the pin type of `cid`, or `None` if it is not pinned.
     pub fn pinned(&self, cid: &cid::Cid) -> Option<PinnedAs> {
         self.shared.state().pins.get(&cid.to_string())
     }
@@ -136,7 +136,7 @@ impl MockKubo {
         self.shared.state().pins.count(kind)
     }
 
-    /// Sets what a path resolves to.
+    /// Makes the mock resolve the IPFS path `path` to `target`.
     pub fn resolve_to(&self, path: &str, target: &str) {
         self.shared.state().paths.insert(path.to_owned(), target.to_owned());
     }

@@ -22,7 +22,7 @@ pub fn check_caught(program: &str, defects: &[&str]) {
     println!("{shown}");
 }
 
-/// Which defects to try, and with how many seeds.
+/// Options for a mutation test: which defects to inject, and how many simulation seeds to run for each.
 #[derive(Debug)]
 pub struct Hunt<'a> {
     /// All known defects.

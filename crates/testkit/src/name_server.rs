@@ -17,9 +17,9 @@ const LIFETIME: u32 = 600;
 /// A DNS record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Record {
-    /// An address.
+    /// An `A` record.
     A(Ipv4Addr),
-    /// A text of at most 255 bytes.
+    /// A `TXT` record of at most 255 bytes.
     Txt(String),
 }
 
@@ -39,7 +39,7 @@ impl Record {
     }
 }
 
-/// The server. It ends when it is dropped.
+/// A DNS server for tests. Stops when dropped.
 #[derive(Debug)]
 pub struct NameServer {
     records: Arc<Mutex<Vec<(String, Record)>>>,

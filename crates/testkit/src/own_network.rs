@@ -12,7 +12,7 @@ const FOLDER: &str = "CLUSTER_TEST_OWN_NETWORK";
 /// `/etc/resolv.conf` and `/etc/hosts`, and then `exec`s its remaining arguments.
 const ENTER: &str = "ip link set lo up && for f in resolv.conf hosts; do mount --bind \"$0/$f\" /etc/$f || exit 1; done && exec \"$@\"";
 
-/// The network in which the test runs.
+/// A handle to the test's private network namespace.
 #[derive(Debug)]
 pub struct OwnNetwork {
     folder: PathBuf,

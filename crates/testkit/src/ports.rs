@@ -7,12 +7,12 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
-/// The lowest port that is returned.
+/// The lowest port that [`free_ports`] hands out.
 const LOWEST: u16 = 10_000;
 /// The default start of Linux's ephemeral port range. Used if the actual range cannot be read.
 const USUAL_EPHEMERAL: u16 = 32_768;
 
-/// Ports that this process has already returned.
+/// The ports that [`free_ports`] has already handed out in this process.
 static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
 
 /// Returns TCP ports on 127.0.0.1 on which nobody listens. Never returns the same port twice in one process.

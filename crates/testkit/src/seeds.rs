@@ -11,12 +11,12 @@ use std::{
     thread,
 };
 
-/// A seed that failed, and why.
+/// The seed of a failed simulation run, and the reason for the failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailedSeed {
     /// The random seed that reproduces the failure.
     pub seed: u64,
-    /// The failure, with all its causes.
+    /// The error message, including its chain of causes.
     pub reason: String,
 }
 
@@ -36,7 +36,8 @@ pub fn try_seed<S>(seed: u64, play: impl Fn(u64) -> Anyhow<S> + RefUnwindSafe) -
     }
 }
 
-/// Runs seeds on all cores until the first failure. Calls `progress` with the number of finished seeds.
+/// Runs one simulation per seed, in parallel on all cores, and stops at the first failure. Calls `progress` with the
+/// number of completed runs.
 ///
 /// # Errors
 /// If a seed fails. If several fail at about the same time, returns the failure of the lowest one.

@@ -137,7 +137,7 @@ impl GoPrograms {
     }
 }
 
-/// A peer's folder, and its process while it runs.
+/// A peer under test: its base folder and, while it is running, its daemon process.
 #[derive(Debug)]
 pub struct Service {
     program: PathBuf,
@@ -154,10 +154,10 @@ pub struct Service {
     arguments: Vec<String>,
     child: Option<Child>,
     started: Instant,
-    /// Reads the log until the process ends.
+    /// The thread that collects the daemon's log output until the process exits.
     reader: Option<JoinHandle<()>>,
     log: Arc<Mutex<Vec<String>>>,
-    /// A file to which the log is written as well.
+    /// An optional file that receives a copy of the daemon's log.
     log_file: Option<PathBuf>,
 }
 
@@ -266,7 +266,7 @@ impl Service {
         }
     }
 
-    /// Checks that the process has not ended by itself.
+    /// Checks that the daemon has not exited unexpectedly.
     ///
     /// # Errors
     /// If the process has ended. The error contains its last log lines.
@@ -280,7 +280,7 @@ impl Service {
         Ok(())
     }
 
-    /// Starts the peer and does not wait.
+    /// Spawns the daemon without waiting for its API to come up.
     ///
     /// # Errors
     /// If it runs already, or the program cannot be run.
@@ -380,7 +380,7 @@ impl Service {
         self.launcher = launcher.to_vec();
     }
 
-    /// Sets additional arguments of `daemon` for the next starts.
+    /// Sets extra arguments to pass to the `daemon` subcommand on subsequent starts.
     pub fn set_arguments(&mut self, arguments: &[&str]) {
         self.arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
     }
@@ -431,7 +431,7 @@ impl Service {
         Ok(())
     }
 
-    /// Waits until the log of an ended process is read completely.
+    /// After the daemon has exited, waits for the reader thread to collect the rest of its log.
     fn read_log_to_its_end(&mut self) {
         if let Some(reader) = self.reader.take() {
             // Ignore a panic in the reader thread: at worst, some log lines are missing.
@@ -439,7 +439,7 @@ impl Service {
         }
     }
 
-    /// Asks the peer to stop (SIGTERM) and waits for its end.
+    /// Sends SIGTERM to the peer and waits for it to exit.
     ///
     /// # Errors
     /// If the peer does not exit in time, or exits with a nonzero status.
@@ -454,7 +454,7 @@ impl Service {
         self.until_ended(child)
     }
 
-    /// Waits until the peer ends by itself.
+    /// Waits for the peer to exit, without signalling it.
     ///
     /// # Errors
     /// If the peer does not exit in time, or exits with a nonzero status.
@@ -480,7 +480,7 @@ impl Service {
         }
     }
 
-    /// Runs the peer's program with these arguments on its folder.
+    /// Runs the service binary with `arguments`, using this peer's base folder.
     ///
     /// # Errors
     /// If it cannot be run.
@@ -504,7 +504,7 @@ impl Service {
 
 impl Drop for Service {
     fn drop(&mut self) {
-        // If the system cannot end the process, there is nothing else to do.
+        // Ignore the error: `drop` has no way to handle a failed kill.
         let _ = self.kill();
     }
 }

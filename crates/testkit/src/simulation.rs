@@ -22,13 +22,13 @@ pub enum Trace {
 /// Describes a cluster simulator. `S` holds the statistics of a run.
 #[derive(Debug, Clone, Copy)]
 pub struct Simulation<S> {
-    /// The cargo command that runs it.
+    /// The cargo alias that runs this simulation.
     pub command: &'static str,
     /// The description in `--help`.
     pub about: &'static str,
-    /// How many seeds run by default.
+    /// The default number of runs, each with its own seed.
     pub seeds: u64,
-    /// The deliberate defects of the production code that the simulation must catch.
+    /// The bugs that mutation tests inject into the production code. The simulation must detect each of them.
     pub defects: &'static [Defect],
     /// Runs the simulation with one random seed. The same seed gives the same result.
     pub play: fn(u64, Trace) -> Result<S>,
@@ -58,7 +58,7 @@ struct Arguments {
 const MUTATION_SEEDS: u64 = 500;
 
 impl<S: AddAssign + Default + Display + Send> Simulation<S> {
-    /// Runs the command.
+    /// Parses the command line and runs the simulation.
     ///
     /// # Errors
     /// If the seed given by `--seed` fails, or a defect is not caught.
@@ -101,7 +101,7 @@ impl<S: AddAssign + Default + Display + Send> Simulation<S> {
         }
     }
 
-    /// For tests: runs this many seeds, and panics if one fails.
+    /// Test helper: runs the simulation for each seed in `0..seeds`, and panics if a run fails.
     pub fn check(&self, seeds: u64) {
         match run_many(0..seeds, |seed| (self.play)(seed, Trace::Off), |_| ()) {
             Ok(summary) => println!("{seeds} seeds: {summary}"),

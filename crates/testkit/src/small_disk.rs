@@ -38,7 +38,7 @@ impl SmallDisk {
         &self.folder
     }
 
-    /// Writes a file that leaves about `left` bytes free.
+    /// Fills the disk with a ballast file, leaving about `left` bytes free.
     ///
     /// # Errors
     /// If the file cannot be written, for instance because something else fills the disk.

@@ -39,7 +39,7 @@ pub fn forget_search_indexes(base: &Path) -> Result<()> {
 pub enum Damage {
     /// Change one bit.
     Flip,
-    /// Remove the second half.
+    /// Truncate the row's value to half its length.
     Halve,
     /// Delete the row.
     Remove,
@@ -87,7 +87,7 @@ pub fn leave_half_a_snapshot(base: &Path, is_installing: bool) -> Result<()> {
     let options = StoreOptions { engine: EngineKind::Fjall, memory_budget: MEMORY };
     let store = Generations::open(&base.join("store"), options)?.current()?;
     let mut batch = Batch::new();
-    // The key of a snapshot's first chunk: the byte `ff`, then the number of the section that holds the pins.
+    // Write the first chunk of a partial snapshot. Its key is the prefix `0xff` and the index of the pins section (0).
     batch.put(Tree::RaftLog, [0xff, 0], vec![1; 1000]);
     if is_installing {
         batch.put(Tree::RaftState, b"installing", AppliedRow::default().encode());
@@ -125,8 +125,8 @@ impl StoredState {
         self.differences_in(&Tree::ALL, other)
     }
 
-    /// As [`Self::differences`], but only for rows that all Raft peers must have in common: the pins, and the outcomes
-    /// of requests with an ID.
+    /// Like [`Self::differences`], but compares only the rows that Raft replicates: the pins, and the stored results of
+    /// requests with an idempotency key.
     pub fn differences_of_agreed(&self, other: &Self) -> Vec<String> {
         self.differences_in(&[Tree::Pins, Tree::Requests], other)
     }
@@ -153,7 +153,7 @@ impl StoredState {
         rows.map(|(_, block)| block.as_slice()).collect()
     }
 
-    /// Returns the elements of the Merkle-CRDT: the CID of each, and the block that pinned it.
+    /// Returns the Merkle-CRDT's elements (pin versions), as `(pinned CID, ID of the block that added it)`.
     pub fn elements(&self) -> Vec<(Cid, [u8; 32])> {
         let rows = self.0.get(&Tree::Elements).into_iter().flatten();
         let parts = |key: &[u8]| Some((ElementRow::pin_of(key)?.cid(), ElementRow::block_of(key)?.0));

@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
-/// Limit on the number of machines that one cable connects.
+/// The maximum number of machines (network namespaces) in the simulated network.
 const MAX_MACHINES: u8 = 16;
 
 /// Two groups of simulated machines (network namespaces), joined by a virtual cable that tests can cut. Each machine
@@ -35,7 +35,7 @@ impl TwoSides {
         Self::build_in([10, 77, 0], left, right)
     }
 
-    /// As [`Self::build`], but the addresses of the machines start with the bytes `network`.
+    /// Like [`Self::build`], but uses `network` as the first three octets of every machine's IP address.
     ///
     /// # Errors
     /// If the setup fails although namespaces are permitted.
@@ -86,19 +86,19 @@ impl TwoSides {
         Ok(())
     }
 
-    /// Returns the address at which the other machines reach a machine.
+    /// Returns the IP address of `machine` as seen from the other machines (network namespaces).
     pub fn address(&self, machine: u8) -> Ipv4Addr {
         let [a, b, c] = self.network;
         Ipv4Addr::new(a, b, c, machine + 1)
     }
 
-    /// Returns the address at which this host reaches a machine. It works even while the cable is cut.
+    /// Returns the IP address at which the test process reaches `machine`, even during a partition.
     pub fn control_address(&self, machine: u8) -> Ipv4Addr {
         let [a, b, c] = self.control;
         Ipv4Addr::new(a, b, c, machine + 2)
     }
 
-    /// Returns the address at which the machines reach this host.
+    /// Returns the IP address at which the machines (network namespaces) reach the test process.
     pub fn host_address(&self) -> Ipv4Addr {
         let [a, b, c] = self.control;
         Ipv4Addr::new(a, b, c, 1)
@@ -126,7 +126,7 @@ impl TwoSides {
         Ok(())
     }
 
-    /// Cuts the cable: from now on, packets between the two sides are lost.
+    /// Partitions the network by taking down the link between its two sides.
     ///
     /// # Errors
     /// If the `ip` command fails.

@@ -31,7 +31,7 @@ mod tests {
             assert!(without_target.remove(name), "{name} has no seeds, or is the name of two targets");
             for seed in fs::read_dir(corpus.join(name)).unwrap() {
                 let bytes = fs::read(seed.unwrap().path()).unwrap();
-                // Long seeds have too many prefixes to try them all.
+                // Also run the target on truncated copies of the seed file, at no more than 256 different lengths.
                 let step = bytes.len() / 256 + 1;
                 (0..bytes.len()).step_by(step).for_each(|length| target(&bytes[..length]));
                 target(&bytes);

@@ -12,7 +12,7 @@ use std::time::Duration;
 /// Timeout for all peers to see each other. It is long because Go peers have a gossip heartbeat of 10 s, and at first
 /// only send to the peers that they already know.
 const MEET_LIMIT: Duration = Duration::from_secs(300);
-/// Pause between two checks of which peers a peer sees.
+/// The polling interval while waiting for the peers to discover each other.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 /// Number of pins per CRDT block when batching is on.
 pub(crate) const BATCH: u64 = 200;
@@ -22,10 +22,10 @@ const BATCH_AGE: &str = "10s";
 /// a smaller queue could fill up and refuse pins.
 const BATCH_QUEUE: &str = "10000000";
 
-/// How many pins the peers of a cluster put into a block.
+/// How many pins the peers batch into each Merkle-CRDT block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Blocks {
-    /// As `--batching` says; without it each pin gets a block of its own.
+    /// Follow the benchmark's `--batching` flag. If the flag is absent, write one block per pin.
     AsSet,
     /// [`BATCH`] pins in a block.
     Batched,
@@ -55,7 +55,7 @@ impl<'a> Cluster<'a> {
         self.environment.push((name, value));
     }
 
-    /// Makes the folder of a peer that will join `others`, and starts its stand-in IPFS daemon, which answers after
+    /// Initializes a peer that will join `others`, and starts a stub IPFS daemon for it with a response delay of
     /// `delay` milliseconds.
     pub(crate) async fn peer(&self, others: &[&Peer], delay: f64) -> Result<(Peer, Server)> {
         self.peer_of(self.stage.suite, others, delay).await
@@ -75,8 +75,8 @@ impl<'a> Cluster<'a> {
         Ok((peer, stub))
     }
 
-    /// Starts `count` peers and waits until each sees all. Each peer joins those before it and is configured with the
-    /// addresses of all, because Go peers do not tell each other loopback addresses.
+    /// Starts `count` peers and waits until they all see each other. Each peer bootstraps from the earlier ones. It is
+    /// also configured with every peer's address, because Go peers do not share loopback addresses.
     pub(crate) async fn start(&self, count: usize, delay: f64) -> Result<Vec<RunningPeer>> {
         let mut made: Vec<(Peer, Server)> = Vec::with_capacity(count);
         for _ in 0..count {

@@ -1,4 +1,4 @@
-//! A keep-alive HTTP/1.1 connection. It reads only what the benchmark needs, so that the load generator costs little.
+//! A keep-alive HTTP/1.1 client connection. It parses as little as possible, to keep the load generator's CPU use low.
 
 use anyhow::{Context, Result, bail};
 use std::net::SocketAddr;
@@ -30,7 +30,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Connects, with a buffer of `capacity` bytes. The longest header line must fit.
+    /// Connects to `address`. `capacity` is the size of the read buffer, which must hold the longest header line.
     pub(crate) async fn open(address: SocketAddr, capacity: usize) -> std::io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
@@ -118,7 +118,7 @@ impl Connection {
         &self.buffer[piece]
     }
 
-    /// Takes the text of the last answer's error trailer, if it had one.
+    /// Takes the `X-Stream-Error` trailer of the most recent response, if there was one.
     pub(crate) fn take_stream_error(&mut self) -> Option<String> {
         self.stream_error.take()
     }
@@ -128,7 +128,7 @@ impl Connection {
         self.etag.take()
     }
 
-    /// Takes the cursor of the next page, if the last answer named one.
+    /// Takes the next-page cursor of the most recent response, if there was one.
     pub(crate) fn take_next_cursor(&mut self) -> Option<String> {
         self.next_cursor.take()
     }
@@ -222,17 +222,17 @@ impl Connection {
     }
 }
 
-/// Reads a header's value.
+/// Converts a header value to a trimmed string.
 fn text(value: &[u8]) -> String {
     String::from_utf8_lossy(value.trim_ascii()).into_owned()
 }
 
-/// Writes a GET request; the `TE` header requests the error trailer.
+/// Builds a GET request. `TE: trailers` asks the server to report streaming errors in a trailer.
 pub(crate) fn get(path: &str) -> Vec<u8> {
     format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nTE: trailers\r\n\r\n").into_bytes()
 }
 
-/// Writes a POST request without a body.
+/// Builds a POST request with an empty body.
 pub(crate) fn post(path: &str) -> Vec<u8> {
     format!("POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n").into_bytes()
 }

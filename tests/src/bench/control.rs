@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::process::Command;
 
-/// First argument that makes this program act as the stand-in IPFS daemon.
+/// The subcommand that makes the benchmark binary run as a stub IPFS daemon.
 pub(crate) const SERVE_STUB: &str = "serve-stub";
 /// First argument that makes this program run as the no-op HTTP server.
 pub(crate) const SERVE_EMPTY: &str = "serve-empty";
@@ -22,7 +22,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Starts a stand-in IPFS daemon that answers after a delay in milliseconds.
+    /// Starts a stub IPFS daemon that delays each response by `delay` milliseconds.
     pub(crate) fn stub(delay: f64) -> Result<Self> {
         Self::start(&[SERVE_STUB, "--with-stdin", "--delay", &delay.to_string()])
     }
@@ -47,7 +47,7 @@ impl Server {
         self.address
     }
 
-    /// Returns its process id.
+    /// Returns the server's process ID.
     pub(crate) fn id(&self) -> u32 {
         self.process.id()
     }

@@ -57,7 +57,7 @@ macro_rules! figures {
             /// Returns the figure's title in the report.
             pub(crate) fn title(self) -> &'static str { match self { $(Self::$name => $title,)* } }
 
-            /// Returns its unit.
+            /// Returns the unit in which this figure is measured.
             pub(crate) fn unit(self) -> &'static str { match self { $(Self::$name => $unit,)* } }
 
             /// Returns the figure's target.
@@ -157,7 +157,7 @@ figures! {
     JoinKillsDifferences: "exported entries that differ from Go's", "", Bar::AtMost(0.0);
 }
 
-/// All samples taken.
+/// The measurements collected during a benchmark run.
 #[derive(Debug, Default)]
 pub(crate) struct Results {
     samples: BTreeMap<(Figure, Side), Vec<f64>>,
@@ -167,7 +167,7 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    /// Prints a sample and keeps it.
+    /// Prints a measured value and stores it for the report.
     pub(crate) fn record(&mut self, side: Side, figure: Figure, value: f64) {
         self.samples.entry((figure, side)).or_default().push(value);
         println!("  {:<4} {:<40} {:>12} {}", side.title(), figure.title(), number(value), figure.unit());
@@ -196,7 +196,7 @@ impl Results {
         self.failures.push(format!("{}: {text}", side.title()));
     }
 
-    /// Returns the median of a figure's samples.
+    /// Returns the median of the values measured for `figure` on `side` (our implementation or Go's).
     pub(crate) fn median(&self, side: Side, figure: Figure) -> Option<f64> {
         median(self.samples.get(&(figure, side))?)
     }
@@ -206,7 +206,7 @@ impl Results {
         self.samples.iter().map(|((figure, side), values)| (*figure, *side, values.as_slice()))
     }
 
-    /// Returns the notes.
+    /// Returns the remarks recorded for the report.
     pub(crate) fn notes(&self) -> &[String] {
         &self.notes
     }

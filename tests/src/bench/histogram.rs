@@ -5,10 +5,10 @@ use std::time::Duration;
 /// Each power of two is divided into 2^6 buckets.
 const SUB_BITS: u32 = 6;
 const SUB: u64 = 1 << SUB_BITS;
-/// Enough for 2^40 µs, twelve days.
+/// Enough buckets for latencies of up to 2^40 µs (twelve days).
 const BUCKETS: usize = (SUB as usize) * 36;
 
-/// Counts of latencies in microseconds.
+/// A histogram of latencies, in microseconds.
 #[derive(Debug, Clone)]
 pub(crate) struct Histogram {
     counts: Vec<u64>,
@@ -22,7 +22,7 @@ impl Histogram {
         Self { counts: vec![0; BUCKETS], total: 0, greatest: 0 }
     }
 
-    /// Counts one latency.
+    /// Records one latency sample.
     pub(crate) fn record(&mut self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         self.counts[bucket_of(micros).min(BUCKETS - 1)] += 1;
@@ -44,7 +44,7 @@ impl Histogram {
         self.total
     }
 
-    /// Returns, in milliseconds, the latency that `share` (0 to 1) of all samples did not exceed.
+    /// Returns the latency at quantile `share` (0 to 1), in milliseconds.
     pub(crate) fn quantile_ms(&self, share: f64) -> f64 {
         let wanted = (self.total as f64 * share).ceil() as u64;
         let mut seen = 0;

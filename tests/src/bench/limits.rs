@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The machine and its limits.
+/// A description of the benchmark machine and its measured baseline performance.
 #[derive(Debug)]
 pub(crate) struct Limits {
     /// Appends of 256 B per second, each followed by `fdatasync`, measured before the benchmarks run.

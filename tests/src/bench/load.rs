@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// When no connection gets an answer for this long, that is a stall.
+/// A period of this length without a response on any connection counts as a stall.
 const STALL: Duration = Duration::from_secs(1);
-/// When no connection gets an answer for this long, the load gives up.
+/// The load generator aborts after this long without a response on any connection.
 const DEAD: Duration = Duration::from_secs(180);
 /// Read buffer size per connection. The longest header line must fit.
 const BUFFER: usize = 8 * 1024;
@@ -21,7 +21,7 @@ const BUFFER: usize = 8 * 1024;
 pub(crate) struct Load {
     /// The peer's REST API.
     pub(crate) api: SocketAddr,
-    /// Connections, each with one request in flight.
+    /// The number of connections. Each has one request in flight at a time.
     pub(crate) connections: usize,
     /// Seed from which the CIDs are generated.
     pub(crate) seed: u64,
@@ -33,20 +33,20 @@ pub(crate) struct Load {
     pub(crate) warm_up: Duration,
     /// Whether to collect the indexes of acknowledged CIDs in [`Outcome::acked`].
     pub(crate) remember: bool,
-    /// Read every n-th pin on another connection, right after its acknowledgement.
+    /// If `Some(n)`, every `n`th pin is read back over another connection as soon as the peer acknowledges it.
     pub(crate) check_every: Option<u64>,
 }
 
-/// When a load ends.
+/// The condition on which the load generator stops.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Until {
-    /// This long after the warm-up.
+    /// Stop once this much time has passed since the warm-up ended.
     Time(Duration),
     /// After this many requests.
     Count(u64),
 }
 
-/// The result of a load.
+/// The statistics from one run of the load generator.
 #[derive(Debug)]
 pub(crate) struct Outcome {
     /// Latencies of the requests acknowledged after the warm-up.
@@ -57,7 +57,7 @@ pub(crate) struct Outcome {
     pub(crate) errors: u64,
     /// The message of the first error.
     pub(crate) first_error: Option<String>,
-    /// Gaps of more than a second without any answer.
+    /// How many times no response arrived for more than a second.
     pub(crate) stalls: u64,
     /// The longest time without any response.
     pub(crate) longest_gap: Duration,
@@ -65,7 +65,7 @@ pub(crate) struct Outcome {
     pub(crate) acked: Vec<u64>,
     /// Index of the first unused CID.
     pub(crate) next: u64,
-    /// Pins read right after their acknowledgement.
+    /// The number of pins that were read back right after the peer acknowledged them.
     pub(crate) checked: u64,
     /// How many of the `checked` pins were not found.
     pub(crate) unreadable: u64,
@@ -77,7 +77,7 @@ impl Outcome {
         self.latency.len() as f64 / self.elapsed.as_secs_f64().max(1e-9)
     }
 
-    /// Describes the latencies and what went wrong.
+    /// Formats a summary of the latencies and any failures.
     pub(crate) fn describe(&self) -> String {
         let mut text = format!(
             "{} acks in {:.1} s, p50 {:.2} p99 {:.2} p99.9 {:.2} max {:.1} ms, longest gap {:.0} ms, {} errors",
@@ -135,7 +135,7 @@ struct Share {
     last_counted: Option<Instant>,
 }
 
-/// A running load. It ends as [`Until`] says, or when the peer is gone.
+/// A running load generator. It stops when its [`Until`] condition is met or the peer disconnects.
 #[derive(Debug)]
 pub(crate) struct Running {
     shared: Arc<Shared>,
@@ -172,14 +172,14 @@ impl Load {
         Ok(Running { shared, workers })
     }
 
-    /// Runs the whole load.
+    /// Starts the load generator and waits for it to finish.
     pub(crate) async fn run(&self) -> Result<Outcome> {
         self.start().await?.finish().await
     }
 }
 
 impl Running {
-    /// Waits for the end of the load; fails when the peer has stopped answering.
+    /// Waits for the load generator to finish. Fails if the peer stops responding.
     pub(crate) async fn finish(mut self) -> Result<Outcome> {
         let mut shares = Vec::new();
         loop {

@@ -18,7 +18,7 @@ const YOUNG: Duration = Duration::from_secs(2);
 
 const INIT_LIMIT: Duration = Duration::from_secs(60);
 const STOP_LIMIT: Duration = Duration::from_secs(300);
-/// Longest wait for a daemon's first correct answer.
+/// Timeout for a starting daemon to serve its first correct API response.
 const START_LIMIT: Duration = Duration::from_secs(600);
 /// Pause between two attempts to reach a daemon that does not listen yet.
 const TRY_PAUSE: Duration = Duration::from_micros(300);
@@ -31,13 +31,13 @@ pub(crate) struct Peer {
     environment: Vec<(&'static str, String)>,
     api: SocketAddr,
     swarm: u16,
-    /// Multiaddresses of the peers that it joins when it starts.
+    /// The multiaddresses that this peer bootstraps from.
     joined: Vec<String>,
 }
 
 impl Peer {
-    /// Makes a folder with the suite's `init`, and configures free ports on the loopback. Returns also the time that
-    /// `init` took. `environment` overrides the settings.
+    /// Creates a peer by running the `init` command of `suite`, configured with free loopback ports. Also returns how
+    /// long `init` took. The variables in `environment` override the peer's settings.
     pub(crate) async fn create(
         suite: &Suite,
         daemon: SocketAddr,
@@ -83,12 +83,12 @@ impl Peer {
         self.suite.side
     }
 
-    /// Returns where its REST API listens.
+    /// Returns the address of the peer's REST API.
     pub(crate) fn api(&self) -> SocketAddr {
         self.api
     }
 
-    /// Returns the multiaddress at which other peers reach it.
+    /// Returns the multiaddress at which other peers can dial this peer.
     pub(crate) fn swarm_address(&self) -> Result<String> {
         let file = self.data().join("identity.json");
         let identity: serde_json::Value =
@@ -107,7 +107,7 @@ impl Peer {
         self.environment.push((name, value));
     }
 
-    /// Returns the folder of its data.
+    /// Returns the peer's data folder.
     pub(crate) fn data(&self) -> PathBuf {
         self.folder.path().join("peer")
     }
@@ -117,7 +117,7 @@ impl Peer {
         self.folder.path().join(name)
     }
 
-    /// Runs a subcommand of the service; fails unless it succeeds.
+    /// Runs a subcommand of the service binary. Returns an error if it fails or takes longer than `limit`.
     pub(crate) async fn run(&self, arguments: &[&str], limit: Duration) -> Result<()> {
         let mut command = self.command(&self.suite.service);
         command.args(arguments);
@@ -125,7 +125,7 @@ impl Peer {
         Process::start(command, &name)?.wait_success(limit).await
     }
 
-    /// Runs the command-line client against this peer; fails unless it succeeds.
+    /// Runs the command-line client against this peer. Returns an error on a nonzero exit status.
     pub(crate) async fn ctl(&self, arguments: &[&str]) -> Result<()> {
         let mut command = self.command(&self.suite.ctl);
         command.arg("--host").arg(format!("/ip4/127.0.0.1/tcp/{}", self.api.port())).args(arguments);
@@ -172,12 +172,12 @@ pub(crate) struct Daemon {
 }
 
 impl Daemon {
-    /// Returns its process id.
+    /// Returns the daemon's process ID.
     pub(crate) fn id(&self) -> u32 {
         self.process.id()
     }
 
-    /// Returns the time since its process was started.
+    /// Returns the time since the daemon was spawned.
     pub(crate) fn age(&self) -> Duration {
         self.began.elapsed()
     }
@@ -213,7 +213,7 @@ impl Daemon {
         )
     }
 
-    /// Fails when the daemon has ended.
+    /// Returns an error if the daemon has exited.
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         self.process.check_alive()
     }
@@ -224,12 +224,12 @@ impl Daemon {
         self.process.stop(STOP_LIMIT).await
     }
 
-    /// Kills it with -9.
+    /// Kills the daemon with SIGKILL.
     pub(crate) async fn kill(self) -> Result<()> {
         self.process.kill().await
     }
 
-    /// Sends one GET on a connection of its own.
+    /// Sends a GET request over a new connection, and returns the response's status and body.
     pub(crate) async fn fetch(&self, path: &str, limit: Duration) -> Result<(u16, Vec<u8>)> {
         within(limit, &format!("the answer to GET {path}"), try_once(self.api, &get(path))).await?
     }

@@ -20,7 +20,7 @@ const TAIL: usize = 8 * 1024;
 /// Timeout for draining the output of an exited child. A grandchild process may still hold the pipe open.
 const DRAIN_LIMIT: Duration = Duration::from_secs(1);
 
-/// Waits for a future, at most for `limit`. `what` completes the error "timed out after … waiting for …".
+/// Awaits `future` with a timeout of `limit`. `what` names the awaited event in the timeout error.
 pub(crate) async fn within<T>(limit: Duration, what: &str, future: impl Future<Output = T>) -> Result<T> {
     tokio::time::timeout(limit, future)
         .await
@@ -38,8 +38,8 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Starts a child in a process group of its own, so that Ctrl-C in a terminal reaches only this program. Reads the
-    /// child's output and keeps the end of it.
+    /// Spawns a child in its own process group, so that Ctrl-C in a terminal reaches only the benchmark. The tail of
+    /// the child's output is kept for error messages.
     pub(crate) fn start(mut command: Command, name: &str) -> Result<Self> {
         let (reader, writer) = std::io::pipe().context("creating a pipe")?;
         command
@@ -74,7 +74,7 @@ impl Process {
         ))
     }
 
-    /// Returns its process id.
+    /// Returns the child's process ID.
     pub(crate) fn id(&self) -> u32 {
         self.id
     }
@@ -116,7 +116,7 @@ impl Process {
         bail!("{} did not stop in order ({status}); its last output:\n{words}", self.name)
     }
 
-    /// Kills it with -9 and waits until it is gone.
+    /// Kills the child with SIGKILL and waits for it to exit.
     pub(crate) async fn kill(mut self) -> Result<()> {
         self.signal(Signal::KILL)?;
         self.wait(Duration::from_secs(60)).await?;

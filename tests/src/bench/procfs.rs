@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 const MIB: f64 = 1024.0 * 1024.0;
-/// Clock ticks a second in `/proc/<pid>/stat`; 100 on every Linux this runs on.
+/// Clock ticks per second, the unit of CPU times in `/proc/<pid>/stat`. It is 100 on all supported Linux systems.
 const TICKS: f64 = 100.0;
 
 /// Returns the resident set size in MiB.
@@ -26,7 +26,7 @@ pub(crate) fn pss_mib(pid: u32) -> Result<f64> {
     kib_line(&format!("/proc/{pid}/smaps_rollup"), "Pss:")
 }
 
-/// Resets the peak to the present size.
+/// Resets the process's peak RSS (`VmHWM`) to its current RSS.
 pub(crate) fn reset_peak(pid: u32) -> Result<()> {
     fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the memory peak")
 }

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Exit status of a run that a signal ended.
+/// The exit status when the benchmark is interrupted by a signal.
 const INTERRUPTED: u8 = 130;
 
 /// Runs the benchmark, or the helper server that the first argument selects. The benchmark re-executes itself to start
@@ -31,7 +31,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Runs the stand-in IPFS daemon alone.
+/// The entry point of `kubo-stub`, which runs the stub IPFS daemon as a standalone program.
 pub fn stub_main() -> ExitCode {
     run(serve_stub(StubArguments::parse()))
 }
@@ -78,7 +78,7 @@ async fn serve_empty() -> Result<ExitCode> {
     until_stdin_ends(serve(listener, EmptyHandler)).await
 }
 
-/// Runs a server until standard input ends. The parent holds the other end, so the server never outlives it.
+/// Runs `server` until stdin reaches EOF. Stdin is a pipe from the parent process, so the server exits with the parent.
 async fn until_stdin_ends(server: impl Future<Output = Result<()>>) -> Result<ExitCode> {
     let mut input = tokio::net::unix::pipe::Receiver::from_owned_fd(
         std::os::fd::AsFd::as_fd(&std::io::stdin()).try_clone_to_owned().context("standard input")?,

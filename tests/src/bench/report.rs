@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 const TITLES: [&str; 6] = ["figure", "unit", "ours", "Go", "bar", "ours / bar"];
 
-/// Writes the table as text, for people at a terminal.
+/// Formats the results as a plain-text table for the terminal.
 pub(crate) fn text(limits: &Limits, settings: &Settings, results: &Results) -> Result<String> {
     let rows = rows(results);
     let width = |column: usize| {
@@ -28,7 +28,7 @@ pub(crate) fn text(limits: &Limits, settings: &Settings, results: &Results) -> R
     Ok(out)
 }
 
-/// Writes the table as markdown.
+/// Formats the results as a Markdown table.
 pub(crate) fn markdown(limits: &Limits, settings: &Settings, results: &Results) -> Result<String> {
     let mut out = head(limits, settings, "- ")?;
     writeln!(out, "\n| {} |\n|---|---|---:|---:|---:|---:|", TITLES.join(" | "))?;
@@ -40,7 +40,7 @@ pub(crate) fn markdown(limits: &Limits, settings: &Settings, results: &Results) 
     Ok(out)
 }
 
-/// Writes every sample, a JSON object a line.
+/// Formats all samples as newline-delimited JSON.
 pub(crate) fn json(results: &Results) -> String {
     let mut out = String::new();
     for (figure, side, values) in results.samples() {

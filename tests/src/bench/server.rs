@@ -18,7 +18,7 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// Returns the path before the question mark.
+    /// Returns the request path without the query string.
     pub(crate) fn path(&self) -> &str {
         &self.path
     }
@@ -34,11 +34,11 @@ impl Request {
 
 /// Answers requests.
 pub(crate) trait Handler: Clone + Send + Sync + 'static {
-    /// Writes the whole answer, head included, to `answer`.
+    /// Writes the complete HTTP response, including the status line and headers, to `answer`.
     fn handle(&self, request: &Request, answer: &mut Answer) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// An answer that is being written. It is buffered and sent in one write, unless it is streamed.
+/// A writer for an HTTP response. Unless it is streamed, the response is buffered and sent in a single write.
 #[derive(Debug)]
 pub(crate) struct Answer {
     stream: TcpStream,
@@ -84,7 +84,7 @@ impl Answer {
     }
 }
 
-/// Listens on a loopback port, 0 for a free one.
+/// Listens on the given loopback port, or on any free port if `port` is 0.
 pub(crate) async fn listen(port: u16) -> Result<(TcpListener, SocketAddr)> {
     let listener = TcpListener::bind(("127.0.0.1", port)).await.with_context(|| format!("port {port}"))?;
     let address = listener.local_addr()?;

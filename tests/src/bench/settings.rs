@@ -205,7 +205,7 @@ impl Settings {
         seconds(self.pick(self.warm_up, 1.0, 0.3))
     }
 
-    /// Returns how many pins a large pinset has.
+    /// Returns the number of pins for the benchmarks that use a large pinset.
     pub(crate) fn pins(&self) -> u64 {
         self.pick(self.pins, 1_000_000, 20_000)
     }
@@ -220,7 +220,7 @@ impl Settings {
         self.pick(self.queued, 30_000, 3_000)
     }
 
-    /// Returns how often a peer is killed.
+    /// Returns how many times to kill a peer in the crash benchmarks.
     pub(crate) fn kills(&self) -> u32 {
         self.pick(self.kills, 24, 3)
     }
@@ -240,17 +240,17 @@ impl Settings {
         self.pick(self.chained, 10_000, 300)
     }
 
-    /// Returns how many newcomers fetch a pinset.
+    /// Returns how many new peers join the cluster, one after another, in the sync benchmarks.
     pub(crate) fn newcomers(&self) -> u32 {
         self.pick(self.newcomers, 3, 1)
     }
 
-    /// Returns how often a short measurement is repeated for its median.
+    /// Returns how many times to repeat a short measurement. The median is reported.
     pub(crate) fn repeats(&self) -> usize {
         self.pick(None, 11, 3)
     }
 
-    /// Returns how often a measurement on the large pinset is repeated for its median.
+    /// Returns how many times to repeat a measurement on the large pinset. The median is reported.
     pub(crate) fn slow_repeats(&self) -> usize {
         self.pick(None, 5, 2)
     }

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// Timeout for `state import` and `state export`.
 pub(crate) const TRANSFER_LIMIT: Duration = Duration::from_secs(1800);
-/// Longest wait until a peer is idle.
+/// Timeout for a peer to become idle.
 const SETTLE_LIMIT: Duration = Duration::from_secs(3600);
 /// A peer that uses less than this share of one core counts as idle.
 const RESTING: f64 = 0.1;
@@ -25,15 +25,15 @@ const RESTING: f64 = 0.1;
 pub(crate) struct Stage<'a> {
     /// The programs to measure.
     pub(crate) suite: &'a Suite,
-    /// Our programs, when they are measured in the same run.
+    /// The ipfs-cluster-rs binaries, if this run benchmarks them. Available even while `suite` is Go's.
     pub(crate) ours: Option<&'a Suite>,
-    /// The command line.
+    /// The benchmark's command-line options.
     pub(crate) settings: &'a Settings,
     /// A stopped peer with a large pinset.
     pub(crate) large: Option<Large>,
 }
 
-/// A running daemon with its own stand-in IPFS daemon.
+/// A running cluster peer with its own stub IPFS daemon.
 #[derive(Debug)]
 pub(crate) struct RunningPeer {
     /// The daemon. Declared first, so that it is dropped before `peer` and `stub`.
@@ -85,7 +85,7 @@ impl Stage<'_> {
         }
     }
 
-    /// Starts the daemon on the large pinset and waits until it is idle. Makes the pinset first if there is none.
+    /// Starts the peer that holds the large pinset, creating it on first use, and waits until it is idle.
     pub(crate) async fn start_large(&mut self, results: &mut Results) -> Result<(Daemon, &Large)> {
         if self.large.is_none() {
             self.large = Some(self.fill(results).await?);

@@ -1,4 +1,4 @@
-//! Reads and times long answers line by line, without keeping them in memory.
+//! Reads and times large HTTP responses line by line, without buffering the whole body.
 
 use super::connection::{Connection, get};
 use super::process::within;
@@ -11,11 +11,11 @@ const BUFFER: usize = 256 * 1024;
 /// Timing and line count of a streamed response.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Timing {
-    /// Time to the first byte of the body, or to the end when there is none.
+    /// The time to the first byte of the body or, if the body is empty, to the end of the response.
     pub(crate) first_byte: Duration,
     /// Time to the end of the body.
     pub(crate) total: Duration,
-    /// Lines of the body.
+    /// The number of lines in the body.
     pub(crate) lines: u64,
 }
 

@@ -24,14 +24,14 @@ impl Side {
     }
 }
 
-/// A daemon and the command-line client that belongs to it.
+/// The daemon and CLI binaries of one implementation, ours or Go's.
 #[derive(Debug, Clone)]
 pub(crate) struct Suite {
     /// The implementation that the programs belong to.
     pub(crate) side: Side,
-    /// The daemon's program.
+    /// The path of the daemon binary.
     pub(crate) service: PathBuf,
-    /// The client's program.
+    /// The path of the CLI binary.
     pub(crate) ctl: PathBuf,
 }
 
@@ -60,7 +60,7 @@ fn ours(settings: &Settings) -> Result<Suite> {
     let program = std::env::current_exe().context("finding this program's own path")?;
     let folder = program.parent().context("this program's path has no parent folder")?;
     if settings.service.is_none() && !settings.no_build {
-        // `cargo run` builds only the benchmark itself.
+        // Build the binaries under test here, because `cargo run` builds only the benchmark itself.
         Programs::build()?;
     }
     let beside = |given: &Option<PathBuf>, name: &str| given.clone().unwrap_or_else(|| folder.join(name));

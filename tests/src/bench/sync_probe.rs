@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-/// The disk counts as steady if its probes differ by at most this share of their median.
+/// The disk's sync rate counts as steady if its measurements differ by at most this fraction of their median.
 const STEADY: f64 = 0.25;
 
 /// Repeatedly appends and syncs 256 B for the duration `time`. Returns the syncs per second.
@@ -46,7 +46,8 @@ impl SyncProbes {
         (self.greatest() - self.least() <= STEADY * middle).then_some(middle)
     }
 
-    /// Describes the probes, and warns when they make figures unreliable.
+    /// Summarizes the measured disk sync rates, with a warning if they suggest that the benchmark results are
+    /// unreliable.
     pub(crate) fn describe(&self, acks_at_one: &[f64]) -> Vec<String> {
         let Some(middle) = median(&self.0) else { return Vec::new() };
         let mut lines = vec![format!(

@@ -95,7 +95,7 @@ impl Corpus {
         Ok(())
     }
 
-    /// Writes a call of every method.
+    /// Writes fuzz seeds that contain an encoded request for each RPC method.
     fn methods(&self) -> Result<()> {
         let cid = parse_cid("bafkqaaa")?;
         let peer = [&[0, 36, 8, 1, 0x12, 32][..], &[7; 32]].concat();

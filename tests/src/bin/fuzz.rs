@@ -34,7 +34,7 @@ const FLAGS: [&str; 6] = [
     "-Ccodegen-units=1",
 ];
 
-/// Environment variable that is set while cargo runs this program in place of the compiler.
+/// Set in the environment when cargo invokes this program as its `rustc` wrapper.
 const IS_COMPILER: &str = "CLUSTER_FUZZ_IS_COMPILER";
 
 fn main() -> Result<()> {
@@ -46,7 +46,7 @@ fn main() -> Result<()> {
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
     let program = build(root, &target)?;
     let corpus = root.join("tests/fuzz/corpus");
-    // Each target has a folder of seeds.
+    // Get the fuzz target names from the corpus, which has one subfolder per target.
     let mut names: Vec<String> = fs::read_dir(&corpus)?
         .map(|folder| Ok(folder?.file_name().to_string_lossy().into_owned()))
         .collect::<Result<_>>()?;
@@ -98,8 +98,8 @@ fn fuzz(program: &Path, name: &str, [found, seeds]: [&PathBuf; 2], seconds: u64)
     Ok(format!("{name}: {runs} runs in {seconds} s, peak {peak} MB"))
 }
 
-/// Builds the program with all targets. Only the crates of the workspace are instrumented, together with the generic
-/// code that they use from other crates. So the other crates need not be built a second time.
+/// Builds the binary that contains all fuzz targets. To avoid rebuilding dependencies, only the workspace's crates (and
+/// the generics they instantiate) are instrumented.
 fn build(root: &Path, target: &Path) -> Result<PathBuf> {
     let status = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
         .args(["build", "--locked", "--workspace", "--example", "libfuzzer"])
@@ -116,7 +116,7 @@ fn build(root: &Path, target: &Path) -> Result<PathBuf> {
     Ok(target.join("debug/examples/libfuzzer"))
 }
 
-/// Runs the compiler, which cargo names in the first argument, with [`FLAGS`] added.
+/// Acts as cargo's `rustc` wrapper: runs the compiler given in the first argument, with [`FLAGS`] added.
 fn compile() -> Result<()> {
     let mut arguments = std::env::args_os().skip(1);
     let compiler = arguments.next().context("cargo did not name the compiler")?;

@@ -16,7 +16,7 @@ fn main() -> Result<()> {
     let folders = folders.iter().map(folder).collect::<Result<Vec<_>>>()?;
     let ready = || {
         println!("ready");
-        // An error means that the test has ended and nobody waits for the line.
+        // Ignore a failed flush: it means that the test reading our stdout has exited.
         let _ = std::io::stdout().flush();
     };
     run(&folders, ready, async {

@@ -17,7 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The folder that is added, and a file in it.
+/// The folder that the demo adds to the cluster. `FILE` is one of the files in it.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 const FILE: &str = "architecture.md";
 
@@ -174,7 +174,8 @@ fn step(text: &str) {
     let _ = std::io::stdout().flush();
 }
 
-/// Shows the status on every peer whenever it changes. On a terminal, it always rewrites the same line.
+/// Prints each peer's status for `cid` whenever it changes, until `cid` is pinned. On a terminal, the line is updated
+/// in place.
 async fn watch_until_pinned(cluster: &Cluster, cid: &Cid) -> Result<()> {
     let started = Instant::now();
     let live = std::io::stdout().is_terminal();

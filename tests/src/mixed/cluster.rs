@@ -1,4 +1,4 @@
-//! A running mixed cluster.
+//! A running test cluster that mixes Go peers with ours.
 
 use super::{
     peer::{Family, MixedPeer, seconds_since},
@@ -27,7 +27,7 @@ pub const LIMIT: Duration = Duration::from_secs(120);
 /// Polling interval while waiting for a condition.
 const POLL: Duration = Duration::from_millis(300);
 
-/// Lets only one test at a time have a mixed cluster: a small machine cannot run more daemons.
+/// Serializes the mixed-cluster tests, because a small machine cannot run the daemons of several clusters at once.
 static TURN: Mutex<()> = Mutex::const_new(());
 
 /// A cluster of Go peers and ours, with their Kubos and network namespaces. Field order matters: `machines` must be
@@ -48,8 +48,8 @@ pub struct MixedCluster {
 }
 
 impl MixedCluster {
-    /// Starts a cluster and waits until every peer sees all. `None` when there are no Go programs, or when the system
-    /// does not allow network namespaces.
+    /// Starts a cluster and waits until all peers see each other. Returns `None` if the Go binaries are unavailable or
+    /// network namespaces are not permitted.
     ///
     /// # Errors
     /// When a daemon does not start, or the peers do not see each other in time.
@@ -252,7 +252,7 @@ impl MixedCluster {
         .map(drop)
     }
 
-    /// Adds random content to the Kubo of one peer, unpinned.
+    /// Adds `size` random bytes to the Kubo of peer `number`, without pinning them.
     ///
     /// # Errors
     /// When the Kubo fails.
@@ -268,7 +268,7 @@ impl MixedCluster {
         }
     }
 
-    /// Stops all peers and compares what they export; returns the number of entries.
+    /// Stops all peers and checks that their `state export` outputs match. Returns the number of exported pins.
     ///
     /// # Errors
     /// When a peer does not shut down cleanly, the exports differ, or a store is damaged.

@@ -42,7 +42,7 @@ impl fmt::Debug for MixedPeer {
 }
 
 impl MixedPeer {
-    /// Starts the peer again, and gives it a new client without connections to the old process.
+    /// Restarts the stopped peer and replaces its API client, whose pooled connections are stale.
     ///
     /// # Errors
     /// When it does not start.
@@ -87,7 +87,7 @@ impl MixedPeer {
         Ok(response)
     }
 
-    /// Returns the pinset by CID, each entry exactly as the peer lists it.
+    /// Returns the peer's pinset as a map from CID to the pin's raw JSON.
     ///
     /// # Errors
     /// When the peer does not answer.
@@ -152,13 +152,13 @@ impl MixedPeer {
         Ok(lines)
     }
 
-    /// Returns the end of its log, for error messages.
+    /// Returns the tail of the peer's log, for error messages.
     pub fn log(&self) -> String {
         format!("--- {}\n{}", self.name, self.service.log_text())
     }
 }
 
-/// Formats the time since `start`, for the lines that tests print.
+/// Formats the time since `start` in seconds, for test output.
 pub(super) fn seconds_since(start: Instant) -> String {
     format!("{:.1} s", start.elapsed().as_secs_f64())
 }

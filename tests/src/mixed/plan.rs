@@ -33,7 +33,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Plans `go` peers that run Go IPFS Cluster and `ours` that run ours, each with a Kubo of its own.
+    /// Creates a plan in which `go` is the number of Go peers and `ours` the number of Rust peers. Each gets its own
+    /// Kubo.
     pub fn new(go: usize, ours: usize) -> Self {
         let variables = INTERVALS.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         Self {
@@ -64,7 +65,7 @@ impl Plan {
         self
     }
 
-    /// Sets a variable for every peer.
+    /// Sets an environment variable for every peer.
     #[must_use]
     pub fn variable(mut self, name: &str, value: &str) -> Self {
         self.variables.retain(|(given, _)| given != name);
@@ -72,21 +73,21 @@ impl Plan {
         self
     }
 
-    /// Gives RSA keys to some peers.
+    /// Makes the peers with these indexes use RSA identities.
     #[must_use]
     pub fn rsa(mut self, peers: &[usize]) -> Self {
         self.rsa = peers.to_vec();
         self
     }
 
-    /// Lets some peers listen for WebSocket connections only.
+    /// Makes the peers with these indexes listen only for WebSocket connections.
     #[must_use]
     pub fn websocket(mut self, peers: &[usize]) -> Self {
         self.websocket = peers.to_vec();
         self
     }
 
-    /// Lets a peer listen at an address that the test's own process can reach too.
+    /// Makes `peer` also listen on an address that the test process can dial from outside the peer's network namespace.
     #[must_use]
     pub fn reachable_by_test(mut self, peer: usize) -> Self {
         self.reachable_by_test.push(peer);
@@ -108,7 +109,7 @@ impl Plan {
         self
     }
 
-    /// Lets the peers find each other by multicast only.
+    /// Makes the peers discover each other by mDNS instead of bootstrapping.
     #[must_use]
     pub fn by_multicast(mut self) -> Self {
         self.joins = false;

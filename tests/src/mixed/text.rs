@@ -3,10 +3,10 @@
 use anyhow::Result;
 use serde_json::Value;
 
-/// Fields that are left out: they depend on the time, or on the peer that answers.
+/// JSON fields to ignore in comparisons, because they vary with time or with the responding peer.
 const LEFT_OUT: [&str; 4] = ["timestamp", "version", "rpc_protocol_version", "cluster_id"];
 
-/// Returns the lines of a text, sorted and without times.
+/// Normalizes text output for comparison: removes time values and sorts the lines.
 pub fn same_text(text: &str) -> Vec<String> {
     let words = |line: &str| {
         let words: Vec<&str> =
@@ -18,9 +18,8 @@ pub fn same_text(text: &str) -> Vec<String> {
     lines
 }
 
-/// Returns the objects of a JSON text, sorted and without times and versions. Lists inside are sorted too, because
-/// their order means nothing. Empty values are left out: Go writes `[]` or `null`, depending on which peer answered
-/// first.
+/// Normalizes JSON output for comparison: removes timestamps and versions, and sorts the objects and nested arrays.
+/// Also drops empty values, because Go prints either `[]` or `null` depending on which peer replied first.
 ///
 /// # Errors
 /// When the text is not JSON.

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use std::{fmt, fs};
 
-/// The swarm port 9096 of every peer, as `/proc/<pid>/net/tcp` writes it.
+/// Port 9096, which every peer uses for libp2p, in the hexadecimal notation of `/proc/<pid>/net/tcp`.
 const SWARM_PORT: &str = ":2388";
 
 /// A snapshot of a process's resource usage.
@@ -13,7 +13,7 @@ pub struct Usage {
     pub resident_kib: u64,
     /// Open file descriptors.
     pub descriptors: usize,
-    /// Established connections of the swarm.
+    /// The number of established libp2p TCP connections.
     pub connections: usize,
     /// Threads.
     pub threads: usize,

@@ -53,13 +53,13 @@ wait $children
 #[derive(Debug)]
 pub struct ClusterWorkload {
     program: PathBuf,
-    /// How many requests to send to the peers during each recording.
+    /// The number of requests to send to the peers in each traced run.
     requests: usize,
     ports: Mutex<[u16; PEERS]>,
 }
 
 impl ClusterWorkload {
-    /// Makes a workload with `requests` requests in each recording.
+    /// Creates a workload. `requests` is the number of requests to send in each traced run.
     ///
     /// # Errors
     /// When the program cannot be built.
@@ -96,7 +96,7 @@ impl ClusterWorkload {
                 ("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1".to_owned()),
                 ("CLUSTER_MDNSINTERVAL", "0s".to_owned()),
                 ("CLUSTER_ENABLEPORTMAPPING", "false".to_owned()),
-                // Low limits, so that recordings include snapshots and a shortened Raft log.
+                // Use low thresholds, so that snapshots and Raft log compaction happen during the traced run.
                 ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "200".to_owned()),
                 ("CLUSTER_RAFT_TRAILINGLOGS", "100".to_owned()),
                 ("IPFS_CLUSTER_LOG_LEVEL", "warn".to_owned()),
@@ -233,7 +233,8 @@ impl Drop for Peers {
     }
 }
 
-/// Waits until each peer answers reads of its pinset. `alive` fails when the peers have ended.
+/// Waits until every peer serves reads of its pinset. Gives up if the `alive` callback reports that the peers have
+/// exited.
 fn until_readable(ports: [u16; PEERS], mut alive: impl FnMut() -> Result<()>) -> Result<()> {
     let deadline = Instant::now() + START_LIMIT;
     for port in ports {
@@ -253,7 +254,7 @@ fn until_readable(ports: [u16; PEERS], mut alive: impl FnMut() -> Result<()>) ->
     Ok(())
 }
 
-/// Reads all pins of a peer: CID and name.
+/// Returns a peer's pinset as a map from CID to pin name, using a strongly consistent read.
 fn pins(port: u16) -> Result<State> {
     super::peer::pins_of(&Connection::open(port)?.request("GET", "/allocations?consistency=strong")?)
 }

@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How often a peer is killed before a new one with an empty folder takes its place.
+/// How many times to kill and restart a peer before starting over with an empty data folder.
 const KILLS_PER_FOLDER: usize = 20;
 /// Upper bound on the random number of operations that are acknowledged before each kill.
 const MOST_BEFORE: u64 = 400;
@@ -32,22 +32,22 @@ pub struct KillOptions {
     pub seed: u64,
 }
 
-/// The results of the kills.
+/// The results of a `kill -9` test run.
 #[derive(Debug, Clone, Default)]
 pub struct KillSummary {
     /// Name of the workload.
     pub name: String,
     /// Seed of all random choices.
     pub seed: u64,
-    /// Kills done.
+    /// How many times a peer was killed.
     pub kills: usize,
     /// Operations sent.
     pub operations: usize,
     /// Operations that were acknowledged before a kill.
     pub acknowledged: usize,
-    /// How often the peer started again after a kill.
+    /// How many times the peer restarted successfully after a kill.
     pub reopened: usize,
-    /// Pins that were lost, or otherwise not in an allowed state.
+    /// The number of pins that were lost, or whose state after a restart contradicted the requests sent.
     pub lost: usize,
     /// Descriptions of the failures.
     pub failures: Vec<String>,

@@ -17,11 +17,11 @@ const SHARED: u64 = 6;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Request {
     pub(super) cid: String,
-    /// The name to pin it under; `None` unpins.
+    /// `Some(name)` to pin the CID under that name, or `None` to unpin it.
     pub(super) name: Option<String>,
 }
 
-/// The endless sequence of requests of one connection.
+/// Generates an endless sequence of random requests for one connection.
 #[derive(Debug)]
 pub(super) struct Plan {
     dice: Dice,
@@ -105,7 +105,7 @@ impl Clock {
     }
 }
 
-/// The operations of one client, and the error that ended it, if any.
+/// The operations that one client performed, and the error that stopped the client, if any.
 pub(super) type Done = (Vec<Operation>, Option<anyhow::Error>);
 
 /// Sends `count` requests from `plan` over one connection, stopping at the first error.
@@ -164,7 +164,7 @@ fn exchange(connection: &mut Connection, request: &Request, clock: &Clock) -> Re
     }
 }
 
-/// Writes a CID of version 1 (raw, sha2-256) as text.
+/// Formats a SHA-256 digest as a raw CIDv1 string.
 fn cid_text(digest: &[u8; 32]) -> String {
     cids::as_str(&cids::text_of(digest)).to_owned()
 }

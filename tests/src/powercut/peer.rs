@@ -22,7 +22,7 @@ const START_LIMIT: Duration = Duration::from_secs(60);
 pub enum Variant {
     /// With the defaults of `init`.
     Default,
-    /// With `batching`.
+    /// With Merkle-CRDT batching enabled.
     Batching,
 }
 
@@ -99,14 +99,14 @@ impl PeerProgram {
         Ok(command)
     }
 
-    /// Makes the command that runs the peer.
+    /// Builds the command line that starts the peer's daemon.
     pub(super) fn daemon(&self, root: &Path, port: u16) -> Result<Command> {
         let mut command = self.command(root, port)?;
         command.arg("daemon");
         Ok(command)
     }
 
-    /// Starts a peer on `root` and waits for its first answer.
+    /// Starts a peer with the data folder `root` and waits until its API responds.
     pub(super) fn start(&self, root: &Path) -> Result<Peer> {
         let [port] = free_ports()?;
         let log = tempfile::NamedTempFile::new()?;
@@ -178,14 +178,14 @@ impl Peer {
         pins_of(&Connection::open(self.port)?.request("GET", "/allocations")?)
     }
 
-    /// Kills it with `kill -9`.
+    /// Kills the peer with SIGKILL.
     pub(super) fn kill(&mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
     }
 
-    /// Returns the last lines of its log.
+    /// Returns the last lines of the peer's log.
     pub(super) fn errors(&self) -> String {
         let text = fs::read_to_string(self.log.path()).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
@@ -193,7 +193,7 @@ impl Peer {
     }
 }
 
-/// Reads the CIDs and names of the pins in an answer.
+/// Parses a `GET /allocations` response into a map from CID to pin name.
 pub(super) fn pins_of(response: &Response) -> Result<State> {
     ensure!(matches!(response.status, 200 | 204), "GET /allocations: status {}", response.status);
     if let Some(error) = &response.stream_error {

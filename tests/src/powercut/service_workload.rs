@@ -1,4 +1,4 @@
-//! `cluster-service` as a workload for power cuts.
+//! Runs a single `cluster-service` peer under load for the power cut tests.
 
 use super::{
     load::{Clock, put_load},
@@ -25,14 +25,14 @@ const START_LIMIT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct ServiceWorkload {
     program: PeerProgram,
-    /// How many requests to send to the peer during each recording.
+    /// The number of requests to send to the peer in each traced run.
     requests: usize,
     port: AtomicU16,
     read_backs: AtomicUsize,
 }
 
 impl ServiceWorkload {
-    /// Makes a workload with `requests` requests in each recording.
+    /// Creates a workload. `requests` is the number of requests to send in each traced run.
     pub fn new(program: PeerProgram, requests: usize) -> Self {
         Self { program, requests, port: AtomicU16::new(0), read_backs: AtomicUsize::new(0) }
     }

@@ -5,7 +5,7 @@ use anyhow::Result;
 use cluster_testkit::powercut::{Answer, Direction, Operation, Position, Recording, StreamIo};
 use std::collections::HashMap;
 
-/// The state of one connection.
+/// The parser state for one recorded HTTP connection.
 #[derive(Debug, Default)]
 struct Exchange {
     /// The request bytes that the peer has read so far. `began` is the position of the first read in the recording.
@@ -44,7 +44,7 @@ fn hear(exchange: &mut Exchange, io: &StreamIo) {
         exchange.began = io.start;
     }
     exchange.heard.extend(&io.data);
-    // Skip other traffic, such as that between peers, which is not HTTP.
+    // Skip anything but HTTP pin and unpin requests, such as libp2p traffic between peers.
     if ![b"POST /pins/".as_slice(), b"DELETE /pins"].iter().any(|start| is_beginning(&exchange.heard, start))
     {
         exchange.heard.clear();

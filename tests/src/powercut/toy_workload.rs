@@ -1,4 +1,4 @@
-//! The toy store as a workload for power cuts.
+//! Runs the toy key-value store under load, to check that the power cut tests detect its deliberate bugs.
 
 use super::toy::{Fault, list};
 use anyhow::{Context as _, Result, ensure};
@@ -14,7 +14,7 @@ use std::{
     process::Command,
 };
 
-/// The toy store, run as a process of its own.
+/// A power cut workload that runs the toy key-value store in a child process.
 #[derive(Debug)]
 pub struct ToyWorkload {
     program: PathBuf,

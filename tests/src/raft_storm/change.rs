@@ -5,10 +5,10 @@ use anyhow::{Context as _, Result, ensure};
 use cluster_testkit::{dice::Dice, raft_simulator::Name};
 use serde_json::Value;
 
-/// Expiries are spread over this many seconds: 28 days.
+/// The range over which the generated pins' expiry times are spread: 28 days, in seconds.
 const SPAN: u64 = 28 * 24 * 60 * 60;
 
-/// Returns the CID of a pin.
+/// Derives the CID of the test pin with index `key` from `seed`.
 pub(super) fn cid(seed: u64, key: usize) -> String {
     let digest: [u8; 32] = Dice::part(seed, 1_000_000 + key as u64).bytes();
     cids::as_str(&cids::text_of(&digest)).to_owned()
@@ -29,7 +29,7 @@ fn replication(number: Name) -> (i64, i64) {
     }
 }
 
-/// Returns the options of a pin, as the query of a request.
+/// Returns the pin options derived from `number`, as a URL query string.
 pub(super) fn options(number: Name) -> String {
     let (least, most) = replication(number);
     format!(

@@ -90,7 +90,7 @@ struct Worker<'l, 'a> {
 }
 
 impl Worker<'_, '_> {
-    /// Requests one change, or reads a pin. A change with an idempotency key is tried again until its outcome is known.
+    /// Performs one random pin, unpin or read. A change with an idempotency key is retried until its outcome is known.
     fn one(&mut self) {
         let load = self.load;
         let (key, known) = load.slots.choose(self.client, &mut self.dice);
@@ -145,7 +145,7 @@ impl Worker<'_, '_> {
         });
     }
 
-    /// Sends a request to a peer; `None` when the peer certainly did not get it.
+    /// Sends a request to a peer. Returns `None` if the request definitely never reached the peer.
     fn send(
         &mut self,
         peer: usize,
@@ -200,7 +200,7 @@ fn headers(request: Request, tag: Option<&str>) -> Vec<(&'static str, String)> {
     headers
 }
 
-/// Reads the outcome from an answer.
+/// Interprets an HTTP response as the outcome of `request`.
 ///
 /// # Errors
 /// When the response is one that a correct peer never sends.

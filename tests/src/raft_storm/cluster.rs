@@ -130,7 +130,7 @@ impl Cluster {
         self.links.connected_since(peers)
     }
 
-    /// Divides the machines into two sides and drops all packets between them.
+    /// Partitions the network in two. `is_right[n]` says which side peer `n` is on.
     pub(super) fn partition(&mut self, is_right: Vec<bool>) -> Result<()> {
         let machines = self.machines.as_ref().context("there are no machines")?;
         machines.divide(&is_right)?;
@@ -147,7 +147,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fails if a peer has ended without being killed.
+    /// Returns an error if a peer has exited without the test killing it.
     pub(super) fn check_running(&mut self) -> Result<()> {
         for (number, peer) in self.peers.iter_mut().enumerate() {
             peer.check_running().with_context(|| format!("peer {number}"))?;
@@ -155,12 +155,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// Runs a subcommand for a stopped peer, which must succeed, and returns its output.
+    /// Runs a `cluster-service` subcommand on a stopped peer's folder, expecting success, and returns its output.
     pub(super) fn command(&self, peer: usize, arguments: &[&str]) -> Result<String> {
         self.peers[peer].run(arguments).with_context(|| format!("peer {peer}"))
     }
 
-    /// Keeps the peers' folders and logs, and returns their path.
+    /// Disables cleanup of the temporary folder with the peers' data and logs, and returns its path.
     pub(super) fn keep(&mut self) -> PathBuf {
         self.folder.disable_cleanup(true);
         self.folder.path().to_owned()

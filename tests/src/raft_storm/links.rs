@@ -1,4 +1,4 @@
-//! Computes when peers can surely reach each other again after a partition.
+//! Computes the time by which the peers' TCP connections are sure to have recovered from a partition.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -58,7 +58,7 @@ mod tests {
         links.reconnect(at(14));
         assert_eq!(links.connected_since(&[0, 1]), None);
         assert_eq!(links.connected_since(&[1, 2]), Some(at(18)));
-        // The link is cut again before the outage ends, so both cuts are one outage.
+        // Cut the link again before TCP has recovered (at 18 s). The two cuts count as a single outage.
         links.cut(&[false, false, true], at(15));
         links.reconnect(at(20));
         assert_eq!(links.connected_since(&[0, 1, 2]), Some(at(30)));

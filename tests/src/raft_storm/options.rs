@@ -7,7 +7,7 @@ use std::time::Duration;
 pub struct StormOptions {
     /// Number of peers.
     pub peers: usize,
-    /// How often to kill a peer with -9.
+    /// How many times to kill a peer with SIGKILL.
     pub kills: usize,
     /// Number of network partitions to inject.
     pub partitions: usize,

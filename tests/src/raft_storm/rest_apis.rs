@@ -1,4 +1,4 @@
-//! The addresses of the peers' REST APIs, and connections to them that are replaced when a peer is killed.
+//! Caches connections to the peers' REST APIs, and reconnects after a peer has been killed.
 
 use crate::http::Connection;
 use anyhow::Result;
@@ -31,7 +31,7 @@ impl RestApis {
     }
 }
 
-/// Open connections of one thread.
+/// One thread's cached connections to the peers' REST APIs.
 #[derive(Debug)]
 pub(super) struct Connections<'a> {
     apis: &'a RestApis,

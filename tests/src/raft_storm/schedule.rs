@@ -9,7 +9,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// Number of pins that all clients share at a time.
+/// The number of pins that all clients contend for at any one time.
 const SHARED: u64 = 6;
 /// Maximum number of requests per pin. The linearizability check takes time exponential in this number.
 const MOST_CALLS: usize = 16;
@@ -24,7 +24,8 @@ pub(super) struct Slots(Mutex<Pins>);
 #[derive(Debug, Default)]
 struct Pins {
     next: usize,
-    /// The present pin of each slot.
+    /// Maps each slot to the pin that its requests currently target. A pin is replaced after a limited number of
+    /// requests.
     current: BTreeMap<u64, usize>,
     /// For each pin: how many requests it got, how many had an unknown outcome, and its last known name and ETag.
     used: BTreeMap<usize, Used>,
@@ -39,7 +40,7 @@ struct Used {
 }
 
 impl Slots {
-    /// Chooses a pin for a client; returns it with its last known name and entity tag.
+    /// Picks the pin for a client's next request. Returns the pin's index and its last known name and ETag.
     pub(super) fn choose(&self, client: usize, dice: &mut Dice) -> (usize, Option<(Name, String)>) {
         let slot = if dice.chance(25) { dice.below(SHARED) } else { SHARED + client as u64 };
         let mut pins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -62,7 +63,7 @@ impl Slots {
         (key, used.known.clone())
     }
 
-    /// Records an answer.
+    /// Records the outcome of a request for pin `key`: the pin's latest name and ETag, or that the outcome is unknown.
     pub(super) fn note(&self, key: usize, request: Request, outcome: Outcome, tag: Option<&str>) {
         let mut pins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let used = pins.used.entry(key).or_default();

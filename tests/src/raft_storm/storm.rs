@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long clients continue after all peers are healthy again.
+/// How long the clients keep sending requests after all peers have recovered from the last fault.
 const CALM: Duration = Duration::from_secs(1);
 
 /// Starts the peers, injects faults while clients send requests, and checks the results.

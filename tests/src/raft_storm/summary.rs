@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 /// A new leader must be elected within this many election time-outs.
 pub(super) const BOUND: u32 = 3;
 
-/// Counts of the answers that clients got.
+/// The number of client requests with each kind of outcome.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tally {
     pub(super) acknowledged: usize,
@@ -50,32 +50,32 @@ pub struct StormSummary {
     pub peers: usize,
     /// The election time-out.
     pub election_timeout: Duration,
-    /// Peers killed.
+    /// How many times a peer was killed.
     pub kills: usize,
-    /// Partitions made.
+    /// How many times the network was partitioned.
     pub partitions: usize,
-    /// Whether there were no partitions because the system does not allow network namespaces.
+    /// Whether partitions were skipped because network namespaces are not permitted.
     pub are_partitions_skipped: bool,
     /// Duration of each election, measured from the fault that left a connected majority without a leader.
     pub elections: Vec<Duration>,
     /// Number of elections timed from the end of an earlier network outage rather than from the fault, because the
     /// voters were still disconnected.
     pub after_outage: usize,
-    /// Elections that were not timed, because the next fault came at once.
+    /// The number of elections that were not timed, because another fault was injected right away.
     pub interrupted: usize,
     /// Changes acknowledged.
     pub acknowledged: usize,
-    /// Changes that were certainly not made.
+    /// The number of requested changes that were definitely not applied.
     pub refused: usize,
     /// Changes whose outcome the client did not learn, including retries.
     pub unknown: usize,
-    /// Changes that were repeated after they had been acknowledged.
+    /// The number of acknowledged changes that were sent again with the same idempotency key.
     pub repeated: usize,
     /// Successful strong reads.
     pub reads: usize,
-    /// Pins that clients used.
+    /// The number of distinct pins that the clients sent requests for.
     pub pins: usize,
-    /// Pins that exist at the end.
+    /// The number of pins in the pinset at the end of the run.
     pub left: usize,
     /// Number of pins whose history is not linearizable: an acknowledged change was lost, or a refused one was applied.
     pub unexplained: usize,

@@ -1,4 +1,5 @@
-//! Checks after the faults: all peers are healthy and equal, and the answers that clients got are consistent.
+//! The final checks after fault injection: all peers must be healthy and hold the same state, and the responses that
+//! clients received must be consistent.
 
 use super::{
     change::{cid, number_of},

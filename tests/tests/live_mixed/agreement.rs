@@ -1,5 +1,5 @@
-//! Makes pins with every option through each peer of a mixed cluster. Go peers and ours must store, export and show the
-//! same, with either command-line client.
+//! Exercises every pin option through each peer of a mixed Go/Rust cluster. All peers must store and export identical
+//! pins, and both command-line clients must print the same output.
 
 use crate::settled::until_settled;
 use cluster_client::{
@@ -51,7 +51,7 @@ async fn agree(go: usize, ours: usize) {
     assert!(cluster.stop_and_compare().unwrap() > 0);
 }
 
-/// Waits until every peer has the metrics of all, and so can allocate pins to them.
+/// Waits until every peer has received every peer's metrics, which it needs to allocate pins.
 async fn until_metrics(cluster: &MixedCluster) {
     let count = cluster.peers.len();
     for metric in ["ping", "freespace", "tag:group"] {
@@ -136,7 +136,7 @@ async fn options_round_trip(cluster: &MixedCluster, number: usize) -> usize {
             (wanted.replication_factor_min, wanted.replication_factor_max) = (-1, -1);
         }
         let chosen = wanted.user_allocations.take();
-        // Without origins, an empty list is stored.
+        // A pin submitted without `origins` is stored with an empty list.
         wanted.origins.get_or_insert_default();
         assert_eq!(listed.options, wanted, "{} about {cid}", peer.name);
         let holders = listed.allocations.unwrap_or_default();

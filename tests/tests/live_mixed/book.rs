@@ -1,4 +1,4 @@
-//! Records requests and answers, to decide which pinsets are allowed afterwards.
+//! Records pin and unpin requests and their outcomes, to determine which final pinsets are valid.
 
 use cluster_client::{Cid, api_types::Pin};
 use cluster_testkit::dice::Dice;
@@ -16,7 +16,7 @@ const SHARED: usize = 40;
 pub(crate) struct Operation {
     /// The CID to pin or unpin.
     pub(crate) cid: Cid,
-    /// The name to pin it with; `None` unpins.
+    /// `Some(name)` to pin the CID under that name, or `None` to unpin it.
     pub(crate) name: Option<String>,
     /// The value for both the minimum and the maximum replication factor.
     pub(crate) factor: i32,
@@ -45,7 +45,7 @@ impl Book {
         Self { own: (0..peers).map(own).collect(), shared, history: Vec::new(), acknowledged: 0, refused: 0 }
     }
 
-    /// Chooses a random request to a peer.
+    /// Generates a random pin or unpin request for `peer`.
     pub(crate) fn draw(&self, peer: usize, number: usize, dice: &mut Dice) -> Operation {
         let own = &self.own[peer];
         let (cid, absent) = if dice.chance(60) {
@@ -87,7 +87,7 @@ impl Book {
         format!("{} acknowledged, {} without an answer", self.acknowledged, self.refused)
     }
 
-    /// Lists the operations on all CIDs that a text mentions.
+    /// Formats the operation history of every CID that appears in `text`.
     pub(crate) fn history_of(&self, text: &str) -> String {
         let mut lines = String::new();
         for (number, (peer, operation, is_acknowledged)) in self.history.iter().enumerate() {

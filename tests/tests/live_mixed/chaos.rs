@@ -15,7 +15,7 @@ const OPERATIONS: usize = 1000;
 /// Timeouts for the cluster to converge after the last operation.
 #[derive(Clone, Copy)]
 struct Limits {
-    /// From the last operation until all pinsets are equal.
+    /// Timeout for all pinsets to become equal after the last operation.
     quiet: Duration,
     /// From equal pinsets until the IPFS daemons hold all pins.
     settle: Duration,
@@ -28,10 +28,10 @@ const SHORT: Limits = Limits { quiet: Duration::from_secs(60), settle: LIMIT };
 /// minutes.
 const USUAL: Limits = Limits { quiet: Duration::from_secs(200), settle: Duration::from_secs(13 * 60) };
 
-/// Chance in percent that a stopped peer is started again in a round.
+/// The probability, in percent, that a stopped peer is restarted in each round of the test.
 const PERCENT_BACK: u64 = 12;
 
-/// A kill comes at most this long after the start of its round, in ms.
+/// The maximum delay between the start of a round of requests and killing a peer, in milliseconds.
 const LATEST_KILL: u64 = 30;
 
 #[tokio::test]
@@ -94,7 +94,7 @@ struct Game {
     book: Book,
     dice: Dice,
     done: usize,
-    /// Whether a Go peer was restarted since all peers last agreed, and may still be fetching blocks.
+    /// Whether a Go peer has restarted since the pinsets last converged, and so may still be fetching blocks.
     fetching: bool,
     limits: Limits,
 }

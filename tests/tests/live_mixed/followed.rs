@@ -1,4 +1,4 @@
-//! `ipfs-cluster-follow` follows a cluster of a Go peer and one of ours.
+//! Tests Go's `ipfs-cluster-follow` against a cluster made of one Go peer and one Rust peer.
 
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::service::GoPrograms;
@@ -67,7 +67,7 @@ async fn a_go_follower_follows_a_peer_of_ours() {
         let launcher = cluster.machines.launcher(machine);
         let mut command = Command::new(&launcher[0]);
         command.args(&launcher[1..]).arg(&follow).arg("--config").arg(folder.path()).arg("followed");
-        // Each follower has its own IPFS daemon, whatever the published configuration says.
+        // Point the follower at its own IPFS daemon, overriding the address in the published configuration.
         command.env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", cluster.kubos[kubo].api());
         command.args(arguments).stdin(Stdio::null());
         command

@@ -45,7 +45,7 @@ const CALLED: [&str; 6] = [
 // Use a multi-threaded runtime, because some calls block the test's thread.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_session_is_recorded_and_replayed() {
-    // The Go peer also listens at an address that this process can reach. Only the recorder uses it.
+    // Give Go peer 0 an extra listen address, so that the recording peer in this test process can dial it.
     let Some(mut cluster) = MixedCluster::start(&Plan::new(2, 1).reachable_by_test(0)).await.unwrap() else {
         return;
     };
@@ -160,7 +160,7 @@ fn metrics_of(recorder: &RawPeer, peer: &str) -> BTreeMap<Vec<u8>, String> {
     metrics.collect()
 }
 
-/// Makes a call, and records call and reply.
+/// Calls the RPC method `name` on the Go peer, and returns the raw request and reply.
 async fn call(recorder: &RawPeer, name: &str, cid: &cluster_client::Cid) -> Call {
     let method = METHODS.iter().find(|method| method.name == name).unwrap();
     let call = method.call(cid, &[]);

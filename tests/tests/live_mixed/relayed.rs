@@ -18,7 +18,8 @@ async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
     let (walled, relay) = (cluster.of(Family::Go)[0], cluster.of(Family::Ours)[0]);
     let far = cluster.of(Family::Ours)[1];
     cluster.machines.wall(u8::try_from(walled).unwrap()).unwrap();
-    // Existing connections continue, so the Go peer notices the firewall only later.
+    // The firewall leaves existing connections open, so the Go peer takes a while to notice it and reserve a relay
+    // slot.
     let through = format!("/p2p/{}/p2p-circuit", cluster.peers[relay].service.id());
     let reserved = async |peer: &MixedPeer| {
         let addresses = peer.client.id().await?.addresses.unwrap_or_default();

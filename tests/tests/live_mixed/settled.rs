@@ -1,4 +1,4 @@
-//! Waits until the trackers of all peers have finished.
+//! Waits until no peer has pin or unpin work pending.
 
 use anyhow::Result;
 use cluster_client::{

@@ -1,5 +1,5 @@
-//! Runs a mixed cluster for minutes with very short intervals. No peer's memory, descriptors, connections or threads
-//! may grow.
+//! A soak test for leaks: runs a mixed Go/Rust cluster for minutes, with periodic tasks sped up. No peer's use of
+//! memory, file descriptors, connections or threads may grow.
 
 use crate::number;
 use cluster_client::api_types::PinOptions;
@@ -17,7 +17,7 @@ const LOOK: Duration = Duration::from_secs(5);
 /// Time between two operations.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// CIDs that are pinned and unpinned in turn.
+/// The number of CIDs that the test repeatedly pins and unpins.
 const CIDS: usize = 50;
 
 #[tokio::test]
@@ -57,7 +57,7 @@ async fn nothing_grows() {
             pinned[index] = true;
         }
         operations += 1;
-        // These requests open streams to all peers.
+        // Cluster-wide queries open a stream to every peer, which exposes any stream leaks.
         let peer = &cluster.peers[dice.index(cluster.peers.len())];
         peer.statuses().await.unwrap();
         peer.get("/peers").unwrap();

@@ -57,7 +57,7 @@ async fn repin_after_loss_of(family: Family) {
 
     cluster.peers[victim].service.kill().unwrap();
     println!("responsible for the pins among the remaining peers: {:?}", responsible(&cluster, &cids));
-    // Find the pins that are still allocated to the lost peer, and who is responsible for them.
+    // Find the pins that are still allocated to the dead peer, and which peer is responsible for reallocating each.
     let look = async |peer: &MixedPeer| {
         let mut stay = Vec::new();
         for (cid, line) in peer.pinset()? {

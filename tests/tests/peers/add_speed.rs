@@ -1,5 +1,5 @@
-//! How fast `cluster-ctl add` is beside Kubo's own commands, and beside slow clients (`cargo add-speed`). Rounds
-//! alternate, since the speed of a machine changes, and the sums count.
+//! Benchmarks `cluster-ctl add` against Kubo's own commands, and while slow clients are connected (`cargo add-speed`).
+//! Machine speed drifts, so the compared variants take turns and their total times are compared.
 
 use cluster_testkit::kubo::{Kubo, KuboBinary, write_random};
 use cluster_tests::{
@@ -19,16 +19,16 @@ use std::{
 
 const ROUNDS: usize = 5;
 
-/// The part of the other's speed that is required.
+/// The minimum acceptable speed, as a fraction of the baseline's speed.
 const REQUIRED: f64 = 0.9;
 
 const GIB: u64 = 1 << 30;
 
-/// Slow clients, and what each of them sends in a tenth of a second, in bytes.
+/// The number of slow clients. Each sends `PIECE` bytes every 100 ms.
 const CLIENTS: usize = 500;
 const PIECE: usize = 1024;
 
-/// Fills a file, or a folder with many files, with random bytes.
+/// Creates random test data at `path`: a single file if `files` is 1, otherwise a folder with that many files.
 fn fill(path: &Path, files: usize, size: u64) {
     if files == 1 {
         return write_random(path, size).unwrap();
@@ -49,7 +49,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     (result, began.elapsed())
 }
 
-/// Prints two times that alternated, and checks their ratio.
+/// Prints both durations, and asserts that our speed is at least [`REQUIRED`] times that of the baseline, `others`.
 fn compare(what: &str, ours: Duration, others: Duration) {
     let ratio = others.as_secs_f64() / ours.as_secs_f64();
     println!("{what}: {ratio:.2} ({ours:.1?}, {others:.1?})");

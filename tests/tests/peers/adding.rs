@@ -53,7 +53,7 @@ async fn added_files_get_kubos_cids_and_are_pinned() {
     let from_car = text(one.ctl(&["add", "--format", "car", "-Q", car.to_str().unwrap()]).unwrap());
     assert_eq!(from_car, root);
 
-    // A list printed by `ipfs pin ls` can be pinned.
+    // `cluster-ctl` accepts the output of `ipfs pin ls` as a list of CIDs to pin.
     one.unpin(&cid).await.unwrap();
     one.until(&cid, TrackerStatus::Unpinned).await.unwrap();
     let list = one.path("pins");

@@ -12,7 +12,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-/// Peers that must have the content before an add succeeds.
+/// The number of peers that must have received the content for an add to succeed.
 const COPIES: usize = 2;
 
 /// Maximum delay from the start of an add to the kill, in milliseconds. Most adds take a few hundred milliseconds.
@@ -108,12 +108,12 @@ fn start_add(cluster: &Cluster, file: &str) -> Child {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
 }
 
-/// Returns the CID that an add printed, if it succeeded.
+/// Returns the root CID printed by `cluster-ctl add`, or `None` if the command failed.
 fn root(output: &Output) -> Option<String> {
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Counts the peers whose IPFS daemon has all of a file.
+/// Counts the peers whose IPFS daemon holds the complete file.
 fn holders(cluster: &Cluster, root: &str, content: &[u8]) -> usize {
     let has_it = |daemon: &Kubo| daemon.read_offline(root).is_ok_and(|found| found == content);
     cluster.members.iter().filter(|member| has_it(&member.ipfs)).count()

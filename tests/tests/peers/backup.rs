@@ -1,4 +1,4 @@
-//! `state backup` and `state restore`, also when they are killed at critical points.
+//! Tests `state backup` and `state restore`, including killing the commands at critical points.
 
 use cluster_testkit::service::{Programs, Service};
 use cluster_tests::one_peer::made_up_cid;
@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Number of pins in each state.
+/// The number of pins in each pinset that the tests import.
 const PINS: u64 = 500;
 
 struct Lab {
@@ -94,7 +94,7 @@ fn a_restored_backup_gives_exactly_the_same_state() {
     lab.done(&["backup", &second]);
     assert_eq!(rows(&second), rows(&first), "every row is the same as before");
 
-    // `restore` also takes the path of the manifest, and works when the present store cannot be read.
+    // `restore` also accepts the path of the backup's manifest file, and works even if the current store is unreadable.
     fs::remove_dir_all(lab.store().join(lab.current())).unwrap();
     fs::create_dir(lab.store().join(lab.current())).unwrap();
     fs::write(lab.store().join(lab.current()).join("ENGINE"), "other").unwrap();
@@ -161,9 +161,9 @@ fn a_bad_backup_changes_nothing() {
 enum Moment {
     /// This long after the command starts writing the new generation.
     Building(Duration),
-    /// When the new generation is complete.
+    /// Once the new copy of the store is fully written.
     Built,
-    /// When the new generation has become the current one.
+    /// Once the command has switched over to the new copy of the store.
     Flipped,
 }
 

@@ -139,7 +139,7 @@ async fn the_error_names_a_damaged_file_and_the_remedy() {
     }
     peer.kill().unwrap();
 
-    // With the original file, everything works again.
+    // After the undamaged file is restored, the peer works again.
     fs::write(&table, &whole).unwrap();
     peer.start().unwrap();
     all_there(&client_of(&peer).await.unwrap(), &(0..200).collect::<Vec<_>>()).await;

@@ -23,7 +23,7 @@ async fn expect_kept(one: &OnePeer<MockKubo>, cid: &Cid) {
     one.until(cid, TrackerStatus::Pinned).await.unwrap();
 }
 
-/// Returns the last line of a command that failed.
+/// Returns the last line that a failed command wrote to stderr.
 fn last_line(output: &Output) -> String {
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(1), "{text}");

@@ -46,7 +46,7 @@ fn removal(number: u64) -> BulkChange {
     BulkChange { op: BulkAction::Unpin, cid: cid(number), ..BulkChange::default() }
 }
 
-/// Reads all pages of a search for statuses.
+/// Pages through all results of a pin status search.
 async fn pages(client: &Client, search: &Search, scope: Scope, limit: usize) -> Vec<(String, usize)> {
     let (mut found, mut cursor) = (Vec::new(), None::<String>);
     loop {

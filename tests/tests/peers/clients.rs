@@ -33,15 +33,15 @@ const DIFFERENCES: [(&str, &str); 10] = [
     ("pin.update of no pin", "pin is not part of the pinset"),
     // ipfs-http-client does not support per-pin options when adding several pins.
     ("pin.add of several", "is not a CID"),
-    // A cluster has no indirect pins.
+    // Unlike Kubo, the proxy does not report indirect pins.
     ("pin.ls of paths", "is not pinned"),
     // When there are no pins, Kubo omits a JSON key that clients expect.
     ("pin.ls of nothing", "{}"),
-    // Kubo refuses this update.
+    // Kubo rejects a `pin update` whose target is already pinned, whereas the proxy accepts it.
     ("pin.update to another pin", "Qm"),
 ];
 
-/// Runs the scripts of one language: its interpreter, and the folder with the scripts and their libraries.
+/// The interpreter and working folder for running the client test scripts written in one language.
 struct Runner {
     program: PathBuf,
     folder: PathBuf,
@@ -88,7 +88,8 @@ fn succeeds(program: &str, arguments: &[&str]) -> bool {
     command.status().is_ok_and(|status| status.success())
 }
 
-/// Copies the scripts to a folder below `target`. Installs their libraries there, if the list of libraries has changed.
+/// Copies the client scripts to a folder under `target`, and installs their dependencies there if the dependency file
+/// `list` has changed.
 fn installed(list: &str, commands: &[&[&str]]) -> PathBuf {
     let programs = Programs::build().unwrap();
     let folder = programs.service.ancestors().nth(2).unwrap().join("clients");
@@ -114,7 +115,7 @@ fn installed(list: &str, commands: &[&[&str]]) -> PathBuf {
     folder
 }
 
-/// Returns a swarm address of a Kubo that works on this machine.
+/// Returns a swarm address at which local processes can dial `kubo`.
 fn swarm_address(kubo: &Kubo) -> String {
     let addresses = kubo.ipfs(&["id", "--format=<addrs>"]).unwrap();
     addresses.lines().find(|address| address.starts_with("/ip4/127.0.0.1/tcp/")).unwrap().to_owned()
@@ -143,7 +144,7 @@ async fn proxy_behaves_like_kubo(runner: Runner, script: &[&str], takes_url: boo
     assert!(expected.len() > 50, "{expected:?}");
     let mut differences = Vec::new();
     for (of_daemon, of_peer) in expected.iter().zip(&printed) {
-        // The cluster returns names of pins only on request.
+        // Ignore empty `Name` fields: the proxy includes pin names only when the client asks for them.
         let same = of_daemon.replace("\"Name\": \"\", ", "") == of_peer.replace("\"Name\": \"\", ", "");
         let is_known = DIFFERENCES.iter().any(|(name, part)| {
             of_peer.strip_prefix(name).is_some_and(|rest| rest.starts_with(": ") && rest.contains(part))
@@ -192,7 +193,8 @@ async fn clients_of_the_rest_api_work() {
     let Some(node) = Runner::node() else { return };
     let one = OnePeer::with_kubo(&[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", LOGIN)]).await.unwrap();
     let (api, kubo) = (url(one.peer.rest()), url(one.ipfs.api()));
-    // The older client cannot read a list of several pins, so it runs first.
+    // Run `ipfs-cluster-api` first, while the pinset is empty: that older library cannot parse a listing of several
+    // pins.
     all_are_good(&node.run(&["ipfs-cluster-api.js", &api, LOGIN]).await);
     all_are_good(&node.run(&["nftstorage-ipfs-cluster.js", &api, LOGIN, &kubo]).await);
 }

@@ -13,7 +13,7 @@ use std::{
 
 const LIMIT: Duration = Duration::from_secs(90);
 
-/// Distinctive parts of the log lines.
+/// Substrings that identify the expected log messages.
 const NOT_TRUSTED: &str = "a trusted member does not trust this peer";
 const NOT_TAKEN: &str = "ignoring changes of the pinset from an untrusted peer";
 const OTHER_TOPIC: &str = "cannot sync the pinset with a connected peer";

@@ -1,5 +1,5 @@
-//! Background work of trusted peers: they remove expired pins, and repin those of a lost peer. They must do so even if
-//! the peer that is responsible does nothing. Uses real peers and real Kubos.
+//! Tests that trusted peers remove expired pins and reallocate the pins of a dead peer, even if the peer primarily
+//! responsible for a pin fails to act. Uses real peers and real Kubos.
 
 use cluster_client::{
     Cid,
@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-/// Makes a member a follower: it is trusted, but never does background work.
+/// Switches a member to follower mode. It stays trusted, but no longer removes expired pins or reallocates pins.
 async fn make_follower(cluster: &mut Cluster, number: usize) {
     let peer = &mut cluster.members[number].peer;
     peer.stop().unwrap();
@@ -141,7 +141,7 @@ async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
             assert!(is_held, "{} does not hold {cid}", member.name());
         }
     }
-    // Each of the two peers that do background work was responsible for some pins.
+    // The logs must show that both non-follower peers handled some of the pins.
     for number in [0, 1] {
         let log = cluster.members[number].peer.log_text();
         assert!(log.contains("reallocated pins of a lost peer"), "peer {number} repinned nothing\n{log}");

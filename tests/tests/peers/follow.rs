@@ -1,5 +1,5 @@
-//! `cluster-follow` as a person or a script uses it (reference/cluster-follow.md), with a peer that publishes its
-//! configuration.
+//! End-to-end tests of the `cluster-follow` command line (reference/cluster-follow.md), against a cluster peer that
+//! publishes a configuration for followers.
 
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::{
@@ -211,7 +211,7 @@ async fn a_terminal_shows_the_progress_of_the_first_sync() {
     assert!(widest < Some(usize::from(COLUMNS)), "{widest:?}: {statuses:?}");
     assert!(shown.contains("First sync finished after "), "{shown}");
 
-    // Later pins do not show the progress line again.
+    // Pins that arrive after the first sync must not bring the progress line back.
     let length = running.log().unwrap().matches("First sync: ").count();
     trusted.pin(&made_up_cid(WATCHED).unwrap(), &PinOptions::default()).await.unwrap();
     let listed = |list: &str| list.lines().filter(|line| line.starts_with("pinned ")).count() == 81;
@@ -220,7 +220,7 @@ async fn a_terminal_shows_the_progress_of_the_first_sync() {
     assert_eq!(running.log().unwrap().matches("First sync: ").count(), length);
 }
 
-/// Returns the successive contents of the progress line.
+/// Extracts each redraw of the progress line from captured terminal output.
 fn statuses(shown: &str) -> Vec<&str> {
     let lines = shown.split("\r\x1b[K").filter_map(|part| part.split("\r\n").last());
     lines.filter(|line| line.starts_with("First sync: ")).collect()

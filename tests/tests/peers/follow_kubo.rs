@@ -19,10 +19,10 @@ use std::{collections::BTreeSet, fs};
 /// Number of pins in the cluster.
 const PINS: usize = 1000;
 
-/// How many pins are made at the same time.
+/// The number of concurrent pin requests.
 const AT_ONCE: usize = 32;
 
-/// The cluster: a peer that followers trust, with a real Kubo that has all content.
+/// The cluster being followed: a single trusted peer, whose Kubo holds all the content.
 struct Publisher {
     one: OnePeer<Kubo>,
     secret: String,
@@ -70,7 +70,7 @@ impl Publisher {
         name
     }
 
-    /// Returns the output of `list` for these pins.
+    /// Returns the output expected from `cluster-follow list` when all `pins` have this `status`.
     fn lines(&self, status: &str, pins: &[Cid]) -> String {
         let lines: BTreeSet<String> =
             pins.iter().map(|cid| format!("{status:<20} {cid} name of {cid}\n")).collect();

@@ -41,7 +41,8 @@ impl Peers {
             let mock = MockKubo::start().await.unwrap();
             let base = all._folder.path().join(format!("peer-{number}"));
             let mut peer = Service::init(&programs.service, &base, &mock.api(), &variables).unwrap();
-            // Do not trust the follower: it could become responsible for expired pins, and would never remove them.
+            // Trust only the first peer. A trusted follower could be assigned expired pins to remove, and would never
+            // do so.
             let trusted = all.peers.first().unwrap_or(&peer).id().to_owned();
             peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &trusted);
             if number == FOLLOWER {
@@ -84,7 +85,7 @@ impl Peers {
         .await;
     }
 
-    /// Checks that a status has only the follower's own entry.
+    /// Asserts that `info` contains a status for the follower only, and none for other peers.
     fn assert_own(&self, info: &GlobalPinInfo) {
         let peers: Vec<String> = info.peers().map(|(peer, _)| peer.to_string()).collect();
         assert_eq!(peers, [self.peers[FOLLOWER].id()]);
@@ -140,7 +141,8 @@ async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     assert_eq!(peers, [all.peers[FOLLOWER].id()]);
     assert_eq!((all.mocks[0].calls(Endpoint::PinAdd), all.mocks[0].calls(Endpoint::RepoGc)), (calls, 0));
 
-    // The other peer includes the follower in statuses, but not in garbage collection.
+    // The regular peer includes the follower in cluster-wide status queries, but not in cluster-wide garbage
+    // collection.
     let counted = all.clients[0].status(&pinned, Scope::Cluster).await.unwrap();
     assert_eq!(counted.peers().count(), 2);
     let collected = all.clients[0].collect_garbage(Scope::Cluster).await.unwrap();

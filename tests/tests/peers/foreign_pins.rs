@@ -31,7 +31,7 @@ async fn a_thousand_foreign_pins_are_never_touched() {
         recursive.iter().filter(|cid| !in_depth.contains(**cid)).count()
     };
     assert_eq!(missing(&one), 0);
-    // A new repository has pins of its own, so remember how many there are.
+    // A fresh Kubo repository already contains pins, so count them as a baseline.
     let count = |(in_depth, alone): &(BTreeSet<String>, BTreeSet<String>)| in_depth.len() + alone.len();
     let at_first = count(&all(&one));
 

@@ -1,5 +1,5 @@
-//! Hostile members of the swarm, against a real peer that has an honest neighbour. Whatever they send, the two honest
-//! peers must agree on new pins, the peer must answer in time, and its memory must stay bounded.
+//! Tests a two-peer cluster in which malicious swarm members attack one peer, the victim. Whatever they send, pins must
+//! still replicate, and the victim must stay responsive with bounded memory use.
 
 use cluster_client::{Client, Scope, api_types::PinOptions};
 use cluster_testkit::{
@@ -112,7 +112,7 @@ impl Honest {
         Forger::meet(&self.secret, self.peers[0].swarm_address()).await.unwrap()
     }
 
-    /// Makes a pin through each peer, and waits until the other one has it.
+    /// Checks replication both ways: pins through each honest peer and waits until the other has the pin.
     async fn agree(&self) {
         for (from, to) in [(0, 1), (1, 0)] {
             let number = self.next_pin.replace(self.next_pin.get() + 1);
@@ -133,7 +133,8 @@ impl Honest {
         }
     }
 
-    /// Checks that the peers agree, that the victim answers requests about the cluster, and that its memory is bounded.
+    /// Asserts that pins still replicate, and that the attacked peer still serves cluster-wide queries with bounded
+    /// memory.
     async fn assert_well(&self) {
         self.agree().await;
         let client = &self.clients[0];
@@ -152,7 +153,7 @@ impl Honest {
             if self.peers.iter().all(|peer| well.iter().any(|id| id == peer.id())) {
                 break;
             }
-            // On a busy machine a ping may be late, so try again.
+            // Retry: on a busy machine, a late `ping` metric can make a peer drop out of the list briefly.
             assert!(Instant::now() < deadline, "{seen:?}\n{}", self.peers[0].log_text());
             tokio::time::sleep(POLL).await;
         }
@@ -336,7 +337,7 @@ async fn open_many_connections(strangers: u32, peers: usize) {
     let open: Vec<_> = open.into_iter().map(Result::unwrap).collect();
     honest.assert_well().await;
     assert!(strangers == 0 || open.iter().any(Result::is_ok));
-    // A new member can connect once the strangers' handshakes have timed out.
+    // A legitimate peer can connect once the idle connections opened above have hit the handshake timeout.
     let connects = async || RawPeer::meet(&honest.secret, honest.peers[0].swarm_address()).await.is_ok();
     assert!(holds_within(ANSWER_LIMIT, connects).await, "a new member could not connect in time");
     drop((open, hostile));

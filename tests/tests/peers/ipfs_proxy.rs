@@ -37,7 +37,7 @@ impl Proxied {
     fn run(&self, arguments: &[&str], input: &str) -> Output {
         let program = KuboBinary::find_or_build(None).unwrap();
         let mut command = Command::new(program.path());
-        // An empty repository, so that the command cannot find another daemon there.
+        // Point `IPFS_PATH` away from any real repository, so that `ipfs` cannot pick up another daemon's address.
         command.env("IPFS_PATH", self.one.path("nowhere")).env("IPFS_TELEMETRY", "off");
         command.args(["--api", &self.api]).args(arguments);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -108,7 +108,7 @@ async fn ipfs_add_prints_the_same_with_the_proxy() {
     proxied.one.until(&root.parse().unwrap(), TrackerStatus::Pinned).await.unwrap();
     assert!(proxied.one.pinned("recursive").unwrap().contains(&root));
 
-    // With several files, each is pinned.
+    // Adding several files at once pins each of them.
     let files = ["one", "two"].map(|name| {
         fs::write(proxied.one.path(name), name).unwrap();
         proxied.one.path(name).to_str().unwrap().to_owned()
@@ -136,7 +136,7 @@ async fn ipfs_pin_commands_change_the_pinset() {
     let proxied = Proxied::start(&[]).await;
     let cids: Vec<String> = (0..3).map(|n| proxied.one.add(1000 + n).unwrap().to_string()).collect();
     let [first, second, third] = &cids[..] else { panic!() };
-    // A new repository has a pin of its own.
+    // Remove the empty-folder pin that every fresh Kubo repository has.
     proxied.one.ipfs.ipfs(&["pin", "rm", EMPTY_FOLDER]).unwrap();
     assert_eq!(proxied.ipfs(&["pin", "ls"]), "");
     assert_eq!(proxied.ipfs(&["pin", "add", "--name=a", first]), format!("pinned {first} recursively"));
@@ -181,7 +181,7 @@ async fn ipfs_pin_commands_change_the_pinset() {
         format!("pinned {first} recursively\npinned {third} recursively\n")
     );
 
-    // A pin whose content nobody has is listed too, and can be removed.
+    // A pin whose content is unavailable is still listed, and can be removed.
     let lost = made_up_cid(1).unwrap().to_string();
     proxied.ipfs(&["pin", "add", &lost]);
     assert!(proxied.ipfs(&["pin", "ls"]).contains(&lost));

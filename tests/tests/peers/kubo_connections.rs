@@ -1,4 +1,4 @@
-//! Peers connect their IPFS daemons with each other, so that these can exchange content.
+//! Tests that cluster peers connect their IPFS daemons to each other, so that the daemons can exchange content.
 
 use cluster_testkit::{
     mock_kubo::{End, Endpoint, MockKubo, Script},

@@ -16,7 +16,7 @@ const QUICK: [(&str, &str); 3] = [
     ("CLUSTER_PINRECOVERINTERVAL", "1s"),
 ];
 
-/// Returns CIDs for which no call fails.
+/// Returns CIDs that the mock IPFS daemon handles normally, with no scripted failure.
 fn healthy() -> Vec<Cid> {
     (1_000..1_020).map(|number| made_up_cid(number).unwrap()).collect()
 }
@@ -64,7 +64,7 @@ fn listed(one: &OnePeer<MockKubo>, path: &str) -> usize {
     one.request("GET", path).unwrap().body.iter().filter(|byte| **byte == b'\n').count()
 }
 
-/// Waits for the error of each CID, which must have exactly the expected text.
+/// Waits until each CID's status shows an error, and asserts the exact error message.
 async fn expect_errors(
     one: &OnePeer<MockKubo>,
     cases: &[(Cid, String)],
@@ -151,7 +151,7 @@ async fn a_slow_daemon_delays_only_the_pinning() {
     }
     let cids = healthy();
     pin_all(&one, &cids).await;
-    // The peer accepts and lists the pins while the daemon still works on its first calls.
+    // The peer must accept and list all pins before the slow IPFS daemon has finished pinning any of them.
     assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), 0, "a pin request waited for the daemon");
     assert_eq!(listed(&one, "/pins"), cids.len());
     assert_eq!(one.ipfs.pin_count(PinnedAs::Recursive), 0, "a listing waited for the daemon");
@@ -217,7 +217,7 @@ async fn pins_recover_after_the_daemon_was_down() {
     // A peer can start while its IPFS daemon is down, and logs that it is waiting for the daemon.
     one.peer.stop().unwrap();
     one.start_again().await.unwrap();
-    // Check the log first, because only its last lines are kept.
+    // Check the log now, before the message scrolls out: the harness keeps only the most recent lines.
     let waits = "the IPFS daemon does not answer; failed pins are retried once the daemon is back";
     let is_logged = async || one.peer.log_text().contains(waits);
     assert!(holds_within(LIMIT, is_logged).await, "{}", one.peer.log_text());

@@ -1,5 +1,6 @@
-//! A cluster of one Go peer and one of ours, each with a real Kubo: pins in both directions, and what operators see on
-//! both sides. Runs only if `CLUSTER_GO_BIN` names a folder with the programs of Go IPFS Cluster 1.1.6.
+//! Tests a cluster of one Go peer and one Rust peer, each with a real Kubo: pins must replicate both ways, and both
+//! APIs must report the cluster's state. Runs only if `CLUSTER_GO_BIN` names a folder with the Go IPFS Cluster 1.1.6
+//! binaries.
 
 use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{
@@ -171,7 +172,7 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
     assert!(pinset(&go.client).await.unwrap().is_empty() && pinset(&ours.client).await.unwrap().is_empty());
 }
 
-/// Number of pins in the next test. Each has a delta of its own, so the DAG is a long chain.
+/// The number of pins in the test below. Each pin is written as a separate block, so the DAG becomes a long chain.
 const CHAIN: usize = 3000;
 
 #[tokio::test]

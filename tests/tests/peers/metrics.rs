@@ -1,4 +1,4 @@
-//! Metrics for Prometheus: they have the names that dashboards for Go IPFS Cluster use, and the correct values.
+//! Tests that the Prometheus metrics have correct values, and the names that Go IPFS Cluster dashboards expect.
 
 use cluster_client::{Scope, TrackerStatus, api_types::PinOptions};
 use cluster_testkit::{

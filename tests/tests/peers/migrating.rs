@@ -100,7 +100,7 @@ impl Lab {
     }
 }
 
-/// A peer: its folder, the machine that runs its commands, and its IPFS daemon.
+/// A peer under migration: its folder, the shell environment for the guide's commands, and its IPFS daemon.
 struct Peer {
     name: String,
     go: bool,
@@ -109,7 +109,7 @@ struct Peer {
     machine: Machine,
     client: Client,
     started: Instant,
-    /// The pins that the IPFS daemon had from the beginning.
+    /// The pins that the fresh IPFS daemon already had before the test pinned anything.
     held_before: Vec<String>,
 }
 
@@ -118,11 +118,11 @@ impl Peer {
         println!("{}$ {}", self.name, block.text.trim());
         self.machine.start(block).unwrap();
         self.started = Instant::now();
-        // The old client has connections to the old process.
+        // Replace the API client, whose pooled connections point to the previous process.
         self.client = client_of(&self.folder).await.unwrap();
     }
 
-    /// Starts the peer as it was before the migration.
+    /// Starts the pre-migration daemon: Go's if available, otherwise ours as a stand-in.
     async fn start_old(&mut self, arguments: &str) {
         let program = if self.go { "ipfs-cluster-service" } else { "cluster-service" };
         self.start(&daemon(&format!("{program} daemon {arguments}"))).await;
@@ -140,7 +140,7 @@ impl Peer {
         self.machine.wait().unwrap();
     }
 
-    /// If this peer stood in for a Go peer, replaces its state by a folder like Go's, which ipfs-cluster-rs does not
+    /// If our daemon stood in for Go's, replaces its store with a dummy Go state folder, which ipfs-cluster-rs cannot
     /// read.
     fn leave_state_as_go(&self) {
         if !self.go {
@@ -227,7 +227,7 @@ async fn until_pinned(peers: &[&Peer], cids: &[&Cid]) {
 async fn peers_migrate_one_by_one_and_back() {
     let lab = Lab::new();
     let (mut other, mut moved) = (lab.peer("other", &[]).await, lab.peer("moved", &[]).await);
-    // Peers of old clusters have RSA keys.
+    // Use an RSA identity, as peers created by old Go versions do.
     let rsa: serde_json::Value = serde_json::from_str(RSA).unwrap();
     let rsa = serde_json::json!({"id": rsa["id"], "private_key": rsa["private_key"]});
     fs::write(moved.folder.base().join("identity.json"), rsa.to_string()).unwrap();

@@ -23,9 +23,9 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// The first peer of the left side.
+/// The index of the first peer on the left side of the network partition.
 const LEFT: usize = 0;
-/// The first peer of the right side.
+/// The index of the first peer on the right side of the network partition.
 const RIGHT: usize = 2;
 
 /// Four peers, two on each side of the partition. Field order matters: the network must outlive the peers.
@@ -122,7 +122,7 @@ impl Peers {
         self.clients[number].unpin(&ipfs_path(cid).unwrap()).await.unwrap();
     }
 
-    /// Counts a peer's TCP connections to the other side.
+    /// Counts a peer's TCP connections to peers on the other side of the partition.
     fn connections_across(&self, number: usize) -> usize {
         let table = format!("/proc/{}/net/tcp", self.peers[number].pid().unwrap());
         let others = if number < RIGHT { RIGHT..4 } else { 0..RIGHT };
@@ -140,7 +140,7 @@ impl Peers {
         fs::read_to_string(table).unwrap().lines().filter(|line| is_across(line)).count()
     }
 
-    /// Stops all peers and compares what they export.
+    /// Stops all peers and checks that their `state export` outputs match.
     fn stop_and_compare(&mut self) {
         let mut exports = Vec::new();
         for peer in &mut self.peers {
@@ -178,12 +178,12 @@ async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
     peers.unpin(LEFT, &pinned_again).await;
     peers.pin(RIGHT + 1, &pinned_again, "again").await;
     expect(&pinned_again, "again");
-    // Unpinned on both sides, then pinned again on one.
+    // Unpin `back` on both sides of the partition, then pin it again on one side only.
     peers.unpin(LEFT, &back).await;
     peers.unpin(RIGHT, &back).await;
     peers.pin(RIGHT, &back, "back").await;
     expect(&back, "back");
-    // Pinned on both sides with different names: either may win.
+    // Pin the same CID under a different name on each side. Either name may win once the partition heals.
     peers.pin(LEFT, &both, "left").await;
     peers.pin(RIGHT, &both, "right").await;
     // Pinned on both sides, and unpinned on one. The unpin removes only the pin made on its own side.

@@ -38,7 +38,7 @@ async fn ipfs_pin_remote_works_with_the_cluster() {
         cids.push(person.add(&file).unwrap());
     }
 
-    // The cluster's IPFS daemon can only find the content through the user's address, which comes with the request.
+    // The cluster's IPFS daemon can find the content only by dialing the user's Kubo, named in the request's `origins`.
     let added = remote(&person, &["add", "--name=first", &cids[0]]).unwrap();
     assert!(added.contains("pinned"), "{added}");
     assert!(one.pinned("recursive").unwrap().contains(&cids[0]));

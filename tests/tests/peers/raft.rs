@@ -42,7 +42,7 @@ async fn everyone_is_killed(mut cluster: Peers) {
     for number in 1..3 {
         assert_eq!(cluster.pinset(number).await, all);
     }
-    // Kill all at once.
+    // Kill all peers at once.
     for peer in &mut cluster.peers {
         peer.kill().unwrap();
     }
@@ -69,7 +69,7 @@ async fn without_a_majority_there_are_no_changes_and_no_strong_reads() {
     let strong = pinset(&cluster.strong(0).await).await;
     assert!(strong.is_err(), "a strong read without a majority: {strong:?}");
     assert_eq!(cluster.pinset(0).await.len(), 1, "local reads still work");
-    // A peer that starts alone cannot know whether it is up to date, so it refuses all reads.
+    // A peer that restarts without a quorum cannot know whether it is up to date, so it refuses all reads.
     cluster.peers[0].kill().unwrap();
     cluster.peers[0].start().unwrap();
     let client = cluster.client(0).await;
@@ -91,7 +91,7 @@ async fn members_can_be_demoted_removed_and_added_again() {
     for number in 0..20 {
         cluster.pin(number as usize % 3, number).await.unwrap();
     }
-    // Take away a member's vote, and give it back.
+    // Demote a member to non-voter, then promote it again.
     let client = cluster.client(0).await;
     let id = |number: usize| cluster.peers[number].id().parse().unwrap();
     client.set_voter(&id(2), false).await.unwrap();
@@ -145,7 +145,7 @@ async fn a_refused_removal_moves_no_pins() {
     assert_eq!(pinned, [PeerText::from(&id(0))]);
     assert_eq!(code(client.remove_peer(&id(0), false).await), 412, "the last voter");
     assert_eq!(client.allocation(&cid).await.unwrap().allocations.unwrap(), pinned);
-    // A removal that succeeds moves the pins to other peers.
+    // With a second voter, removing peer 0 succeeds, and its pins are reallocated to other peers.
     client.set_voter(&id(1), true).await.unwrap();
     cluster.until_ready(2).await;
     cluster.client(1).await.remove_peer(&id(0), false).await.unwrap();
@@ -178,7 +178,7 @@ async fn a_single_peer_can_continue_after_the_majority_is_lost() {
         .await;
     cluster.pin(1, 10).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 11);
-    // A lost peer that returns with its old store cannot take part and does no harm.
+    // If one of the lost peers comes back with its old store, it can neither rejoin nor disrupt the recovered cluster.
     cluster.peers[0].start().unwrap();
     cluster.pin(1, 11).await.unwrap();
     assert_eq!(cluster.pinset(1).await.len(), 12);

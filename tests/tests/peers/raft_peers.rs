@@ -125,7 +125,7 @@ impl Peers {
         .await;
     }
 
-    /// Returns the number of the leader, as peer `other` reports it.
+    /// Asks peer `other` who the leader is, and returns the leader's index.
     pub(crate) async fn leader(&self, other: usize) -> usize {
         let leader = self.health(other).await.leader.unwrap().to_string();
         self.peers.iter().position(|peer| peer.id() == leader).unwrap()

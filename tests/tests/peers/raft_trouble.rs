@@ -26,7 +26,7 @@ fn refused(peer: &mut Service) -> String {
     error.lines().last().unwrap_or_default().to_owned()
 }
 
-/// Checks that an error says what to do when a member's store is damaged.
+/// Asserts that the error message `said` tells the operator how to recover from a damaged store.
 fn assert_remedy(said: &str) {
     assert!(said.starts_with("error "), "{said}");
     for word in ["peers rm", "state cleanup", "--bootstrap", "Do not restore a backup"] {
@@ -96,7 +96,7 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
         let what = if damage == Damage::Remove { "is missing" } else { "cannot be read" };
         assert!(said.contains(&format!("entry {index} {what}")), "{damage:?} of {index}: {said}");
         assert_remedy(&said);
-        // The recovery from a lost majority must not accept the damaged log either.
+        // `recover-from-lost-majority` must reject the damaged Raft log too.
         let recovery = ["state", "raft", "recover-from-lost-majority", "--force"];
         let recovered = cluster.peers[lost].command(&recovery).unwrap();
         assert!(!recovered.status.success());
@@ -340,7 +340,7 @@ async fn two_clusters() -> Peers {
     both
 }
 
-/// Returns the cluster ID that follows the text `behind` in an error.
+/// Extracts the cluster ID from the error message `said`. `behind` is the text that precedes the ID.
 fn cluster_id_in(said: &str, behind: &str) -> String {
     let rest = said.split(behind).nth(1).unwrap_or_else(|| panic!("{behind:?} is not in {said}"));
     rest.chars().take_while(char::is_ascii_hexdigit).collect()
@@ -436,7 +436,7 @@ async fn run_a_copy(leads: bool) {
         cluster.pin(0, number).await.unwrap();
     }
     cluster.until_equal(5).await;
-    // Copy the store of every peer, because any of them may lead after the restart.
+    // Copy every peer's store: which copy is needed depends on who becomes leader after the restart.
     for peer in &mut cluster.peers {
         peer.stop().unwrap();
         copy(&peer.base().join("store"), &peer.base().join("copied"));
@@ -487,7 +487,7 @@ async fn run_a_copy(leads: bool) {
     // The other peers keep accepting pins.
     cluster.pin_at_last(others[0], 5).await;
     cluster.pin_at_last(others[1], 6).await;
-    // Stop the copy, and restart the original.
+    // Stop the process that runs with the duplicated identity, and restart the original peer.
     cluster.peers[beside].stop().unwrap();
     cluster.peers.pop();
     cluster.peers[twice].stop().unwrap();

@@ -1,4 +1,4 @@
-//! Replays a recorded session of a Go peer to a fresh peer of ours.
+//! Replays traffic recorded from a Go peer against a fresh Rust peer.
 
 use cluster_testkit::hostile::{Requests, Session};
 use cluster_tests::replay::{recorded, replay};

@@ -34,7 +34,8 @@ impl Bench {
         let folder = tempfile::tempdir().unwrap();
         let program = Programs::build().unwrap().service;
         let peer = Service::init(&program, &folder.path().join("peer"), &ipfs.api(), environment).unwrap();
-        // Another certificate, for a client that does not trust the peer's own.
+        // Write an unrelated certificate, to serve as the trust root of a client that must reject the peer's
+        // certificate.
         fs::write(folder.path().join("others.pem"), certificate(4000).1).unwrap();
         Self { peer, _ipfs: ipfs, folder }
     }
@@ -145,8 +146,8 @@ async fn the_api_over_https_is_reached_by_client_and_ctl() {
     let answer = bench.exchange(&get("/id", ""));
     assert!(answer.starts_with("HTTP/1.1 400 ") && answer.contains("\"code\":400"), "{answer}");
 
-    // The peer also serves an expired certificate, because some clients do not check it. Its log warns, and
-    // `cluster-ctl` says what to do.
+    // The peer serves its certificate even when it has expired, because some clients skip verification. The peer logs a
+    // warning, and `cluster-ctl` explains how to fix the problem.
     bench.write_certificate(2020);
     let started = Instant::now();
     let expired = loop {

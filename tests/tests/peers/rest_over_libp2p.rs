@@ -76,7 +76,7 @@ async fn ctl_reaches_a_peer_by_the_id_of_its_api() {
         assert_eq!(failed.status.code(), Some(1), "{failed:?}");
         assert!(String::from_utf8_lossy(&failed.stdout).contains("cannot connect"), "{failed:?}");
     }
-    // With a secret that the API does not use, the connection must fail and not hang. The secret must not be shown.
+    // Connecting with the wrong secret must fail rather than hang, and the error must not reveal the secret.
     let secret = "5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5ec5";
     let file = folder.path().join("secret");
     fs::write(&file, format!("{secret}\n")).unwrap();

@@ -42,19 +42,19 @@ const CLOSED: [Outcome; 4] = [Refused; 4];
 /// A follower does not let other peers, even trusted ones, trigger garbage collection on its IPFS daemon.
 const TRUSTED_NO_FOLLOWER: [Outcome; 4] = [Refused, Refused, Answered, Refused];
 
-/// With the Merkle-CRDT, there is no list of members to change.
+/// Expected outcomes for removing a peer. It fails even for trusted callers: the Merkle-CRDT has no membership list.
 const NO_MEMBERS: [Outcome; 4] = {
     let fails = Failed("crdt consensus component cannot remove peers");
     [Refused, Refused, fails, fails]
 };
 
-/// A follower refuses writes, also those of trusted peers.
+/// Expected outcomes for methods that change the pinset. A follower rejects them even from trusted callers.
 const WRITE: [Outcome; 4] = {
     let off = Failed("this peer is configured to be in follower mode. Write operations are disabled");
     [Refused, Refused, Answered, off]
 };
 
-/// The test sends no block in this call's stream, which is an error in Go too.
+/// Expected outcomes for the block streaming method. The test sends an empty stream, which Go rejects as well.
 const NO_BLOCKS: [Outcome; 4] = [Refused, Refused, Failed("no blocks"), Failed("no blocks")];
 
 const TABLE: [Row; 55] = [
@@ -161,9 +161,9 @@ fn outcome(row: usize, answer: &[u8]) -> Result<Outcome, String> {
         }
     }
     match answer.strip_prefix(success.as_slice()) {
-        // A stream may be empty.
+        // An empty reply counts as success for a streaming method.
         None if answer.is_empty() && method.streams => Ok(Answered),
-        // The value must not be nil: that crashes a Go peer.
+        // The return value must not be MessagePack nil (`0xc0`), which would crash a Go caller.
         Some([first, ..]) if *first != 0xc0 => Ok(Answered),
         _ => Err(String::from_utf8_lossy(answer).into_owned()),
     }

@@ -20,13 +20,13 @@ use std::{
 
 const PEERS: usize = 10;
 
-/// How many pins are made at the same time.
+/// The number of concurrent pin requests.
 const AT_ONCE: u64 = 32;
 
-/// How long ten peers may take to agree, on a machine with two processors.
+/// Timeout for ten peers to converge, sized for a two-core machine.
 const LIMIT: Duration = Duration::from_secs(240);
 
-/// A process that runs half of the peers. They are killed together.
+/// A process that hosts five of the ten peers, so that they can be killed at once.
 struct Half(Child);
 
 impl Half {

@@ -63,8 +63,8 @@ fn text_of<'a>(attributes: &'a [KeyValue], key: &str) -> &'a str {
     }
 }
 
-/// Makes a pin, sends a request that belongs to a client's trace, and stops the peer. `share` is the sampling
-/// probability. Returns the spans and the resource that the collector got, and the peer's ID.
+/// Runs a peer with the sampling probability `share`: pins a CID, sends a request with a client trace context, and
+/// stops the peer. Returns the spans and OpenTelemetry resource that the collector received, and the peer ID.
 async fn traced(share: &str) -> (Vec<Span>, Option<Resource>, String) {
     let (port, taken) = collector();
     let endpoint = format!("/ip4/127.0.0.1/tcp/{port}");
@@ -74,7 +74,7 @@ async fn traced(share: &str) -> (Vec<Span>, Option<Resource>, String) {
         ("CLUSTER_TRACING_JAEGERAGENTENDPOINT", endpoint.as_str()),
         ("CLUSTER_TRACING_SAMPLINGPROB", share),
         ("CLUSTER_TRACING_SERVICENAME", "pinning"),
-        // No such proxy exists: the peer must not use a proxy for a collector on the same machine.
+        // Set an unreachable proxy, to check that the peer bypasses it for a collector on localhost.
         ("http_proxy", "http://127.0.0.1:1"),
     ];
     let mut one = OnePeer::with_mock(&environment).await.unwrap();

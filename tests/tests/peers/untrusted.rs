@@ -1,5 +1,5 @@
-//! An untrusted member sends every kind of message, on every topic, call and protocol. It must not change the pinset,
-//! the tracker, the list of trusted peers, or what the peer knows of other members.
+//! An untrusted member sends every kind of message over every gossip topic, RPC method and protocol. None of them may
+//! change the receiving peer's pinset, tracker, trusted peers or information about other members.
 
 use super::hostile::{Trust, two_peers};
 use cluster_client::{Cid, Client, Scope, TrackerStatus, api_types::PinOptions};
@@ -31,10 +31,10 @@ const AFTERMATH: Duration = Duration::from_secs(3);
 /// The methods that untrusted peers may call.
 const OPEN: [&str; 4] = ["Cluster.ID", "Cluster.IDStream", "Cluster.PeerAdd", "Cluster.Version"];
 
-/// Number of pins at the beginning. The last one stays in status `pinning`, the others are pinned.
+/// The number of pins created during setup. The last one stays in status `pinning`; the others reach `pinned`.
 const PINS: u64 = 6;
 
-/// The victim and an honest peer, which trust each other.
+/// The peer under attack and a second honest peer. The two trust each other.
 struct Scene {
     peers: [Service; 2],
     secret: String,
@@ -42,7 +42,7 @@ struct Scene {
     _folder: tempfile::TempDir,
 }
 
-/// Everything that an untrusted peer must not change, as the victim reports it.
+/// A snapshot of the attacked peer's state, which messages from an untrusted peer must leave unchanged.
 #[derive(Debug, PartialEq, Eq)]
 struct Reported {
     allocations: Vec<String>,
@@ -111,7 +111,7 @@ impl Scene {
         assert!(is_done, "{cid} is not {wanted}\n{}", self.peers[0].log_text());
     }
 
-    /// Asks the victim for everything that must not change.
+    /// Takes a snapshot of the attacked peer's state through its API, for comparison before and after the attack.
     async fn reported(&self, client: &Client) -> Reported {
         let ids = [self.peers[0].id(), self.peers[1].id()];
         let mut reported = Reported {

@@ -133,7 +133,7 @@ impl Forger {
     }
 }
 
-/// Returns the ID of a block that nobody has.
+/// Returns a made-up block ID, for which no block exists.
 fn missing(number: u64) -> BlockId {
     let mut name = [0xee; 32];
     name[..8].copy_from_slice(&number.to_be_bytes());

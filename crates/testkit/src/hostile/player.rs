@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-/// How long the player's metrics are valid, from the time of each broadcast.
+/// TTL of the replayed metrics, counted from the time they are broadcast.
 const METRIC_TTL: Duration = Duration::from_secs(600);
 
 /// Timeout for reading an incoming RPC request.
@@ -226,7 +226,8 @@ fn bytes(hex: &str) -> Result<Vec<u8>> {
     HEXLOWER.decode(hex.as_bytes()).context("the session has bytes that are not hex")
 }
 
-/// Sets when a metric expires. The time is in the eight bytes after `KEY` (reference/wire-protocol.md#metric-messages).
+/// Overwrites the expiry time in an encoded metric: the eight bytes after `KEY`
+/// (reference/wire-protocol.md#metric-messages).
 fn set_expiry(metric: &mut [u8], expires: UnixNanos) -> Option<()> {
     const KEY: &[u8] = b"\xa1e\xd3";
     let at = metric.windows(KEY.len()).position(|window| window == KEY)? + KEY.len();

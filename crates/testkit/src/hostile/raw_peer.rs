@@ -33,7 +33,7 @@ pub struct RawPeer {
     _tasks: Tasks,
 }
 
-/// A protocol of libp2p itself, which every host speaks.
+/// A standard libp2p protocol, as opposed to one specific to IPFS Cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Basic {
     /// The DHT (Kademlia).
@@ -147,8 +147,8 @@ impl RawPeer {
         Ok(answer)
     }
 
-    /// Broadcasts `count` messages as fast as possible, on the topic for heads. `payload` returns the bytes of each,
-    /// which need not be valid heads.
+    /// Publishes `count` messages on the heads topic as fast as possible. `payload(n)` supplies the body of message
+    /// `n`, which may be invalid.
     pub async fn broadcast_heads(&self, count: u64, payload: impl Fn(u64) -> Vec<u8>) {
         let publish = |number| self.host.publish_heads(payload(number));
         flood(count, || self.host.counters().dropped_publishes.get(), publish).await;

@@ -16,7 +16,7 @@ pub struct Session {
     pub key: String,
     /// The payloads of all head announcements in the cluster, in order, whichever peer sent them.
     pub heads: Vec<String>,
-    /// The last payload of each of the peer's metrics.
+    /// The last recorded gossip payload for each kind of metric that the peer broadcast.
     pub metrics: Vec<String>,
     /// Blocks of the Merkle-DAG.
     pub blocks: Vec<String>,
@@ -32,9 +32,9 @@ pub struct Session {
 /// A recorded RPC request and its reply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
-    /// Everything the caller sends.
+    /// All bytes that the caller sent on the RPC stream.
     pub call: String,
-    /// Everything the peer sends.
+    /// All bytes that the recorded peer sent in reply.
     pub reply: String,
 }
 

@@ -33,7 +33,7 @@ pub(crate) fn begin(call: &Call, state: &mut State) {
     }
 }
 
-/// Carries out a call and returns Kubo's answer.
+/// Applies an RPC call to the mock's state and returns the response that Kubo would send.
 ///
 /// # Errors
 /// If Kubo would refuse the call. The error is the message that Kubo would send.
@@ -130,7 +130,7 @@ fn cid(arg: &str) -> Result<String, String> {
     }
 }
 
-/// Makes Kubo's error object.
+/// Formats `message` as a Kubo JSON error object.
 pub(crate) fn error_object(message: &str) -> String {
     let message = message.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
     format!("{{\"Message\":\"{message}\",\"Code\":0,\"Type\":\"error\"}}\n")

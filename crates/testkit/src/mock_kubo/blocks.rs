@@ -3,7 +3,7 @@
 use cid::Cid;
 use std::collections::HashMap;
 
-/// The size of each block, by the hash in its CID. Like Kubo, the mock ignores the codec in the CID.
+/// Block sizes, keyed by multihash. Like Kubo, the mock ignores the CID's codec.
 #[derive(Debug, Default)]
 pub(crate) struct Blocks(HashMap<Vec<u8>, usize>);
 

@@ -1,6 +1,6 @@
-//! The RPC calls that the mock knows.
+//! The Kubo RPC endpoints that the mock implements.
 
-/// One call of Kubo's RPC.
+/// An endpoint of Kubo's RPC API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Endpoint {
     /// `id`.
@@ -65,7 +65,7 @@ impl Endpoint {
         }
     }
 
-    /// Says whether the answer is a list of many objects.
+    /// Returns whether this endpoint responds with a stream of JSON objects, one per listed item.
     pub(crate) fn is_listing(self) -> bool {
         matches!(self, Self::PinLsAll | Self::RepoGc)
     }

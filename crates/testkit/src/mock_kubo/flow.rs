@@ -17,7 +17,7 @@ use std::{io, sync::Arc, vec};
 /// The HTTP trailer that reports errors which occur after the status and headers were sent.
 const STREAM_ERROR: HeaderName = HeaderName::from_static("x-stream-error");
 
-/// A body that is being sent.
+/// A response body that the mock is streaming to a client.
 pub(crate) struct Flow {
     call: Call,
     progress: vec::IntoIter<Step>,
@@ -94,7 +94,7 @@ impl Flow {
                 self.at = At::Last;
                 match self.end {
                     End::Proper => text(said),
-                    // Cut off in the middle of the last object.
+                    // Truncate the response in the middle of its last JSON object.
                     End::HalfObject => text(said[..said.len().saturating_sub(6)].to_owned()),
                     _ => {
                         // Send only the first half of the response, cut at a line boundary.

@@ -17,7 +17,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Reads the path and query of a request; `None` if it is not a call of the RPC.
+    /// Parses a request's path and query. Returns `None` if the URI is not a Kubo RPC call.
     pub(crate) fn read(uri: &Uri) -> Option<Self> {
         let path = uri.path().strip_prefix("/api/v0/")?;
         let (mut arg, mut recursive, mut unpin, mut kind) = (None::<String>, true, true, None);

@@ -6,26 +6,26 @@ use std::time::Duration;
 /// Describes a mock response: its initial delay, its progress lines (`pin/add` only), and how it ends.
 #[derive(Debug, Clone, Default)]
 pub struct Script {
-    /// Time before the answer begins.
+    /// How long the mock waits before it starts responding.
     pub delay: Duration,
-    /// Lines of progress before the end.
+    /// The progress updates to stream before the final result.
     pub progress: Vec<Step>,
     /// How the answer ends.
     pub end: End,
 }
 
-/// One line of progress.
+/// One progress update in a scripted response.
 #[derive(Debug, Clone, Copy)]
 pub struct Step {
-    /// Time since the previous line.
+    /// How long to wait after the previous update before sending this one.
     pub after: Duration,
-    /// Blocks so far.
+    /// The cumulative block count to report.
     pub blocks: u64,
     /// Bytes fetched so far. `None` omits the field, as Kubo did before version 0.40.
     pub bytes: Option<u64>,
 }
 
-/// How an answer ends.
+/// How a scripted response ends.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum End {
     /// Completes normally, as Kubo would.
@@ -47,7 +47,7 @@ pub enum End {
     Early,
     /// Ends without an HTTP error, but in the middle of a JSON object.
     HalfObject,
-    /// The connection breaks before the last object.
+    /// Drop the connection before sending the final JSON object.
     Break,
     /// Sends these bytes instead of Kubo's response.
     Garbage(Vec<u8>),

@@ -26,7 +26,7 @@ pub(super) struct Count {
     pub(super) peak: AtomicU64,
 }
 
-/// The state of the simulated daemon, and how it is to behave.
+/// The mock daemon's data, such as its pins, and its scripted responses.
 #[derive(Debug, Default)]
 pub(crate) struct State {
     pub(crate) pins: Pins,
@@ -50,8 +50,8 @@ impl Shared {
         &self.counts[endpoint as usize]
     }
 
-    /// Records that a call begins, and returns its script. The call counts as running until the [`OpenCall`] is
-    /// dropped.
+    /// Records the start of an RPC call and returns the [`Script`] for its response. The call counts as in flight until
+    /// the returned [`OpenCall`] is dropped.
     pub(crate) fn begin(self: &Arc<Self>, endpoint: Endpoint, arg: &str) -> (Script, OpenCall) {
         let script = {
             let mut state = self.state();

@@ -5,7 +5,7 @@ use std::{ffi::OsString, os::unix::ffi::OsStringExt as _, path::PathBuf};
 /// A file descriptor and what it refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Descriptor {
-    /// Its number; `None` for `AT_FDCWD`.
+    /// The descriptor number, or `None` for `AT_FDCWD`.
     pub(super) number: Option<i64>,
     /// The path, pipe or socket that the descriptor refers to, if `strace` knows it.
     pub(super) target: Option<PathBuf>,

@@ -52,7 +52,7 @@ impl Base {
     }
 }
 
-/// Lists a folder in the order of the names, and says whether each entry is a folder.
+/// Lists a folder's entries as `(name, path, is_folder)`, sorted by name.
 pub(super) fn list(folder: &Path) -> Result<Vec<(OsString, PathBuf, bool)>, PowercutError> {
     let failed = |source| PowercutError::Io { action: "list", path: folder.to_owned(), source };
     let mut entries = Vec::new();

@@ -52,7 +52,8 @@ pub(super) struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    /// Reads the whole trace of a program that was started in `working_folder` and changed `root`.
+    /// Parses a complete `strace` log. `working_folder` is the traced program's working directory, and `root` is the
+    /// folder whose changes are tracked.
     pub(super) fn read(
         trace: impl BufRead,
         root: &'a Path,
@@ -132,7 +133,7 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
-    /// Handles calls whose effect may be visible as soon as they start.
+    /// Handles entry into a system call, recording the effects that may be visible before the call returns.
     fn on_start(&mut self, step: &mut Step) -> Result<(), PowercutError> {
         let thread = step.thread;
         match &mut step.call {
@@ -164,7 +165,7 @@ impl<'a> Builder<'a> {
         Ok(())
     }
 
-    /// Handles calls whose effect is known only when they have returned.
+    /// Handles the return of a system call, recording the effects that depend on its result.
     fn on_end(&mut self, step: &Step) -> Result<(), PowercutError> {
         let thread = step.thread;
         match &step.call {
@@ -423,7 +424,7 @@ impl<'a> Builder<'a> {
         place.ok_or_else(|| lost(step, &format!("the folder of {} is unknown", path.display())))
     }
 
-    /// Returns the content of a file at this moment, from `offset` on.
+    /// Returns up to `len` bytes of a file from `offset`, as of the current position in the trace.
     fn content(&self, inode: Inode, offset: u64, len: u64) -> Result<Vec<u8>, PowercutError> {
         let mut bytes = match self.base.files.get(&inode) {
             Some(path) => fs::read(path).map_err(PowercutError::io("read", path))?,

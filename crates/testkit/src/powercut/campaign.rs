@@ -27,13 +27,13 @@ const SHOWN: usize = 12;
 pub struct CampaignOptions {
     /// Total number of power cuts to simulate. Each cut produces one "disk": the program's folder as the cut left it.
     pub disks: usize,
-    /// How often to run the program under load and record it.
+    /// How many runs of the program under load to record.
     pub recordings: usize,
     /// The seed of all random choices.
     pub seed: u64,
     /// Which file names (directory entries) survive a simulated power cut.
     pub names: NameModel,
-    /// The folder in which recordings with a failure are kept.
+    /// The folder in which to save a recording if one of its checks fails.
     pub keep: PathBuf,
 }
 
@@ -46,18 +46,18 @@ pub struct Summary {
     pub seed: u64,
     /// Number of recordings that were verified to reproduce the program's real folder.
     pub recordings: usize,
-    /// Recorded changes and syncs of files and folders.
+    /// The number of file system events (changes and syncs) recorded.
     pub events: usize,
-    /// Operations that were recorded.
+    /// The number of client operations recorded.
     pub operations: usize,
-    /// Operations that were acknowledged.
+    /// The number of operations that the program acknowledged to its clients.
     pub acknowledged: usize,
     /// Number of operations whose data was found to be written and synced before their acknowledgement.
     pub proven: usize,
     /// Number of operations with only weak evidence of durability: some data was written and synced between request and
     /// acknowledgement, but it could not be matched to the operation.
     pub weak: usize,
-    /// Power cuts that were simulated.
+    /// The number of simulated power cuts.
     pub cuts: usize,
     /// Number of power cuts after which the program restarted successfully.
     pub reopened: usize,
@@ -107,7 +107,7 @@ impl fmt::Display for Summary {
     }
 }
 
-/// Simulates many power cuts while the program of a workload is under load.
+/// A test run that records a [`Workload`] and simulates power cuts at many points in the recording.
 pub struct Campaign<'a> {
     workload: &'a dyn Workload,
     options: CampaignOptions,
@@ -121,7 +121,7 @@ impl<'a> Campaign<'a> {
         Self { workload, options, summary }
     }
 
-    /// Records the workload, cuts the power and checks the disks.
+    /// Records the workload, simulates power cuts, and checks the data that survives each cut.
     ///
     /// # Errors
     /// If the checks cannot be run. Lost operations are reported in the summary, not as an error.

@@ -1,4 +1,4 @@
-//! Chooses where to cut the power.
+//! Chooses the positions in a system call trace at which to simulate power cuts.
 
 use super::{
     cut::{Cut, Loss, NameModel},

@@ -1,4 +1,4 @@
-//! Where the power is cut, and what is lost.
+//! Describes a simulated power cut: its position in the trace, and which unsynced changes are lost.
 
 use super::event::Position;
 use std::fmt;

@@ -18,7 +18,7 @@ pub(super) const TRACED: &str = "?open,openat,?openat2,?creat,close,?close_range
 /// no `dirfd` argument, relative paths are resolved against `working_folder`.
 pub(super) fn decode(call: &Call, working_folder: &Path) -> Option<Option<SystemCall>> {
     if call.end.is_some() && call.returned().is_none_or(|returned| returned == -1) {
-        // A failed or interrupted call has done nothing.
+        // Skip failed and interrupted system calls: they had no effect.
         return Some(None);
     }
     let parts = Parts { parts: arguments::split(&call.arguments), working_folder };

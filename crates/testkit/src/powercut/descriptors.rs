@@ -22,7 +22,7 @@ struct Entry {
     close_on_exec: bool,
 }
 
-/// The descriptors of all processes.
+/// The file descriptor tables of all traced processes.
 #[derive(Debug, Default)]
 pub(super) struct Descriptors {
     opened: Vec<OpenFile>,
@@ -35,7 +35,7 @@ impl Descriptors {
         self.threads.contains_key(&thread)
     }
 
-    /// Adds a thread whose creation is not in the trace, such as the first one.
+    /// Registers a thread whose creation is not in the trace, such as the program's main thread.
     pub(super) fn add_first(&mut self, thread: u32) {
         self.tables.push(HashMap::new());
         self.threads.insert(thread, self.tables.len() - 1);

@@ -1,4 +1,4 @@
-//! Rebuilds the folder as a power cut left it.
+//! Reconstructs the traced program's data folder as it could look after a power cut.
 
 use super::{
     cut::Cut,
@@ -14,7 +14,7 @@ use std::{
     path::Path,
 };
 
-/// The folder after a power cut.
+/// The contents of the traced program's data folder after a simulated power cut.
 #[derive(Debug)]
 pub struct Disk<'a> {
     recording: &'a Recording,

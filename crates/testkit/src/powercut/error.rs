@@ -3,7 +3,7 @@
 use super::event::Position;
 use std::{io, path::PathBuf};
 
-/// Why a recording or a rebuilt folder cannot be made or trusted.
+/// An error while tracing a program or reconstructing its data folder from the trace.
 #[derive(Debug, thiserror::Error)]
 pub enum PowercutError {
     /// Access to a file or folder failed.
@@ -19,7 +19,7 @@ pub enum PowercutError {
     /// A line of the trace is not in the expected form.
     #[error("line {position} of the trace cannot be understood: {text}")]
     Line {
-        /// Number of the line.
+        /// The line number in the trace.
         position: Position,
         /// The start of the line.
         text: String,
@@ -27,7 +27,7 @@ pub enum PowercutError {
     /// The program did something to the folder that the simulation of power cuts does not support.
     #[error("line {position} of the trace does something that the simulation does not support: {call}")]
     Unsupported {
-        /// Number of the line.
+        /// The line number in the trace.
         position: Position,
         /// The call, and the file that it was applied to.
         call: String,
@@ -35,18 +35,18 @@ pub enum PowercutError {
     /// A recorded call uses a file that does not exist or is not open, according to the calls before it.
     #[error("line {position} of the trace does not fit the lines before it: {detail}")]
     LostTrack {
-        /// Number of the line.
+        /// The line number in the trace.
         position: Position,
-        /// The contradiction.
+        /// How the system call contradicts the earlier part of the trace.
         detail: String,
     },
     /// Replaying the whole recording does not reproduce the program's real folder.
     #[error("replaying the recorded calls does not result in the program's real folder: {difference}")]
     Unfaithful {
-        /// The first difference.
+        /// The first difference between the real folder and the reconstructed one.
         difference: String,
     },
-    /// `strace` did not start the program, or ended by itself.
+    /// `strace` failed to start the program, or exited unexpectedly.
     #[error("strace failed: {detail}")]
     Strace {
         /// What `strace` printed.

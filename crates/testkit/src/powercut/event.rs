@@ -12,7 +12,7 @@ pub struct Inode(pub u64);
 /// The creation, replacement or removal of a directory entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// The folder.
+    /// The folder that contains the directory entry.
     pub folder: Inode,
     /// The name of the entry in `folder`.
     pub name: OsString,
@@ -48,11 +48,11 @@ pub enum EventKind {
         /// The file or folder.
         inode: Inode,
     },
-    /// Everything was synced.
+    /// The whole file system was synced.
     SyncAll,
 }
 
-/// A change of the folder, or a sync, with its start and end.
+/// A file system change or sync, with the trace positions at which its system call started and returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
     /// The trace position at which the call started. Its effect may reach the disk at any later time.

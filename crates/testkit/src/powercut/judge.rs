@@ -9,10 +9,10 @@ use std::{
     fmt,
 };
 
-/// Keys and their values.
+/// The key-value contents of the store under test.
 pub type State = BTreeMap<String, String>;
 
-/// A key with a wrong value.
+/// A key whose value after a crash is inconsistent with the operations that clients performed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     /// The key.

@@ -12,7 +12,7 @@ pub enum Effect {
     Remove,
 }
 
-/// How an operation was answered.
+/// The program's response to a client operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
     /// The program acknowledged the operation at this trace position.
@@ -23,7 +23,7 @@ pub enum Answer {
     Unknown,
 }
 
-/// One operation on one key.
+/// A client's request to set or remove one key, and the program's response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Operation {
     /// The operation's name in failure reports.
@@ -32,7 +32,7 @@ pub struct Operation {
     pub key: String,
     /// The operation's effect on `key`.
     pub effect: Effect,
-    /// The position at which the request started to arrive.
+    /// The trace position at which the program began receiving the request.
     pub requested: Position,
     /// The answer.
     pub answer: Answer,

@@ -15,7 +15,7 @@ const START_LIMIT: Duration = Duration::from_secs(20);
 /// How long the program may take to end after it was asked to stop. The limit is high, because `strace` slows the
 /// program down.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
-/// The pause between two checks while waiting.
+/// The polling interval while waiting for a process to start or exit.
 const LOOK: Duration = Duration::from_millis(5);
 
 /// Says whether programs can be traced here: `strace` must be installed and permitted.
@@ -31,8 +31,8 @@ pub fn is_permitted() -> bool {
 pub struct Recorder;
 
 impl Recorder {
-    /// Starts `program` and records what it does to the folder `root`. The recording goes to `folder`, with a copy of
-    /// `root` from before the start. The program's input and output are piped.
+    /// Starts `program` under `strace` to record its changes to the folder `root`. The trace and a copy of the initial
+    /// contents of `root` are saved in `folder`. The program's stdin and stdout are piped.
     ///
     /// # Errors
     /// If `root` cannot be copied, or `strace` does not start the program.

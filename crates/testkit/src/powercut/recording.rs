@@ -16,11 +16,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Name of the copy of the initial folder.
+/// The subfolder of a recording that holds a copy of the traced folder's initial contents.
 const BASE: &str = "base";
-/// Name of the trace.
+/// The file name of the `strace` log within a recording.
 const TRACE: &str = "trace";
-/// Name of the file with the path of the recorded folder.
+/// The file within a recording that stores the traced folder's original path.
 const ROOT_PATH: &str = "root";
 
 /// A traced run of a program: the initial contents of its folder, all later changes, and all traffic with clients.
@@ -35,7 +35,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Starts a recording of the folder `root`, with a copy of it in `folder`.
+    /// Prepares a recording in `folder` by saving a copy of the current contents of `root`.
     ///
     /// # Errors
     /// If a file cannot be copied.

@@ -12,7 +12,7 @@ use std::{
     ops::Range,
 };
 
-/// How many bytes a disk writes as a unit.
+/// The disk's sector size in bytes. A sector is written atomically.
 const SECTOR: u64 = 512;
 
 /// A file modification that survived the power cut.

@@ -11,7 +11,7 @@ pub enum Direction {
     Written,
 }
 
-/// One transfer over a pipe or socket.
+/// One read or write by the traced program on a pipe or socket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamIo {
     /// The trace position at which the call started. Written bytes may reach the client at any later time.

@@ -18,7 +18,7 @@ pub struct SyncProof {
     pub missing: Vec<String>,
 }
 
-/// Checks for every acknowledged operation whether its bytes were synced before the answer.
+/// Checks that each acknowledged operation's data was synced to disk before the program responded to the client.
 pub fn prove_syncs(recording: &Recording, operations: &[Operation]) -> SyncProof {
     let mut proof = SyncProof::default();
     for operation in operations {
@@ -74,7 +74,7 @@ fn is_synced(
         } else {
             let next = following(&window[index + 1..], *inode, offset + data.len() as u64);
             let Some((end, more)) = next else { continue };
-            // The bytes may be split between this write and the next one.
+            // The byte string being searched for may straddle two consecutive writes.
             let mut border = data[data.len().saturating_sub(needle)..].to_vec();
             border.extend(&more[..more.len().min(needle)]);
             if !matches(&border) {

@@ -7,14 +7,14 @@ use std::{
     io::{self, BufRead},
 };
 
-/// One call, with the positions of its start and end.
+/// A system call, with the trace lines on which it started and returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Call {
     pub(super) thread: u32,
     pub(super) name: String,
-    /// The arguments, as printed.
+    /// The arguments, as printed by `strace`.
     pub(super) arguments: String,
-    /// The result, as printed; `None` if the trace or the thread ended before the call did.
+    /// The result, as printed by `strace`. `None` if the trace ended or the thread exited before the call returned.
     pub(super) outcome: Option<String>,
     pub(super) start: Position,
     pub(super) end: Option<Position>,
@@ -44,8 +44,8 @@ impl<R: BufRead> TraceReader<R> {
         self.position
     }
 
-    /// Reads lines until a call has ended, and returns this call. At the end of the trace, returns the calls that never
-    /// ended, and then `None`.
+    /// Returns the next completed system call. Once the trace is exhausted, yields each call that never returned, and
+    /// finally `None`.
     pub(super) fn next_call(&mut self) -> Result<Option<Call>, PowercutError> {
         let mut line = Vec::new();
         loop {
@@ -57,7 +57,7 @@ impl<R: BufRead> TraceReader<R> {
             }
             self.position += 1;
             if line.last() != Some(&b'\n') {
-                // `strace` was killed while it wrote this line.
+                // Skip a truncated last line, left when `strace` is killed while writing.
                 continue;
             }
             let text = std::str::from_utf8(&line).map_err(|_| self.odd("not text"))?.trim_end();

@@ -14,7 +14,7 @@ pub(super) enum UnitKind<'a> {
     Names { changes: &'a [Change], folder: Option<Inode> },
 }
 
-/// A change that survives a power cut, or is lost, as a whole.
+/// An atomic file system change: a power cut either keeps all of it or loses all of it.
 #[derive(Debug, Clone)]
 pub(super) struct Unit<'a> {
     pub(super) start: Position,
@@ -42,7 +42,8 @@ impl Unit<'_> {
     }
 }
 
-/// Splits events into units, in the order of their starts, and finds the sync that makes each of them durable.
+/// Splits `events` into atomic changes ([`Unit`]s), ordered by start position, and finds the sync that makes each
+/// change durable.
 pub(super) fn units(events: &[Event], model: NameModel) -> Vec<Unit<'_>> {
     let mut units = Vec::new();
     let mut ends = Vec::new();
@@ -92,7 +93,7 @@ fn mark(units: &mut [Unit<'_>], ends: &[Option<Position>], events: &[Event], mod
         };
         waiting.entry(domain).or_default().push(index);
     }
-    // The syncs in the order in which they returned. A unit is durable after the first sync that covers it.
+    // Sort the syncs by completion: a change becomes durable as soon as the first sync that covers it returns.
     let mut syncs: BTreeMap<(Position, Position), Option<Inode>> = BTreeMap::new();
     for event in events {
         match (&event.kind, event.end) {

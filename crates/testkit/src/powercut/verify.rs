@@ -10,8 +10,8 @@ use super::{
 use std::path::Path;
 
 impl Recording {
-    /// Checks that all recorded changes together result in the folder `real` as it is now, byte for byte. `scratch`
-    /// must be empty.
+    /// Checks that the recording is complete: replaying it into the empty folder `scratch` must reproduce the folder
+    /// `real` byte for byte.
     ///
     /// # Errors
     /// [`PowercutError::Unfaithful`] with the first difference.

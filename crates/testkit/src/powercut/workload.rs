@@ -28,7 +28,7 @@ pub trait Workload {
     /// If the program fails under the load.
     fn drive(&self, program: &mut Running, seed: u64) -> anyhow::Result<()>;
 
-    /// Reads the operations and their answers from the recorded communication.
+    /// Extracts the client operations and the program's responses from the recorded pipe and socket traffic.
     ///
     /// # Errors
     /// If the communication cannot be understood.

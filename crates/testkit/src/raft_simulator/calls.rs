@@ -71,7 +71,7 @@ impl RaftCalls for Calls {
 }
 
 impl World {
-    /// Returns a random travel time for a message.
+    /// Returns a random one-way network latency.
     fn way(&self) -> Duration {
         let slow = self.network.lock().slow;
         if self.permille(slow) { self.millis(200..3_000) } else { self.millis(0..self.faults.way + 1) }

@@ -69,8 +69,8 @@ impl Specification for Rules {
     }
 }
 
-/// Turns requests into steps. All requests with the same ID become one step, because their change takes effect at most
-/// once.
+/// Converts client requests into steps for the linearizability check. Retries with the same request ID are merged into
+/// one step, because the change is applied at most once.
 fn steps(calls: &[Call]) -> Result<Vec<Step>> {
     let mut steps = Vec::new();
     let mut attempts: BTreeMap<u64, Vec<&Call>> = BTreeMap::new();
@@ -173,7 +173,7 @@ fn request_the_same(one: Request, other: Request) -> bool {
     }
 }
 
-/// Checks the answers to all requests for one pin.
+/// Checks that the history of requests and responses for one pin is linearizable.
 ///
 /// # Errors
 /// If the requests are not linearizable. The error lists them.
@@ -256,7 +256,7 @@ mod tests {
         let histories = [
             // An acknowledged change is lost.
             vec![call(pin(1), 1, 2, done(1)), call(Request::Read, 3, 4, Outcome::Is(None))],
-            // An old value is read.
+            // A read returns a stale value.
             vec![
                 call(pin(1), 1, 2, done(1)),
                 call(pin(2), 3, 4, done(2)),

@@ -24,7 +24,7 @@ const ATTEMPTS: usize = 4;
 /// A pin's name and ETag, as of the client's last read.
 type Known = Option<(Name, Etag)>;
 
-/// Runs one client.
+/// Runs a simulated client, which sends random requests to the cluster.
 pub(super) async fn play(world: Arc<World>, client: usize) {
     let mut known: Vec<Known> = vec![None; world.faults.keys];
     let gap = u64::try_from(world.faults.duration.as_millis()).unwrap_or(u64::MAX) / world.faults.requests;
@@ -116,7 +116,7 @@ async fn change(world: &Arc<World>, client: usize, key: usize, dice: u64, known:
         let peer = world.index(world.peers.len());
         let outcome = submit(world, client, peer, key, request, operation.clone()).await;
         match outcome {
-            // The request had no effect, so it may be repeated even without an ID.
+            // The request had no effect, so it is safe to retry even without an idempotency key.
             Some(Outcome::NotDone) | None => {}
             // The outcome is unknown, so a retry is safe only with a request ID, which lets the peers detect
             // duplicates.
@@ -221,7 +221,7 @@ async fn submitted(
     Ok(outcome)
 }
 
-/// Reads the stores of random peers, again and again.
+/// Loops forever, performing a local read on a random peer at random intervals.
 pub(super) async fn look_around(world: Arc<World>) {
     loop {
         let wait = world.millis(1..200);

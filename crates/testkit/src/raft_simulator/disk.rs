@@ -124,7 +124,7 @@ impl Disk {
             }
         };
         if is_last_made {
-            // The power fails right after this write, so nobody gets its result.
+            // Perform the write but discard its result: the power fails before the caller can see it.
             let _ = work();
         }
         state.survivor = Some(self.inner.power_cut());

@@ -14,7 +14,7 @@ pub(super) struct Faults {
     pub(super) clients: usize,
     /// How many requests each client makes.
     pub(super) requests: u64,
-    /// Time until all faults end.
+    /// How long the simulation keeps injecting faults.
     pub(super) duration: Duration,
     /// Upper bound of the normal disk latency, in milliseconds.
     pub(super) disk: u64,
@@ -29,7 +29,7 @@ pub(super) struct Faults {
     pub(super) partitions: u64,
     pub(super) failed_writes: u64,
     pub(super) clock_jumps: u64,
-    /// How many disks are replaced by empty ones.
+    /// How many times to replace a peer's disk with an empty one.
     pub(super) lost_disks: u64,
     pub(super) member_changes: u64,
     /// The number of Raft log entries between snapshots, and the number of entries that are kept in the log although a
@@ -43,7 +43,7 @@ pub(super) struct Faults {
 const NO_SNAPSHOTS: u64 = 10_000;
 
 impl Faults {
-    /// Says whether snapshots may replace log entries.
+    /// Returns whether Raft snapshots and log compaction are enabled in this run.
     pub(super) fn has_snapshots(&self) -> bool {
         self.snapshot.0 < NO_SNAPSHOTS
     }

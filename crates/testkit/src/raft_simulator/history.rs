@@ -12,7 +12,7 @@ pub enum Request {
     Pin(Name, If, Option<u64>),
     /// Unpin.
     Unpin(If, Option<u64>),
-    /// Read the name.
+    /// Read the pin's current name.
     Read,
 }
 
@@ -21,16 +21,16 @@ pub enum Request {
 pub enum If {
     /// There is no precondition.
     Always,
-    /// The pin does not exist.
+    /// The pin must not exist.
     Absent,
-    /// The pin has this name.
+    /// The pin must exist with this name.
     Is(Name),
 }
 
 /// The outcome of a request, as the client saw it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing: there was no answer, or the outcome is unknown.
+    /// The client got no response, or a response that leaves the outcome unknown.
     Nothing,
     /// The request certainly had no effect.
     NotDone,
@@ -41,7 +41,7 @@ pub enum Outcome {
         /// Whether an earlier attempt with the same request ID had already applied the change.
         repeated: bool,
     },
-    /// The precondition does not hold.
+    /// The request was rejected because its precondition did not hold.
     Differs,
     /// The pin does not exist.
     NotPinned,
@@ -52,11 +52,11 @@ pub enum Outcome {
 /// One request to one peer.
 #[derive(Debug, Clone)]
 pub struct Call {
-    /// The client.
+    /// The index of the client that sent the request.
     pub client: usize,
     /// The peer that received the request.
     pub peer: usize,
-    /// The pin.
+    /// The index of the pin that the request targets.
     pub key: usize,
     /// What was requested.
     pub request: Request,

@@ -143,7 +143,7 @@ pub(super) fn crash(world: &Arc<World>, number: usize, host: Host) {
     start_later(world, number);
 }
 
-/// Takes a peer's disk away. The peer starts again later, with an empty disk.
+/// Simulates the loss of a peer's disk. The peer restarts later with an empty one.
 pub(super) fn lose_disk(world: &Arc<World>, number: usize) {
     let peer = &world.peers[number];
     let mut state = peer.lock();

@@ -59,7 +59,7 @@ async fn change_one(world: &Arc<World>) {
     }
     world.summary().member_changes += 1;
     if what.starts_with("removes") && world.permille(700) {
-        // The removed peer may be added again later, with an empty disk.
+        // Stop the removed peer. It may rejoin later with an empty disk.
         life::stop(world, about, true).await;
     }
 }

@@ -136,7 +136,7 @@ where
 /// majority, but must not elect a leader, because they all lack the latest changes.
 async fn lose_a_disk(world: &Arc<World>) {
     let number = world.index(world.peers.len());
-    // If more peers than this lose their disks or lag behind, acknowledged changes may be lost.
+    // Only a minority of peers may be wiped or lagging at once; otherwise Raft could lose acknowledged changes.
     let most = (world.faults.founders - 1) / 2;
     let without =
         || (0..world.peers.len()).filter(|other| *other != number && !world.has_vote(*other)).count();
@@ -205,7 +205,7 @@ fn leader(world: &World) -> Option<usize> {
     world.number_of(&leader)
 }
 
-/// Chooses the leader in half of the cases, and otherwise a random peer.
+/// Picks the peer to inject a fault into: the leader half of the time, otherwise a random peer.
 fn target(world: &World) -> usize {
     match leader(world) {
         Some(leader) if world.permille(500) => leader,

@@ -17,7 +17,7 @@ pub(super) struct Arrived {
     pub(super) reply: oneshot::Sender<Answer>,
 }
 
-/// A connection in one direction: the numbers of the peer that sends and the peer that receives.
+/// A one-way link between two peers, as `(sender, receiver)` indexes.
 pub(super) type Line = (usize, usize);
 
 #[derive(Default)]
@@ -42,7 +42,7 @@ impl Network {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Breaks connections in the given directions.
+    /// Cuts the given one-way links.
     pub(super) fn break_lines(&self, lines: impl IntoIterator<Item = Line>) {
         self.lock().broken.extend(lines);
     }

@@ -1,4 +1,4 @@
-//! A simulated peer: its disk, and the process on it.
+//! A simulated Raft peer: its disk and its running process.
 
 use super::{disk::Disk, network::Arrived};
 use cluster_consensus::raft::RaftNode;
@@ -32,7 +32,7 @@ pub(super) struct Life {
     pub(super) serving: Option<Serving>,
 }
 
-/// The parts of a peer that has started completely.
+/// Handles to a peer's components, available once the peer has finished starting.
 #[derive(Clone)]
 pub(super) struct Serving {
     pub(super) node: Arc<RaftNode>,

@@ -79,7 +79,7 @@ fn digest(view: &dyn Snapshot) -> Result<[u8; 32]> {
     Ok(digest.finalize().into())
 }
 
-/// Returns the rows that all members must have in common.
+/// Returns the store rows that Raft replicates, which must be identical on all members.
 pub(super) fn replicated(store: &dyn Datastore) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
     for tree in [Tree::Pins, Tree::Requests] {

@@ -9,17 +9,17 @@ pub struct RaftSummary {
     pub acknowledged: u64,
     /// Changes that were refused, because their precondition did not hold or there was no pin to remove.
     pub rejected: u64,
-    /// Changes whose outcome stayed unknown.
+    /// The number of changes whose outcome the client never learned.
     pub unknown: u64,
     /// Retried requests that were recognised as duplicates by their ID.
     pub repeated: u64,
     /// Strongly consistent reads.
     pub strong_reads: u64,
-    /// Reads of a peer's own store.
+    /// The number of reads served directly from a peer's local store.
     pub local_reads: u64,
-    /// Calls between peers that arrived.
+    /// The number of Raft RPCs delivered.
     pub messages: u64,
-    /// Calls and answers that were lost.
+    /// The number of Raft RPCs and replies that the network dropped.
     pub lost_messages: u64,
     /// Power failures.
     pub crashes: u64,
@@ -35,7 +35,7 @@ pub struct RaftSummary {
     pub leaders: u64,
     /// Virtual time, in milliseconds.
     pub millis: u64,
-    /// A digest of all events in order.
+    /// A hash of the event sequence, for checking that a seed reproduces the same run.
     pub course: u64,
 }
 

@@ -39,7 +39,7 @@ fn unrest(world: &World) -> Result<Option<String>> {
     Ok(None)
 }
 
-/// Waits until all members agree.
+/// Waits until all members are ready and hold identical replicated state.
 ///
 /// # Errors
 /// If that takes too long.
@@ -58,7 +58,7 @@ pub(super) async fn settle(world: &Arc<World>) -> Result<()> {
     bail!("the members do not agree within {QUIET_LIMIT:?}: {why}")
 }
 
-/// Makes the final checks.
+/// Runs the correctness checks at the end of a simulation.
 ///
 /// # Errors
 /// If one of them fails.

@@ -32,7 +32,7 @@ pub(super) struct World {
     pub(super) network: Network,
     pub(super) history: History,
     pub(super) shown: Shown,
-    /// Cancelled when all faults have ended.
+    /// Cancelled when the simulation stops injecting faults.
     pub(super) faults_ended: CancellationToken,
     /// Cancelled when a check has failed.
     pub(super) failed: CancellationToken,
@@ -114,7 +114,7 @@ impl World {
         &self.keys
     }
 
-    /// Returns a number that was not used before, for the name of a pin or the ID of a request.
+    /// Returns a unique number, to use as a pin name or request ID.
     pub(super) fn number(&self) -> u64 {
         let mut names = locked(&self.names);
         *names += 1;
@@ -152,7 +152,7 @@ impl World {
         look(store, &self.keys)
     }
 
-    /// Spawns a task that belongs to no peer.
+    /// Spawns a task outside any simulated peer, so that peer crashes do not affect it.
     pub(super) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         drop(spawn_on(Host::WORLD, task));
     }

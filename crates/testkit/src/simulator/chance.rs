@@ -26,7 +26,7 @@ impl Chance {
         if len < 2 { 0 } else { self.0.random_range(0..len) }
     }
 
-    /// Returns any random number.
+    /// Returns a uniformly random `u64`.
     pub(crate) fn any(&mut self) -> u64 {
         self.0.random()
     }

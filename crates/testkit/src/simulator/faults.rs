@@ -10,7 +10,7 @@ use std::time::Duration;
 pub(super) struct Faults {
     pub(super) replicas: usize,
     pub(super) keys: usize,
-    /// Time until all faults end, in milliseconds.
+    /// How long the simulation keeps injecting faults, in milliseconds.
     pub(super) duration: u64,
     pub(super) requests: u64,
     pub(super) crashes: u64,

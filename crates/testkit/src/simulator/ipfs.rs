@@ -6,7 +6,7 @@ use cluster_core::{
 };
 use std::{collections::BTreeMap, ops::Bound};
 
-/// The pins and their modes. They survive a restart of the replica.
+/// A simulated IPFS daemon. Its pins survive a restart of the cluster peer.
 #[derive(Debug, Default)]
 pub(super) struct Ipfs {
     pinned: BTreeMap<PinKey, PinMode>,
@@ -25,7 +25,7 @@ impl Ipfs {
         &self.pinned
     }
 
-    /// Lists the next pins after `after`.
+    /// Returns up to `limit` pins whose keys are greater than `after`.
     pub(super) fn page(&self, after: Option<&PinKey>, limit: usize) -> Vec<IpfsPin> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let pins = self.pinned.range((from, Bound::Unbounded)).take(limit);

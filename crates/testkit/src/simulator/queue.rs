@@ -31,7 +31,7 @@ pub(super) enum Happening {
     Gossip { author: PeerId, payload: Vec<u8> },
     /// A request for a block reaches the other replicas.
     BlockRequest { life: u32, id: BlockId },
-    /// The answer to a request for a block arrives; `None` if nobody has the block.
+    /// The response to a block request arrives. `bytes` is `None` if no replica could supply the block.
     Answer { life: u32, id: BlockId, bytes: Option<Vec<u8>> },
     /// An input from the CRDT engine reaches the pinset writer.
     Stage { life: u32, input: CrdtInput },
@@ -55,7 +55,7 @@ pub(super) enum Happening {
     Start,
     /// The store's derived rows, such as counters, are checked against recomputed values.
     Audit,
-    /// The network splits into two parts. This event belongs to no single replica.
+    /// The network is partitioned in two. This is a cluster-wide event, not addressed to one replica.
     Split,
     /// The network partition heals. This event is not specific to a replica.
     Join,

@@ -27,7 +27,7 @@ pub(super) enum Item {
 #[derive(Debug)]
 pub(super) struct Job {
     pub(super) action: Action,
-    /// The pin to make, if `action` is to pin.
+    /// The pin to add to IPFS, if this is a pin request.
     pub(super) pin: Option<Pin>,
     pub(super) cancelled: bool,
 }
@@ -62,8 +62,8 @@ pub(super) struct Replica {
     pub(super) process: Option<Process>,
     /// The failure to inject into the store's next write, if any.
     pub(super) armed: Option<FailMode>,
-    /// A batch that reached the disk although its commit failed. It becomes visible after a recovery or a power
-    /// failure.
+    /// A batch that reached the disk even though its commit returned an error. Its writes become visible once the store
+    /// recovers or the replica restarts after a power failure.
     pub(super) survivor: Option<Vec<Item>>,
 }
 
@@ -85,7 +85,7 @@ impl Replica {
         })
     }
 
-    /// Starts a process on the stored data.
+    /// Starts the replica's simulated process from the current contents of its store.
     pub(super) fn start(&mut self, now: UnixMillis) -> Result<()> {
         let engine = CrdtEngine::new(self.config.clone());
         let config = WriterConfig {
@@ -116,7 +116,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Returns the process if it runs and its store works.
+    /// Returns the replica's process, unless it is down or its store has yet to recover from a failed commit.
     pub(super) fn working(&mut self) -> Option<&mut Process> {
         self.process.as_mut().filter(|process| !process.broken)
     }

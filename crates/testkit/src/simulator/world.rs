@@ -46,7 +46,7 @@ pub(super) struct World {
     replicas: Vec<Replica>,
     /// For each replica, the side of the network partition that it is on.
     parts: Vec<usize>,
-    /// All blocks that were ever durable on some replica.
+    /// Every block that any replica has committed to disk during the run.
     blocks: BTreeMap<Name, BlockContent>,
     summary: Summary,
     events: u64,
@@ -143,7 +143,7 @@ impl World {
         }
     }
 
-    /// Ends all faults, and starts the replicas that are down.
+    /// Stops injecting faults and restarts the replicas that are down.
     fn end_faults(&mut self) -> Result<()> {
         self.say(0, || "all faults end".to_owned());
         self.faults.end();
@@ -351,7 +351,7 @@ impl World {
         replica.armed = None;
         self.summary.crashes += 1;
         self.say(peer, || "loses power".to_owned());
-        // A running request to the IPFS daemon may or may not have been carried out.
+        // Each IPFS request that was in flight at the crash may or may not have taken effect.
         for (key, job) in process.jobs {
             if self.chance.permille(500) {
                 self.replicas[peer].have_done(&key.0, &job);

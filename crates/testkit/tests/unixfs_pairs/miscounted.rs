@@ -40,7 +40,7 @@ pub(crate) fn may_be_miscounted(pair: &Pair, imported: &Imported) -> bool {
     pair.daemon != Daemon::FoldersByCount && folders.iter().any(is_near)
 }
 
-/// Returns the length of a link in a folder's block.
+/// Returns the encoded size in bytes of one link in a UnixFS directory node.
 fn link_len(name: usize, cid: usize, cumulative_size: u64) -> usize {
     let varint = |number: u64| (64 - (number | 1).leading_zeros()).div_ceil(7) as usize;
     let bytes = |length: usize| 1 + varint(length as u64) + length;

@@ -5,7 +5,7 @@ use rand::{Rng as _, RngCore as _, SeedableRng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use std::fmt;
 
-/// Settings of a daemon that apply to everything it adds.
+/// The Kubo daemon's import configuration, which applies to every `ipfs add`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Daemon {
     Default,
@@ -76,7 +76,7 @@ impl Pair {
         Self { daemon, flags, attributes, preserve, wrap, entries }
     }
 
-    /// Returns the options, including the daemon's settings.
+    /// Returns the import options that result from this case's flags and the Kubo daemon's configuration.
     pub(crate) fn options(&self) -> Result<Options, OptionsError> {
         let mut options = self.flags.options()?;
         options.sharding.threshold = self.daemon.settings().1;
@@ -201,7 +201,7 @@ fn name(random: &mut ChaCha8Rng) -> String {
     name
 }
 
-/// Makes a folder with random content. Each folder comes before its entries.
+/// Generates a random directory tree, listing each folder before its children.
 fn tree(random: &mut ChaCha8Rng) -> Vec<Entry> {
     let folder = |path, random: &mut ChaCha8Rng| Entry {
         path,

@@ -8,7 +8,7 @@ use crate::bench::sync_probe;
 use anyhow::{Context, Result};
 use std::time::Duration;
 
-/// One pin in this many is read right after its acknowledgement.
+/// Every `CHECK_EVERY`th pin is read back as soon as the peer acknowledges it.
 const CHECK_EVERY: u64 = 8;
 /// How long to measure the disk's sync rate before and after each load run.
 const PROBE: Duration = Duration::from_secs(1);

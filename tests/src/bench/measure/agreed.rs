@@ -81,7 +81,7 @@ async fn load(
     Ok((sent, bytes_after - bytes, outcome.errors))
 }
 
-/// Returns the bytes that all peers have written, and the CPU time of each in seconds.
+/// Returns the total bytes that the peers have written to disk, and each peer's CPU time in seconds.
 fn used(peers: &[RunningPeer]) -> Result<(u64, Vec<f64>)> {
     let (mut bytes, mut cpu) = (0, Vec::new());
     for one in peers {

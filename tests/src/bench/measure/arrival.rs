@@ -22,7 +22,7 @@ const LIMIT: Duration = Duration::from_secs(1_800);
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 /// Pause between two listings of all pins.
 const LIST_PAUSE: Duration = Duration::from_millis(100);
-/// Pins in the sample.
+/// The number of pins to poll as a sample of the whole pinset.
 const SAMPLE: u64 = 64;
 /// Read buffer size per connection. The longest header line must fit.
 const BUFFER: usize = 16 * 1024;
@@ -83,7 +83,7 @@ pub(super) async fn watch(daemon: &mut Daemon, api: SocketAddr, seed: u64, count
     }
 }
 
-/// Returns the numbers of the pins in the sample.
+/// Returns the indexes of the pins to poll, spread evenly over `0..count`.
 fn sample(count: u64) -> impl Iterator<Item = u64> {
     let size = SAMPLE.min(count);
     (0..size).map(move |number| number * (count - 1) / (size - 1).max(1))
@@ -114,7 +114,7 @@ pub(super) async fn fill(
     watch(&mut one.daemon, one.peer.api(), stage.settings.seed, count).await.map(drop)
 }
 
-/// Makes a peer that holds pins 0 to `count`, and restarts it, ready for newcomers to join.
+/// Creates the peer that new peers will sync from: loads it with `count` generated pins, then restarts it.
 pub(super) async fn holder(
     stage: &Stage<'_>,
     cluster: &Cluster<'_>,

@@ -1,5 +1,5 @@
-//! A voter is stopped while pins are added. Measures how long it takes to catch up after its start, also when it is
-//! killed again and again meanwhile.
+//! Measures how long a Raft voter takes to catch up on pins that were added while it was down, including when it is
+//! killed repeatedly during the catch-up.
 
 use crate::bench::cluster::{Blocks, Cluster, stop};
 use crate::bench::connection::{Connection, get};
@@ -17,7 +17,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 const PEERS: usize = 3;
-/// Longest wait for all pins.
+/// Timeout for the restarted voter to receive all pins.
 const LIMIT: Duration = Duration::from_secs(1_800);
 /// Interval for polling the voter for the sampled pins.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
@@ -89,7 +89,7 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     stop(peers).await
 }
 
-/// Loads pins while the voter is stopped, and waits until the other peers are idle.
+/// Adds pins to the cluster while one voter is down, and waits until the running peers are idle.
 async fn fill(
     stage: &Stage<'_>,
     results: &mut Results,

@@ -23,10 +23,10 @@ const READERS: u64 = 3;
 const CONNECTIONS: usize = 256;
 const TIME: Duration = Duration::from_secs(30);
 const QUICK: Duration = Duration::from_secs(3);
-/// How long after the load a reader may need to get the last event.
+/// Timeout for an event stream client to catch up once all pins have been added.
 const LIMIT: Duration = Duration::from_secs(120);
 const BUFFER: usize = 256 * 1024;
-/// The shortest and the longest life of a reader's connection, in milliseconds.
+/// The range of times, in milliseconds, after which an event stream client's connection is deliberately dropped.
 const CUT_OFF: (u64, u64) = (300, 2_500);
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
@@ -101,7 +101,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
 /// Index of the pin that `change_one` keeps updating.
 const CHANGED: u64 = u64::MAX - 1;
-/// Number of the pin that is added last; its event tells readers to stop.
+/// The index of a sentinel pin that is added last. Clients stop reading the event stream when they see it.
 const LAST: u64 = u64::MAX;
 
 /// Updates pin [`CHANGED`] until `stop` is set, and returns its successive entity tags.
@@ -114,7 +114,7 @@ async fn change_one(api: SocketAddr, seed: u64, stop: Arc<AtomicBool>) -> Result
     Ok(tags)
 }
 
-/// Pins, and returns the pin's entity tag without quotation marks.
+/// Pins the generated CID with this `index`, and returns the pin's ETag without quotes.
 async fn pin(connection: &mut Connection, seed: u64, index: u64, name: &str) -> Result<String> {
     let path = format!("/pins/ipfs/{}?name={name}", cids::as_str(&cids::text(seed, index)));
     let (status, body) = connection.fetch(&post(&path)).await?;
@@ -130,11 +130,11 @@ async fn pin(connection: &mut Connection, seed: u64, index: u64, name: &str) -> 
 struct Seen {
     /// For each pin, whether its `pinned` event has been followed by a status event.
     pins: HashMap<[u8; 32], bool>,
-    /// The hash of pin [`CHANGED`].
+    /// The CID digest of the pin with index [`CHANGED`].
     changed: [u8; 32],
     /// The entity tags in the events of pin [`CHANGED`], in order.
     tags: Vec<String>,
-    /// The hash of pin [`LAST`].
+    /// The CID digest of the sentinel pin, [`LAST`].
     last: [u8; 32],
     wrong: u64,
     cuts: u64,
@@ -156,7 +156,8 @@ impl Seen {
         }
     }
 
-    /// Checks an event; says whether it is the last one.
+    /// Checks and records one line of the event stream. Returns `true` on the `pinned` event of the sentinel pin
+    /// [`LAST`], which tells the client to stop reading.
     fn take(&mut self, line: &[u8]) -> Result<bool> {
         let event: Event =
             serde_json::from_slice(line).with_context(|| String::from_utf8_lossy(line).into_owned())?;

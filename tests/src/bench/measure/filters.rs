@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(900);
-/// A request that takes longer than this is not repeated.
+/// A request slower than this is not repeated to collect more timing samples.
 const SLOW: Duration = Duration::from_secs(1);
 
 const FILTERS: [&str; 13] = [

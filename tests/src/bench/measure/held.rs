@@ -1,4 +1,4 @@
-//! The first start after an import of pins that the IPFS daemon already holds, as in every migration.
+//! Measures a peer's first start after importing pins that its IPFS daemon already has, as happens in a migration.
 
 use crate::bench::control::Server;
 use crate::bench::figures::{Figure, Results};
@@ -9,13 +9,13 @@ use crate::bench::stage::{Stage, TRANSFER_LIMIT, queued};
 use anyhow::{Context, Result, ensure};
 use std::time::{Duration, Instant};
 
-/// Longest wait until the daemon is idle.
+/// Timeout for the daemon to become idle.
 const LIMIT: Duration = Duration::from_secs(600);
 /// Time between two measurements of the CPU time.
 const LOOK: Duration = Duration::from_millis(100);
-/// How many measurements in a row must find the daemon idle.
+/// The number of consecutive CPU samples in which the daemon must be idle.
 const RESTFUL: u32 = 10;
-/// A daemon that used less CPU time than this between two measurements, in seconds, counts as idle.
+/// The daemon counts as idle if it uses fewer CPU seconds than this between two samples.
 const RESTING: f64 = 0.015;
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {

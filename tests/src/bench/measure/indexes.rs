@@ -11,10 +11,10 @@ use cluster_testkit::dice::Dice;
 use cluster_testkit::stored::forget_search_indexes;
 use std::time::{Duration, Instant};
 
-/// A search that uses the index that is built last.
+/// A query that needs the creation-time index, which is the last index to be rebuilt.
 const SEARCH: &str = "/allocations?created-from=2000-01-01T00:00:00Z&limit=1";
 const KILLS: u64 = 6;
-/// Pause between two checks of the progress.
+/// The polling interval for the progress of the index rebuild.
 const LOOK: Duration = Duration::from_millis(20);
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 const LIMIT: Duration = Duration::from_secs(900);
@@ -115,7 +115,7 @@ fn done(body: &[u8]) -> Result<u64> {
     number.and_then(|number| number.parse().ok()).with_context(|| format!("no number of pins in {text}"))
 }
 
-/// Returns whether the progress is less than it was before the kill.
+/// Returns whether the index rebuild lost progress: `found`, read after the restart, is earlier than `before`.
 fn is_behind(found: &Place, before: &Place) -> bool {
     match (found, before) {
         (Some((index, done)), Some((seen, pins))) if index == seen => done < pins,

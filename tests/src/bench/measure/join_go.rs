@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::time::{Duration, Instant};
 
-/// Longest wait for all pins, several times what it takes Go's peers.
+/// Timeout for a joining peer to receive all pins. It is several times as long as a Go peer needs.
 const ARRIVAL_LIMIT: Duration = Duration::from_secs(300);
 /// Maximum number of attempts with a new Go peer, because Go peers sometimes stall while syncing.
 const TRIES: u32 = 4;
@@ -36,7 +36,7 @@ struct Task {
     count: u64,
     rate: Figure,
     ratio: Figure,
-    /// Rate of Go newcomers that join our peer, divided by the rate of those that join a Go peer.
+    /// The sync rate of a new Go peer fetching from our peer, divided by its rate when fetching from a Go peer.
     serving: Figure,
 }
 
@@ -201,7 +201,7 @@ pub(super) async fn kills(stage: &Stage<'_>, results: &mut Results) -> Result<()
     let holder = arrival::holder(stage, &cluster, count, 256).await?;
     let (peer, _stub) = cluster.peer_of(ours, &[&holder.peer], settings.delay).await?;
 
-    // On average, this spreads the kills evenly over the pins.
+    // The average number of pins to fetch between kills, chosen to spread the kills over the whole sync.
     let step = count / u64::from(settings.kills() + 1);
     let mut dice = Dice::new(settings.seed);
     let (mut kills, mut behind, mut known) = (0, 0, 0);

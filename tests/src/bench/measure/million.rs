@@ -7,7 +7,7 @@ use crate::bench::stage::{Large, Stage, settle};
 use anyhow::{Result, bail};
 use std::time::{Duration, Instant};
 
-/// When nothing has been written for this long, compaction has finished.
+/// Compaction is assumed to be finished once the peer has not written to disk for this long.
 const QUIET: Duration = Duration::from_secs(5);
 const QUIET_LIMIT: Duration = Duration::from_secs(1800);
 

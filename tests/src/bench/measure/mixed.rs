@@ -1,5 +1,5 @@
-//! Mixed requests on many connections, sent at a fixed rate however long the answers take. Meanwhile some slow clients
-//! read a listing of all pins at a byte a second.
+//! Sends a mix of request types over many connections at a fixed rate, regardless of response times. Meanwhile, some
+//! slow clients read the full pin listing at one byte per second.
 
 use crate::bench::connection::{Connection, get, post};
 use crate::bench::figures::{Figure, Results};
@@ -22,14 +22,14 @@ const SLOW: usize = 20;
 const TIME: Duration = Duration::from_secs(60);
 const QUICK: Duration = Duration::from_secs(5);
 const BUFFER: usize = 8 * 1024;
-/// A slow client's receive buffer. It is small, so that the peer has to keep what the client does not read.
+/// The receive buffer size of a slow client. It is small, so that unread data backs up in the peer.
 const SLOW_BUFFER: u32 = 4 * 1024;
 
-/// Requests of one kind.
+/// One type of request in the mixed workload.
 #[derive(Debug)]
 struct Kind {
     name: &'static str,
-    /// How many of 100 requests are of this kind.
+    /// The percentage of requests that are of this type.
     share: u64,
 }
 
@@ -215,7 +215,7 @@ fn delete(path: &str) -> Vec<u8> {
     format!("DELETE {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").into_bytes()
 }
 
-/// Lists all pins and reads a byte a second, until the peer closes the connection.
+/// Requests the full pin listing and reads it at one byte per second, until the peer closes the connection.
 async fn read_slowly(api: SocketAddr) -> Result<()> {
     let socket = TcpSocket::new_v4()?;
     socket.set_recv_buffer_size(SLOW_BUFFER)?;

@@ -18,7 +18,7 @@ struct Task {
     all: Figure,
 }
 
-/// Measures a newcomer that fetches few large blocks.
+/// Measures how fast a new peer syncs a pinset that is stored in a few large DAG blocks.
 pub(super) async fn batched(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let task = Task {
         blocks: Blocks::Batched,
@@ -31,7 +31,7 @@ pub(super) async fn batched(stage: &Stage<'_>, results: &mut Results) -> Result<
     run(stage, results, &task).await
 }
 
-/// Measures a newcomer that fetches many small blocks, each linking to the one before.
+/// Measures how fast a new peer syncs a pinset that is stored in a long chain of small DAG blocks.
 pub(super) async fn chained(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let task = Task {
         blocks: Blocks::AsSet,

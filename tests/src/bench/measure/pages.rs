@@ -95,7 +95,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     Ok(())
 }
 
-/// Times the pages of a search, one after the other on one connection, and checks that they list `found` pins.
+/// Fetches every page of a search over one connection and returns the per-page latencies. `found` is the expected total
+/// number of pins.
 async fn pages(api: SocketAddr, path: &str, found: u64) -> Result<Histogram> {
     let mut connection = Connection::open(api, BUFFER).await?;
     let mut times = Histogram::new();
@@ -121,7 +122,7 @@ async fn pages(api: SocketAddr, path: &str, found: u64) -> Result<Histogram> {
     Ok(times)
 }
 
-/// Finds the number in the name of a listed pin.
+/// Extracts `N` from the pin name `bench-N` in one line of a pin listing.
 fn number_of(line: &[u8]) -> Option<u64> {
     const KEY: &[u8] = b"\"name\":\"bench-";
     let start = memchr::memmem::find(line, KEY)? + KEY.len();

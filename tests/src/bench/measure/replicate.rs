@@ -15,7 +15,7 @@ const PEERS: usize = 3;
 const PINNED: &[u8] = br#""status":"pinned""#;
 /// Number of untimed pins that warm up connections and caches.
 const WARM_UP: u64 = 20;
-/// Longest wait for one pin. Go peers may announce their heads again only after 2.6 min.
+/// Timeout for one pin to replicate. Go peers can take 2.6 minutes to rebroadcast their heads.
 const LIMIT: Duration = Duration::from_secs(300);
 /// Interval for polling the pin. A blocking sleep is used: Tokio's timer is too coarse, and no other task needs to run.
 const LOOK_PAUSE: Duration = Duration::from_micros(500);
@@ -71,7 +71,7 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     stop(peers).await
 }
 
-/// Connections to the peer that pins and to the peer that is watched.
+/// Two API connections: one to the peer that receives the pin request, one to the peer polled for the replicated pin.
 struct Path {
     from: Connection,
     to: Connection,
@@ -103,7 +103,7 @@ impl Path {
         bail!("timed out after {} s waiting for a pin on another peer", LIMIT.as_secs())
     }
 
-    /// Pins, and polls the status on the same peer until all peers report that they have pinned it.
+    /// Pins `cid` through one peer, and times how long it takes until that peer reports it as pinned on all peers.
     async fn pin_everywhere(&mut self, cid: &CidText) -> Result<Duration> {
         let cid = cids::as_str(cid);
         let (pin, look) = (post(&format!("/pins/ipfs/{cid}")), get(&format!("/pins/{cid}")));

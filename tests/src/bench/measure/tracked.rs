@@ -1,4 +1,4 @@
-//! Measures how many queued pins a second the tracker sends to the IPFS daemon, while no new pins arrive.
+//! Measures the rate at which the tracker drains its pin queue to the IPFS daemon while no new pins arrive.
 
 use crate::bench::figures::{Figure, Results};
 use crate::bench::load::Until;
@@ -6,7 +6,7 @@ use crate::bench::stage::Stage;
 use anyhow::{Result, bail};
 use std::time::{Duration, Instant};
 
-/// When the IPFS daemon gets no pin for this long, the queue is stuck.
+/// The tracker is considered stuck if the IPFS daemon receives no pin request for this long.
 const STUCK: Duration = Duration::from_secs(120);
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {

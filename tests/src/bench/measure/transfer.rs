@@ -1,4 +1,4 @@
-//! `state import` and `state export` of the large pinset.
+//! Measures `state import` and `state export` on a large pinset.
 
 use crate::bench::control::Server;
 use crate::bench::figures::{Figure, Results};

@@ -1,5 +1,5 @@
-//! The same delay for all answers, exact to about 50 µs. Tokio's own timer rounds up to whole milliseconds, which would
-//! turn 5 ms into 6.
+//! Delays each of the stub's responses by a fixed time, accurate to about 50 µs. Tokio's timer is too coarse for this:
+//! it rounds up to whole milliseconds, which would turn 5 ms into 6.
 
 use anyhow::{Context, Result};
 use std::sync::Arc;
@@ -22,7 +22,8 @@ pub(super) struct DelayLine {
 }
 
 impl DelayLine {
-    /// Starts the thread that releases calls. It ends when the last clone of this value is dropped.
+    /// Starts the timer thread that wakes each request once its delay is over. The thread exits when the last clone of
+    /// the returned value is dropped.
     pub(super) fn start(delay: Duration) -> Result<Self> {
         let (waiters, arrivals) = sync_channel(WAITING);
         std::thread::Builder::new()
@@ -32,12 +33,12 @@ impl DelayLine {
         Ok(Self { micros: Arc::new(AtomicU64::new(micros(delay))), waiters })
     }
 
-    /// Changes the delay of later calls.
+    /// Sets the delay for subsequent requests.
     pub(super) fn set(&self, delay: Duration) {
         self.micros.store(micros(delay), Ordering::Relaxed);
     }
 
-    /// Waits for the delay.
+    /// Sleeps for the configured delay.
     pub(super) async fn pass(&self) {
         let delay = Duration::from_micros(self.micros.load(Ordering::Relaxed));
         if delay.is_zero() {

@@ -21,7 +21,7 @@ use std::{
 /// Timeout for a step with `until` to succeed, and for the connection of a `raw` step to close.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Pause between two runs of a step with `until` or `steady`.
+/// The polling interval for test steps that set `until` or `steady`.
 const POLL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Deserialize)]
@@ -51,15 +51,15 @@ pub(crate) struct Case {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Settings {
-    /// Values by dotted path, written into its `service.toml`.
+    /// Values to write to the peer's `service.toml`, keyed by dotted path.
     #[serde(default)]
     pub(crate) set: BTreeMap<String, toml::Value>,
-    /// Its consensus: `raft`, or `crdt` by default.
+    /// The peer's consensus: `raft` or `crdt` (the default).
     pub(crate) consensus: Option<String>,
-    /// Variables of its environment.
+    /// Environment variables for the peer.
     #[serde(default)]
     pub(crate) variables: BTreeMap<String, String>,
-    /// More arguments for `daemon`.
+    /// Extra arguments for `cluster-service daemon`.
     #[serde(default)]
     pub(crate) arguments: Vec<String>,
     /// If set, the peer is not started until a `start` step.
@@ -68,9 +68,9 @@ pub(crate) struct Settings {
     /// If set on the second peer, it does not join the first.
     #[serde(default)]
     pub(crate) alone: bool,
-    /// The peer ID of its IPFS daemon.
+    /// The peer ID that the mock IPFS daemon reports.
     pub(crate) ipfs_id: Option<String>,
-    /// Calls that its IPFS daemon never answers.
+    /// The RPC endpoints on which the mock IPFS daemon never responds.
     #[serde(default)]
     pub(crate) mute: Vec<String>,
     /// RPC calls to which the mock IPFS daemon responds with an error.
@@ -85,7 +85,7 @@ pub(crate) struct Settings {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Step {
-    /// Method and path.
+    /// The method and path of an HTTP request to send.
     request: Option<String>,
     body: Option<String>,
     /// Headers of the request.
@@ -100,24 +100,24 @@ pub(crate) struct Step {
     status: Option<u16>,
     /// Bytes to send on a new connection. The step's output is everything received until the connection closes.
     raw: Option<String>,
-    /// The connection of `raw` must still be open after this many seconds.
+    /// The peer must keep the connection on which `raw` was sent open for at least this many seconds.
     held: Option<u64>,
-    /// The port for `request` or `raw`; by default that of the REST API.
+    /// The port to send `request` or `raw` to. Defaults to the REST API's port.
     port: Option<String>,
-    /// Arguments of `cluster-ctl`.
+    /// Runs `cluster-ctl` with these arguments.
     ctl: Option<Vec<String>>,
-    /// Arguments of `cluster-service`; the peer must not run.
+    /// Runs `cluster-service` with these arguments. The peer must be stopped.
     service: Option<Vec<String>>,
-    /// Arguments of `cluster-follow`.
+    /// Runs `cluster-follow` with these arguments.
     follow: Option<Vec<String>>,
     /// Standard input of the program.
     input: Option<String>,
     exit: Option<i32>,
-    /// Reads a file of the peer's folder.
+    /// Uses the contents of this file in the peer's folder as the step's output.
     file: Option<String>,
     /// A file or folder that must exist in the peer's folder.
     exists: Option<String>,
-    /// Reads the peer's log.
+    /// Uses the peer's log as the step's output.
     #[serde(default)]
     log: bool,
     /// Counts the requests that the mock IPFS daemon has received for this RPC endpoint.
@@ -130,7 +130,7 @@ pub(crate) struct Step {
     /// Stops the peer.
     #[serde(default)]
     stop: bool,
-    /// Whether the step is for the second peer.
+    /// Whether the step targets the case's second peer (`other`) instead of the first.
     #[serde(default)]
     other: bool,
     /// The exact expected output. For an HTTP response, omit the trailing newline.
@@ -144,9 +144,10 @@ pub(crate) struct Step {
     /// Texts that a program must print to standard error.
     #[serde(default)]
     errors: Vec<String>,
-    /// The number of lines in the output.
+    /// The expected number of output lines.
     lines: Option<usize>,
-    /// Expected values, by JSON pointer, in the first JSON value of the output. The text "null" stands for null.
+    /// Maps JSON pointers to their expected values in the output's first JSON document. TOML has no null, so the string
+    /// `"null"` stands for it.
     #[serde(default)]
     json: BTreeMap<String, toml::Value>,
     /// Maps the JSON pointer of a nanosecond timestamp in the output to how many seconds in the future it may be.
@@ -182,13 +183,14 @@ pub(crate) struct Player<'a> {
 /// The context in which a case's steps run: the peers and the placeholder values.
 #[derive(Default)]
 pub(crate) struct Stage<'a> {
-    /// Values that replace `{name}` in the texts of a step.
+    /// Substitutions for the `{name}` placeholders in a step's strings.
     pub(crate) names: BTreeMap<String, String>,
     pub(crate) peer: Option<Player<'a>>,
     pub(crate) other: Option<Player<'a>>,
 }
 
-/// Reads the cases of a file. There must be one for each of `rows`, and none for other rows.
+/// Loads the test cases in `file`. `rows` lists the documented features to cover: panics if one of them has no case, or
+/// if a case names an unlisted feature.
 pub(crate) fn cases(file: &str, rows: &[&str]) -> Vec<Case> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("conformance").join(file);
     let cases: Cases = toml::from_str(&fs::read_to_string(path).unwrap()).unwrap();
@@ -203,7 +205,7 @@ pub(crate) fn cases(file: &str, rows: &[&str]) -> Vec<Case> {
     cases.case
 }
 
-/// Returns whether a test in `proved_by` exists.
+/// Returns whether the test function exists that a case's `proved_by` field names as `file::function`.
 pub(crate) fn is_there(test: &str) -> bool {
     let Some((file, function)) = test.split_once("::") else { return false };
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");

@@ -1,4 +1,4 @@
-//! Runs cases that each need their own peer, with the settings in the case.
+//! Runs the conformance cases that specify their own settings, each against a dedicated peer.
 
 use super::case::{Case, Player, Settings, Stage, is_there};
 use anyhow::{Context, Result, anyhow, ensure};
@@ -126,7 +126,7 @@ fn run(case: &Case, runtime: &Handle) -> Result<()> {
     Ok(())
 }
 
-/// Makes a peer's folder and its IPFS daemon.
+/// Initializes a peer's folder and starts a mock IPFS daemon for it.
 fn make(settings: &Settings, base: &Path, secret: &str, stage: &Stage<'_>, runtime: &Handle) -> Result<Made> {
     let mock = runtime.block_on(MockKubo::start())?;
     if let Some(id) = &settings.ipfs_id {

@@ -1,4 +1,4 @@
-//! The oracle's own decoder of blocks.
+//! Decodes Merkle-CRDT blocks for the test oracle, independently of the production decoder.
 
 use anyhow::{Context, Result, bail, ensure};
 use sha2::{Digest, Sha256};
@@ -11,15 +11,15 @@ pub(in crate::simulator) type Name = [u8; 32];
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(in crate::simulator) struct BlockContent {
     pub(in crate::simulator) links: Vec<Name>,
-    /// The added pins: encoded values by binary CID.
+    /// The pins that this block adds, as a map from binary CID to encoded pin.
     pub(in crate::simulator) elements: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// The removed elements: for each, the binary CID of the pin and the block that added the element.
+    /// The pin versions that this block removes, as `(binary CID, ID of the block that added the version)`.
     pub(in crate::simulator) tombstones: Vec<(Vec<u8>, Name)>,
     pub(in crate::simulator) priority: u64,
 }
 
 impl BlockContent {
-    /// Decodes a block that a simulated replica wrote. It must have exactly the expected form.
+    /// Decodes a block written by a simulated replica, rejecting any deviation from the expected encoding.
     pub(in crate::simulator) fn read(name: &Name, bytes: &[u8]) -> Result<Self> {
         let hash: Name = Sha256::digest(bytes).into();
         ensure!(hash == *name, "a block does not hash to its name");

@@ -23,7 +23,7 @@ struct Removal {
     roots: BTreeSet<Name>,
 }
 
-/// Priority and value of an addition.
+/// One version of a pin in the CRDT: its priority and its encoded value.
 type Add = (u64, Vec<u8>);
 
 /// A completed request, remembered by its request ID. A later request with the same ID, kind and precondition is a
@@ -39,7 +39,7 @@ pub(super) struct Past {
 #[derive(Debug, Default)]
 pub(in crate::simulator) struct Model {
     known: BTreeSet<Name>,
-    /// The highest priority of a merged block.
+    /// The highest priority among the blocks merged so far.
     highest: u64,
     /// The live (not tombstoned) additions of each key, indexed by the block that made them.
     adds: BTreeMap<Vec<u8>, BTreeMap<Name, Add>>,
@@ -53,7 +53,7 @@ pub(in crate::simulator) struct Model {
 }
 
 impl Model {
-    /// Returns the merged blocks.
+    /// Returns the IDs of the blocks that this replica has merged.
     pub(in crate::simulator) fn known(&self) -> &BTreeSet<Name> {
         &self.known
     }
@@ -86,7 +86,7 @@ impl Model {
             None => BTreeSet::new(),
         };
         let adds = self.adds.get(key)?.iter().filter(|(block, _)| !hidden.contains(*block));
-        // The highest priority wins; among equal ones the greatest value.
+        // The version with the highest priority wins. Ties go to the bytewise greatest value.
         adds.map(|(_, (priority, value))| (*priority, value)).max().map(|(_, value)| value.clone())
     }
 

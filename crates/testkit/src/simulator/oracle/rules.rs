@@ -43,7 +43,7 @@ pub(in crate::simulator) fn tag(value: &[u8]) -> [u8; 16] {
 }
 
 impl Model {
-    /// Carries out an operation and returns the expected answer.
+    /// Applies `operation` to the model and returns the result that the real replica is expected to give.
     pub(in crate::simulator) fn operate(&mut self, operation: &Operation, now: UnixMillis) -> Expected {
         let id = operation.request_id.as_ref().map(|id| id.as_str().to_owned());
         if let Some(past) = id.as_ref().and_then(|id| self.past.get(id)) {

@@ -135,8 +135,8 @@ impl World {
         self.note_durable(peer, items, &mut BTreeMap::new(), own)
     }
 
-    /// Tells the oracle about a durable batch: first its inputs in order, then `own`, the blocks that the replica
-    /// itself wrote in the batch.
+    /// Replays a committed batch in the oracle's model: first the batch's inputs in order, then `own`, the blocks that
+    /// the replica itself created in that batch.
     fn note_durable(
         &mut self,
         peer: Peer,
@@ -184,7 +184,7 @@ impl World {
         Ok(())
     }
 
-    /// Compares what a reader of this replica sees with what the oracle expects.
+    /// Checks that the pinset read from this replica matches the oracle's model.
     pub(super) fn compare_shown(&self, peer: Peer) -> Result<()> {
         let replica = &self.replicas[peer];
         let view = replica.store.snapshot()?;

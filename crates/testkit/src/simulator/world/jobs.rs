@@ -12,11 +12,11 @@ use cluster_core::{
 /// Time between two ticks of the tracker's clock, in milliseconds.
 const TICK: u64 = 500;
 
-/// How many pins the IPFS daemon lists at a time.
+/// The page size of the simulated IPFS daemon's pin listing.
 const LISTED: usize = 2;
 
 impl Replica {
-    /// Carries out a request on the IPFS daemon.
+    /// Applies the effect of `job` to the simulated IPFS daemon's pins.
     pub(super) fn have_done(&mut self, key: &PinKey, job: &Job) {
         match (job.action, &job.pin) {
             (Action::Pin, Some(pin)) => self.ipfs.pin(pin),

@@ -4,7 +4,7 @@ use super::{BlockId, Broadcast, Datastore, EngineInput, Happening, Peer, Result,
 use cluster_core::PeerId;
 
 impl World {
-    /// Chooses how long a message travels, in milliseconds.
+    /// Returns a random network latency, in milliseconds.
     pub(super) fn delay(&mut self) -> u64 {
         if self.chance.permille(self.faults.slow) {
             self.chance.within(500..10_000)
