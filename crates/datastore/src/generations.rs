@@ -2,7 +2,7 @@
 //! file `CURRENT` names the one in use.
 //!
 //! Commands that replace the whole state (import, restore, cleanup, conversion) fill a new generation beside the
-//! current one. When it is complete, one durable change of `CURRENT` switches to it. So after a crash the peer has
+//! current one, then switch to it by atomically replacing `CURRENT`. After a crash, the peer therefore has
 //! either the old or the new state, never a mixture.
 
 mod build_purpose;
