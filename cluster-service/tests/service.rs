@@ -264,8 +264,10 @@ fn an_api_that_a_variable_opens_is_served_with_a_warning() {
     let (_parent, base) = new_base();
     run(&base, &["init", "--randomports"], &[OPEN_API], "");
     let said = start_and_stop(&base, &["daemon"], &[OPEN_API]);
-    let expected =
-        format!("ANYBODY WHO REACHES {}, which {} sets, CAN CHANGE THE PINSET", OPEN_API.1, OPEN_API.0);
+    let expected = format!(
+        "ANYBODY WHO REACHES {} CAN CHANGE THE PINSET: api.restapi has no password. The address comes from the variable {}",
+        OPEN_API.1, OPEN_API.0
+    );
     assert!(said.contains(&expected), "{said}");
     let said = start_and_stop(&base, &["daemon", "--allow-open-api"], &[OPEN_API]);
     assert!(!said.contains("ANYBODY"), "{said}");

@@ -1,4 +1,5 @@
 //! The CRDT worker's inbox, which receives other peers' head announcements and connect and disconnect events.
+//! From here, `crdt/engine.rs` fetches the announced blocks, and `crdt/merge.rs` turns them into pins.
 
 use crate::crdt::{BlockId, Broadcast};
 use cluster_core::{

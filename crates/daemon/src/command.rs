@@ -120,10 +120,11 @@ fn check_open_apis(config: &Config) -> Result<(), CommandError> {
         return Err(error.into());
     }
     for OpenApiError { section, listen, variable } in intended {
-        let by = variable.map(|name| format!(", which {name} sets,")).unwrap_or_default();
+        let by =
+            variable.map(|name| format!(". The address comes from the variable {name}")).unwrap_or_default();
         tracing::warn!(
             target: "config",
-            "ANYBODY WHO REACHES {listen}{by} CAN CHANGE THE PINSET: {section} has no password. Set \
+            "ANYBODY WHO REACHES {listen} CAN CHANGE THE PINSET: {section} has no password{by}. Set \
              {section}.basic_auth_credentials or listen on a loopback address; --allow-open-api turns this warning off"
         );
     }

@@ -19,7 +19,7 @@ pub(crate) enum Lane {
     Background,
     /// `repo/gc`: takes up to a day.
     Garbage,
-    /// `dag/import`: uploads the blocks of newly added content, a few MiB per request.
+    /// `block/put` and `dag/import`: upload the blocks of added content, a few MiB at a time.
     Blocks,
 }
 

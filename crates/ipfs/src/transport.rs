@@ -18,9 +18,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// An HTTP client for one daemon.
 #[derive(Debug)]
 pub(crate) enum Transport {
-    /// For the usual case: plain TCP without a proxy.
+    /// For plain TCP to a daemon on this machine, or at a link-local address.
     Local(LocalClient),
-    /// For TLS, proxies and Unix sockets. `base` ends in `/api/v0/`.
+    /// For other machines, TLS and Unix sockets. `base` ends in `/api/v0/`.
     General { client: reqwest::Client, base: Url },
 }
 

@@ -1,4 +1,5 @@
 //! Converts the tracker's stored pin states into the statuses reported to clients.
+//! Listing and filtering them is in `peer/local_status.rs`.
 
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,

@@ -139,7 +139,7 @@ enum ChangeError {
         "\"if_match\" must be an ETag without its quotation marks, and cannot be combined with \"if_absent\""
     )]
     Precondition,
-    #[error("\"idempotency_key\" must be 1 to 255 bytes long")]
+    #[error("\"idempotency_key\" must have 1 to 255 bytes")]
     RequestId,
 }
 

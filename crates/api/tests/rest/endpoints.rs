@@ -207,12 +207,12 @@ async fn each_failure_has_its_status_and_text() {
         (
             || ApiError::Submit(SubmitError::Rejected(Rejection::PreconditionFailed)),
             412,
-            "precondition failed: the pin has changed or does not exist (If-Match), or already exists (If-None-Match)",
+            "the pin is not the one expected: it has changed or does not exist (If-Match), or already exists (If-None-Match)",
         ),
         (
             || ApiError::Submit(SubmitError::Rejected(Rejection::RequestMismatch)),
             422,
-            "the idempotency key was already used for a different request: use a new key",
+            "this idempotency key was used before for another request: use a new one",
         ),
         (|| ApiError::Submit(SubmitError::Busy { cause: "full".to_owned() }), 429, "full"),
     ];

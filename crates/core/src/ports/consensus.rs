@@ -188,11 +188,11 @@ pub enum Rejection {
     },
     /// The precondition does not hold.
     #[error(
-        "precondition failed: the pin has changed or does not exist (If-Match), or already exists (If-None-Match)"
+        "the pin is not the one expected: it has changed or does not exist (If-Match), or already exists (If-None-Match)"
     )]
     PreconditionFailed,
     /// The idempotency key was already used for a different request.
-    #[error("the idempotency key was already used for a different request: use a new key")]
+    #[error("this idempotency key was used before for another request: use a new one")]
     RequestMismatch,
     /// The encoded pin is too large to fit into a CRDT delta.
     #[error(

@@ -71,8 +71,8 @@ pub enum IpfsError {
     NoBlocks,
     /// This peer could not update its on-disk record of the blocks that it uploads to the daemon.
     #[error(
-        "cannot protect the uploaded blocks from garbage collection: {cause}; check the peer's \"kept-blocks\" \
-         folder, where the protection is recorded"
+        "cannot record the upload in the peer's folder \"kept-blocks\": {cause}; check the folder's permissions and free \
+         space"
     )]
     Record {
         /// Why the record could not be written.

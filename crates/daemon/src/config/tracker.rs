@@ -15,7 +15,7 @@ keys! {
         max_pin_queue_size: usize = key(1_000_000)
             .hidden()
             .without_effect("pins wait on the disk, without a limit"),
-        /// How many pins the IPFS daemon works on at the same time, at most 32.
+        /// How many pins the IPFS daemon works on at the same time.
         concurrent_pins: usize = key(10),
         /// Pins younger than this go first, unless they failed more than priority_pin_max_retries times.
         priority_pin_max_age: Duration = key(24 * HOUR),

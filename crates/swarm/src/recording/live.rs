@@ -151,7 +151,7 @@ async fn call_go(
     calls.ipfs_swarm_peers().await.unwrap();
     assert_eq!(calls.collect_garbage().await.unwrap().peer, go);
     match calls.exchange_heads(own, b"heads".to_vec()).await {
-        Err(CallError::Unreachable { cause }) => assert!(cause.contains("does not speak"), "{cause}"),
+        Err(CallError::Unreachable { cause }) => assert!(cause.contains("does not support"), "{cause}"),
         other => panic!("{other:?}"),
     }
 

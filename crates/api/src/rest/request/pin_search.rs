@@ -12,7 +12,7 @@ use cluster_core::{
 pub(crate) enum PinSearchError {
     #[error("{name} must be a time such as 2026-01-31T12:00:00Z, not before 1970")]
     Time { name: &'static str },
-    #[error("the order parameter must be newest or oldest")]
+    #[error("order must be newest or oldest")]
     Order,
 }
 
