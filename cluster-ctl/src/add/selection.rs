@@ -17,7 +17,8 @@ impl Selection {
     /// Creates a selection from the flags, and reads the file with ignore rules.
     pub(crate) fn new(args: &SelectionArgs) -> Result<Self, Failure> {
         let failed = |error: ignore::Error| Failure::client("reading ignore rules", error);
-        // An empty root makes the rules act like a `.gitignore` in each folder given on the command line.
+        // No base folder: paths are matched relative to each folder given on the command line, so the rules act like a
+        // `.gitignore` in that folder.
         let mut rules = GitignoreBuilder::new("");
         if let Some(path) = &args.ignore_rules_path
             && let Some(error) = rules.add(path)

@@ -196,7 +196,7 @@ async fn every_method_has_the_outcome_of_the_table() {
                     ));
                 }
             }
-            // Disconnect from both peers, not just `victim`, because the next caller may reuse this identity.
+            // The next caller may use the same peer ID, so neither peer may keep an old connection under that ID.
             caller.leave().await;
         }
     }

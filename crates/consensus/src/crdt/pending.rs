@@ -123,8 +123,8 @@ impl CrdtBackend {
             observed.pop();
         }
         let row = (!observed.is_empty()).then(|| {
-            // Include the heads whose ancestors are still being fetched. They were announced before this removal, so it
-            // must also cover the elements found below them later.
+            // Include the heads whose ancestors are still being fetched. These heads were announced before the removal,
+            // so the removal must also apply to any version of the pin that turns up in their ancestors.
             let roots = self.walks.values().filter_map(|walk| walk.root);
             let mut heads: Vec<BlockId> = self.heads().into_iter().chain(roots).collect();
             heads.sort_unstable();

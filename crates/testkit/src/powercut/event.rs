@@ -1,4 +1,4 @@
-//! The recorded changes of a program's folder.
+//! File system events recorded with `strace`: the changes that the program under test made in its data folder.
 
 use std::ffi::OsString;
 

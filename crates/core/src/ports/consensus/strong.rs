@@ -16,7 +16,9 @@ pub enum BarrierError {
         backend: &'static str,
     },
     /// Timed out while contacting a majority, or while waiting for this peer to catch up.
-    #[error("the cluster did not confirm in time that this peer is up to date: {cause}")]
+    #[error(
+        "cannot serve a strongly consistent read: the cluster did not confirm in time that this peer is up to date: {cause}"
+    )]
     TimedOut {
         /// The step that timed out.
         cause: String,
