@@ -78,13 +78,13 @@ impl AddressBook {
         changed
     }
 
-    /// Replaces the addresses that a peer advertises. Returns whether they changed.
+    /// Replaces the addresses that a peer advertises. Returns whether they are the first known addresses of the peer.
     pub(super) fn set_advertised(&mut self, peer: PeerId, listed: &[Multiaddr]) -> bool {
         let Some(entry) = self.entry(peer, false) else { return false };
+        let had_addresses = entry.has_addresses();
         let plain = listed.iter().filter(|address| routing::is_plain(address));
-        let before =
-            std::mem::replace(&mut entry.advertised, plain.take(MAX_ADDRESSES).map(without_peer).collect());
-        entry.advertised != before
+        entry.advertised = plain.take(MAX_ADDRESSES).map(without_peer).collect();
+        !had_addresses && entry.has_addresses()
     }
 
     /// Notes that a peer is connected now and, if we dialled it, at which address.

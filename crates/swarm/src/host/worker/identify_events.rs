@@ -27,7 +27,7 @@ impl Worker {
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
         let runs_this_suite = info.protocols.contains(&OWN_RPC_PROTOCOL);
-        let (has_changed, is_new) = {
+        let (was_unknown, is_new) = {
             let mut state = self.shared.state();
             if state.forgotten.contains(&peer) {
                 return;
@@ -53,12 +53,10 @@ impl Worker {
             peer,
             if info.protocols.contains(&WAN_PROTOCOL) { public } else { Vec::new() },
         );
-        // Save the addresses now, not just at shutdown: after a crash, the first peer of a cluster would otherwise know
-        // no other. Changes on a running connection wait for the next tick, so that a peer cannot keep the disk busy.
-        if has_changed && is_new {
+        if was_unknown {
+            // Persist the new peer now. A cluster's first peer only receives connections, so it would otherwise have no
+            // addresses to dial after a crash.
             self.save_peers();
-        } else {
-            self.unsaved |= has_changed;
         }
         if is_new {
             self.listener.on_peer(PeerEvent::Identified { peer, runs_this_suite });
