@@ -133,6 +133,8 @@ async fn a_peer_starts_without_metrics_if_their_port_is_in_use() {
         [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", address.as_str())];
     let one = OnePeer::with_mock(&environment).await.unwrap();
     one.client.version().await.unwrap();
+    let is_logged = async || one.peer.log_text().contains("cannot serve metrics");
+    assert!(holds_within(Duration::from_secs(60), is_logged).await, "{}", one.peer.log_text());
     let log = one.peer.log_text();
     assert!(
         log.contains(
