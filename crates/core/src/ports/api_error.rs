@@ -81,9 +81,7 @@ pub enum ApiError {
     #[error(transparent)]
     AddInput(#[from] AddInputError),
     /// Too few peers received all blocks of the upload.
-    #[error(
-        "failed to put block on all destinations: only {complete} of {wanted} required peers got the whole upload ({cause})"
-    )]
+    #[error("failed to put block on all destinations: {complete} of {wanted} copies are complete ({cause})")]
     TooFewCopies {
         /// Number of peers that received all blocks.
         complete: usize,
