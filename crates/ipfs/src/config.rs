@@ -87,7 +87,7 @@ pub enum KuboConfigError {
         name: &'static str,
     },
     /// `max_connections` is below [`KuboConfig::MIN_CONNECTIONS`].
-    #[error("the setting max_connections is {given}, but must be at least {}", KuboConfig::MIN_CONNECTIONS)]
+    #[error("max_connections is {given}, but must be at least {}", KuboConfig::MIN_CONNECTIONS)]
     TooFewConnections {
         /// The configured number of connections.
         given: usize,

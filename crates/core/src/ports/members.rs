@@ -6,7 +6,8 @@ use libp2p_identity::PeerId;
 /// A change to the Raft cluster's membership.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberChange {
-    /// Add a peer as a learner, and promote it to voter once it has caught up. A no-op for an existing member.
+    /// Add a peer as a learner, and promote it to voter once it has caught up. A learner is only promoted,
+    /// and a voter stays as it is.
     Add(PeerId),
     /// Remove a peer. If it is not a member, nothing changes.
     Remove(PeerId),

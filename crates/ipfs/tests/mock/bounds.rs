@@ -102,7 +102,7 @@ async fn settings_that_can_never_work_are_refused() {
     let zero = KuboConfig { pin_timeout: Duration::ZERO, ..config(&mock) };
     assert_eq!(refused(zero), "the setting pin_timeout must be longer than zero");
     let few = KuboConfig { max_connections: 7, ..config(&mock) };
-    assert_eq!(refused(few), "the setting max_connections is 7, but must be at least 8");
+    assert_eq!(refused(few), "max_connections is 7, but must be at least 8");
     let zero = KuboConfig { repogc_timeout: Duration::ZERO, ..config(&mock) };
     assert_eq!(refused(zero), "the setting repogc_timeout must be longer than zero");
     let udp = KuboConfig::new("/ip4/127.0.0.1/udp/5001".parse().unwrap());

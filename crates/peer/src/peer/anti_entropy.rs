@@ -331,8 +331,8 @@ mod tests {
         assert_eq!(after(8, &before(9, &[], false)), Step::Wait);
         assert_eq!(after(8, &before(8, &[], false)), Step::Republish);
         assert_eq!(after(9, &before(8, &[], false)), Step::Republish);
-        // A delta links to a limited number of heads, so one republish may fix only some pins. Give up only if it fixes
-        // none.
+        // A delta links to a limited number of blocks, so one republish may fix only some pins. Give up only
+        // if it fixes none.
         assert_eq!(after(3, &before(8, &[], true)), Step::Wait);
         assert_eq!(after(3, &before(3, &[], true)), Step::GiveUp);
         assert_eq!(after(0, &before(3, &[], true)), Step::Same);

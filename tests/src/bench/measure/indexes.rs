@@ -108,7 +108,7 @@ async fn place(daemon: &Daemon) -> Result<Place> {
     Ok(None)
 }
 
-/// Parses the number of indexed pins from an error such as "…: 4096 of 1000000 pins are in it…".
+/// Parses the number of indexed pins from an error such as "… with 4096 of 1000000 pins done; …".
 fn done(body: &[u8]) -> Result<u64> {
     let text = String::from_utf8_lossy(body);
     let number = text.split(" of ").next().and_then(|text| text.rsplit(' ').next());
