@@ -1,7 +1,8 @@
 //! XSalsa20, the cipher of private libp2p networks (reference/wire-protocol.md#the-cluster-secret).
 //!
-//! The crate `salsa20` computes one block of 64 bytes at a time. Here each lane of a SIMD register computes a block of
-//! its own. It matters because all traffic passes through this cipher on both sides, in addition to libp2p's Noise.
+//! The crate `salsa20` computes one block of 64 bytes at a time. Here each lane of a SIMD register computes a
+//! block of its own. Speed matters, because all traffic passes through this cipher on both sides, in addition
+//! to libp2p's Noise.
 
 use pulp::{
     Arch, Simd, WithSimd,

@@ -1,5 +1,5 @@
-//! Tests of whole peers, most with real IPFS daemons. They share one test binary so that their waits overlap. `cargo
-//! test --test peers -- raft::` runs the tests of one file.
+//! Tests of whole peers, most with real IPFS daemons. They share one test binary so that their waits overlap.
+//! `cargo test --test peers -- raft::` runs the tests of one file.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout)]
 
 mod add_speed;

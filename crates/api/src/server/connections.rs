@@ -55,14 +55,15 @@ const STREAM_BUFFER: usize = 64 << 10;
 /// Extra bytes allowed on top of `max_header_bytes`, as in Go IPFS Cluster.
 const HEADER_SLACK: usize = 4096;
 
-/// The buffers of an HTTP/1 connection start small, and grow up to this size while data comes fast. With smaller ones,
-/// an upload spends most of its time on system calls.
+/// The buffers of an HTTP/1 connection start small, and grow up to this size while data comes fast. With
+/// smaller buffers, an upload spends most of its time on system calls.
 const MAX_BUFFER: usize = 128 << 10;
 
 /// State shared by all connections of a server.
 pub(crate) struct Connections {
     responder: Arc<Responder>,
-    // Not the builder of `hyper_util` for both versions: it can limit a request's head only by a small buffer.
+    // `hyper_util` has one builder for both HTTP versions, but it can limit the size of request headers only
+    // by keeping the whole read buffer small.
     http1: http1::Builder,
     http2: http2::Builder<TokioExecutor>,
     reaper: Reaper,

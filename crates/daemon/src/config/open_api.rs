@@ -60,9 +60,10 @@ impl Config {
         })
     }
 
-    /// Returns whether exposing this API without a password is assumed to be intentional. To keep Go IPFS Cluster's
-    /// setups working, it is if the address comes from an environment variable (as in Go's Docker images and compose
-    /// files) or from a `service.json`. An address from a `service.toml` may be an oversight.
+    /// Returns whether exposing this API without a password is assumed to be intentional. This is assumed if
+    /// the address comes from an environment variable (as in Go's Docker images and compose files) or from a
+    /// `service.json`, so that Go IPFS Cluster's setups keep working. An address from a `service.toml` may be
+    /// an oversight.
     pub fn is_meant_to_be_open(&self, open: &OpenApiError) -> bool {
         open.variable.is_some() || self.format == ConfigFormat::Json
     }

@@ -46,7 +46,8 @@ impl RaftNode {
     async fn change_now(&self, instance: &Instance, change: MemberChange) -> Answer {
         loop {
             let began = TypeConfig::now();
-            // First confirm that this peer is still the leader. If it does not, its list of members may be out of date.
+            // First confirm that this peer is still the leader. If it is not, its list of members may be out
+            // of date.
             let answer = self.confirmed_index(instance).await;
             if !matches!(answer, Answer::ReadIndex(_)) {
                 return answer;

@@ -18,7 +18,7 @@ use std::{
 /// Number of keys that a [`StateRange`] reads at a time.
 const AHEAD: usize = 1024;
 
-/// Looking up one pin by its key costs about as much as reading this many in a row.
+/// Looking up one pin by its key costs about as much as reading this many consecutive pins.
 const LOOK_UP_COST: usize = 4;
 
 /// A pin with its state on this peer.
@@ -191,8 +191,8 @@ impl StateRange {
         if let Some(last) = last {
             cursor = cursor.after(TrackerRow::status_key(self.state, last));
         }
-        // Request no more rows than there are: to find out that no other follows, the engine would step over the
-        // remains of all deleted rows. There are many if many pins left this state lately.
+        // Request no more rows than there are: to find out that no other follows, the engine would step over
+        // the deletion markers of all deleted rows. These are numerous if many pins left this state recently.
         let total = Counters::read(snapshot, Counter::State(self.state))?;
         let limit = usize::try_from(total).unwrap_or(AHEAD).min(AHEAD);
         let rows = if limit == 0 { Vec::new() } else { cursor.next_page_of(snapshot, limit)? };

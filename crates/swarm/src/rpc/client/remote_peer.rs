@@ -179,7 +179,8 @@ impl RemotePeer {
         let (stream, answer) = timeout(limit, exchange)
             .await
             .map_err(|_| CallError::Timeout { method: method.full_name(), after: limit })??;
-        // The reply is complete. Closing the stream in order is only polite, so the caller does not wait for it.
+        // The reply is complete. The result does not depend on a graceful close of the stream, so the caller
+        // does not wait for that.
         tokio::spawn(timeout(CLOSE_LIMIT, stream.finish()));
         Ok(answer)
     }
