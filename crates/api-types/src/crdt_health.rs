@@ -19,7 +19,7 @@ pub struct CrdtHealth {
     /// Number of blocks that are linked to or were announced, but have not been fetched. Older blocks reachable only
     /// through them are still unknown and not counted.
     pub blocks_missing: u64,
-    /// Number of unfinished DAG traversals. Each starts at a head and fetches that head's missing ancestors.
+    /// Number of unfinished walks. Each starts at a head and fetches that head's missing ancestors.
     pub open_walks: u64,
     /// Whether `open_walks` is nonzero, meaning that the pinset is still incomplete.
     pub dirty: bool,

@@ -18,7 +18,7 @@ pub struct RaftHealth {
     /// Whether the peer serves reads. After a restart, this is false until the pinset again includes every change that
     /// the peer had acknowledged or shown to clients.
     pub ready: bool,
-    /// The index of the last entry in the Raft log.
+    /// The index of the last entry in Raft's log.
     pub last_index: Option<u64>,
     /// The last entry that is known to be committed.
     pub committed_index: Option<u64>,

@@ -1,4 +1,4 @@
-//! Exponential backoff between retries.
+//! Exponential back-off between retries.
 
 use std::time::Duration;
 

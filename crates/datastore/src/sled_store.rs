@@ -207,8 +207,8 @@ impl Datastore for SledStore {
         false
     }
 
-    /// sled has no tombstones to compact, so this only frees the row versions kept for snapshots that have since been
-    /// dropped.
+    /// sled has no deletion markers to compact, so this only frees the row versions kept for snapshots that
+    /// have since been dropped.
     fn tidy(&self) -> Result<(), StoreError> {
         self.gate.writable(Arc::clone)?.prune();
         Ok(())

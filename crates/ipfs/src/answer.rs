@@ -38,7 +38,7 @@ pub(crate) struct ImportStats {
     pub(crate) block_count: u64,
 }
 
-/// The answer to `block/put`: `{"Key":"<cid>","Size":12}`.
+/// The response to `block/put`: `{"Key":"<cid>","Size":12}`.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct BlockPutAnswer {

@@ -27,7 +27,7 @@ const PAGE: usize = 1024;
 
 /// A background job that ends the temporary garbage-collection protection of uploaded blocks.
 pub struct BlockRelease {
-    /// The datastore, used to check whether uploaded content has been pinned yet.
+    /// The store, used to check whether uploaded content has been pinned yet.
     pub store: Arc<dyn Datastore>,
     /// The IPFS daemon, which protects uploaded blocks from garbage collection until this job releases them.
     pub ipfs: Arc<dyn IpfsConnector>,

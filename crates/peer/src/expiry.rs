@@ -39,7 +39,7 @@ const EXTRA_DELAY: Duration = Duration::from_secs(30);
 /// the closest member unpins the CID, and the next closest steps in if it fails to
 /// (reference/behaviour.md#repinning-and-expiry).
 pub struct Expiry {
-    /// The datastore holding the pinset and its expiry index.
+    /// The store holding the pinset and its expiry index.
     pub store: Arc<dyn Datastore>,
     /// Lists the cluster members and applies the unpins.
     pub consensus: Arc<dyn Consensus>,

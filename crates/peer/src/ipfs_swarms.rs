@@ -168,7 +168,7 @@ struct Known {
 /// Retry state for a member whose IPFS daemon our daemon has not connected to yet.
 #[derive(Default)]
 struct Missing {
-    /// Number of the daemon's addresses tried since the last backoff.
+    /// Number of the daemon's addresses tried since the last back-off.
     tried: usize,
     /// Number of consecutive attempts in which all of the daemon's addresses failed.
     failures: u32,

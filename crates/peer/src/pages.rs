@@ -5,7 +5,7 @@ use futures_util::stream::poll_fn;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-/// Number of pages to prefetch from the datastore before waiting for the stream's consumer.
+/// Number of pages to prefetch from the store before waiting for the stream's consumer.
 const AHEAD: usize = 1;
 
 /// Runs `read` on a thread that may block.

@@ -88,7 +88,7 @@ pub struct PeerParts {
     pub ipfs: Arc<dyn IpfsConnector>,
     /// The daemon's last known identity.
     pub watch: IpfsWatch,
-    /// Submits changes of a pin's tracking state to the store's writer thread.
+    /// Submits changes of a pin's tracking state to the pinset's writer thread.
     pub tracker: Arc<dyn TrackerPort>,
     /// The tracker's in-flight requests to the IPFS daemon.
     pub in_flight: InFlight,
@@ -103,7 +103,8 @@ pub struct PeerParts {
     pub informers: Informers,
     /// Answers peers that request the heads of the DAG.
     pub heads: Arc<dyn HeadsExchange>,
-    /// Sequence number of the last batch committed to the store. Change streams watch it to learn of new changes.
+    /// Sequence number of the last batch committed to the store. Readers of the change feed watch it to learn
+    /// of new changes.
     pub batches: watch::Receiver<u64>,
 }
 
@@ -209,7 +210,7 @@ impl Peer {
         matches!(factors.policy(), Ok(ReplicationPolicy::Everywhere))
     }
 
-    /// Runs a datastore read on the blocking thread pool.
+    /// Runs a store read on the blocking thread pool.
     async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,

@@ -1,5 +1,5 @@
-//! Executes the commands of the tracker's state machine: calls the IPFS daemon and passes the results to the store's
-//! writer thread.
+//! Executes the commands of the tracker's state machine: calls the IPFS daemon and passes the results to the
+//! pinset's writer thread.
 
 mod listing;
 
@@ -37,10 +37,10 @@ use tokio_util::{sync::CancellationToken, task::JoinMap};
 /// How often the tracker looks for retries and checks that are due.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Delay before resubmitting state transitions when the store writer's queue is full.
+/// Delay before resubmitting state transitions when the writer's queue is full.
 const OFFER_AGAIN: Duration = Duration::from_millis(10);
 
-/// The tracker's interface to the store's writer thread.
+/// The tracker's interface to the pinset's writer thread.
 pub trait TrackerPort: Send + Sync + 'static {
     /// Submits a pin's state transition, and waits until it is either visible in the store or discarded.
     fn transition(&self, input: TrackerInput) -> BoxFuture<'static, TrackerOutcome>;
@@ -70,7 +70,7 @@ pub struct TrackerParts {
     pub store: Arc<dyn Datastore>,
     /// The IPFS daemon.
     pub ipfs: Arc<dyn IpfsConnector>,
-    /// A handle to the datastore writer, which persists the tracker's state transitions.
+    /// A handle to the pinset's writer, which persists the tracker's state transitions.
     pub port: Arc<dyn TrackerPort>,
     /// The in-flight requests to the IPFS daemon. Updated by the worker and read by status queries.
     pub in_flight: InFlight,
@@ -168,7 +168,7 @@ impl TrackerWorker {
         }
     }
 
-    /// Feeds pending events to the `Tracker` and executes the resulting commands. No event is lost on a datastore
+    /// Feeds pending events to the `Tracker` and executes the resulting commands. No event is lost on a store
     /// error.
     fn handle(&mut self) -> Result<(), StoreError> {
         let view = self.store.snapshot()?;
@@ -191,8 +191,8 @@ impl TrackerWorker {
             };
             let mut commands = Vec::new();
             let handled = self.tracker.handle(event, now(), &*view, &mut commands);
-            // Keep a finished IPFS request in `in_flight` until its result is committed to the datastore. Otherwise the
-            // pin would briefly be reported as queued again.
+            // Keep a finished IPFS request in `in_flight` until its result is committed to the store.
+            // Otherwise the pin would briefly be reported as queued again.
             if let Some((key, revision)) = finished {
                 let result = commands.iter().find_map(|command| match command {
                     TrackerCommand::Transition(result) => Some(result),
@@ -229,7 +229,7 @@ struct Jobs {
     informers: Informers,
     /// The running requests, keyed by pin and by the revision of the pin's row when the request started.
     running: JoinMap<(PinKey, u64), JobResult>,
-    /// State transitions not yet sent to the store's writer. The state machine bounds their number.
+    /// State transitions not yet sent to the pinset's writer. The state machine bounds their number.
     outbox: VecDeque<TrackerInput>,
     /// Pins whose request has finished but whose new state is not committed yet, each with the request's revision.
     settling: HashMap<PinKey, u64>,
@@ -278,7 +278,8 @@ impl Jobs {
         self.outbox.push_back(input);
     }
 
-    /// Moves state transitions from `outbox` to the datastore writer's queue until that queue is full. Never blocks.
+    /// Moves state transitions from `outbox` to the queue of the pinset's writer until that queue is full.
+    /// Never blocks.
     fn offer(&mut self) {
         while let Some(input) = self.outbox.pop_front() {
             if let Err(input) = self.port.try_transition(input) {

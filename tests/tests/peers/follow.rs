@@ -179,7 +179,7 @@ async fn under_the_name_of_gos_program_it_writes_service_json() {
     assert!(program.refused(&["../friends", "info"]).await.unwrap().contains("is not a valid cluster name"));
 }
 
-/// Number of pins in the test of the initial sync's progress line.
+/// Number of pins in the test of the first sync's progress line.
 const WATCHED: u64 = 80;
 /// How long the mock IPFS daemon takes per pin. With ten concurrent pins, the sync lasts several seconds.
 const EACH: Duration = Duration::from_millis(800);

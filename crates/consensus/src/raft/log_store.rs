@@ -266,8 +266,9 @@ impl RaftLogReader<TypeConfig> for RaftLogStore {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start..end, READ_BYTES).await?;
-        // When a follower loses its disk, openraft rewinds and may ask for entries that are already purged. Return an
-        // empty list in that case: openraft treats it as "no new entries", and `Pipeline` ends the replication stream.
+        // When a member loses its disk, openraft rewinds and may ask for entries that are already purged.
+        // Return an empty list in that case: openraft treats it as "no new entries", and `Pipeline` ends the
+        // replication stream.
         Ok(if entries.first().is_some_and(|first| first.log_id.index > start) { Vec::new() } else { entries })
     }
 }

@@ -24,7 +24,8 @@ const VERSION: u8 = 2;
 /// Maximum number of entries in one request.
 const MAX_ENTRIES: u64 = 100_000;
 
-/// Maximum number of snapshot chunks that the leader lists in one request when asking which chunks a follower lacks.
+/// Maximum number of snapshot chunks that the leader lists in one request when asking which chunks a member
+/// lacks.
 pub(super) const MAX_OFFERED: usize = 64;
 
 /// A request from one member to another. Undocumented variants wrap openraft's own requests.
@@ -78,10 +79,10 @@ pub(super) enum Answer {
     Transfer(bool),
     /// The chunk is stored.
     ChunkTaken,
-    /// One flag per snapshot chunk listed in the request: `true` if the follower needs that chunk.
+    /// One flag per snapshot chunk listed in the request: `true` if the member needs that chunk.
     Missing(Vec<bool>),
-    /// The answer to [`Request::Install`], with the follower's current vote. The snapshot was installed unless this
-    /// vote is higher than the leader's.
+    /// The answer to [`Request::Install`], with the member's current vote. The snapshot was installed unless
+    /// this vote is higher than the leader's.
     Installed(Vote),
     /// The proposal is in the log and committed.
     Committed,

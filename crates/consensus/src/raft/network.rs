@@ -50,8 +50,8 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 }
 
 impl Client {
-    /// Asks the follower which of the given snapshot chunks it lacks, and sends them. Returns the number of chunks
-    /// sent.
+    /// Asks the member which of the given snapshot chunks it lacks, and sends them. Returns the number of
+    /// chunks sent.
     async fn send_missing(
         &self,
         last: Option<LogPosition>,
@@ -126,7 +126,7 @@ impl Client {
 
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 
-/// Approximate number of bytes of snapshot chunks to read before asking the follower which of them it lacks.
+/// Approximate number of bytes of snapshot chunks to read before asking the member which of them it lacks.
 const GROUP_BYTES: usize = 1024 * 1024;
 
 /// Reads and encodes the next chunks; none at the end. Does blocking disk I/O.
@@ -168,8 +168,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
-        // openraft's timeout is only one heartbeat interval. Extend it to allow for network latency and the follower's
-        // disk write.
+        // openraft's timeout is only one heartbeat interval. Extend it to allow for network latency and the
+        // member's disk write.
         let pipeline = Pipeline::new(self, input, option.hard_ttl() * 3);
         let answers = stream::unfold(Some(pipeline), |pipeline| async {
             let mut pipeline = pipeline?;

@@ -1,5 +1,5 @@
-//! Tracks which followers recently sent a change or read request to the leader. Such a follower cannot complete the
-//! request until it learns the new commit index, so the leader sends it that index without delay.
+//! Tracks which members recently sent a change or read request to the leader. Such a member cannot complete
+//! the request until it learns the new commit index, so the leader sends it that index without delay.
 
 use cluster_core::PeerId;
 use std::{

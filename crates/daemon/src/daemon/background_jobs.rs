@@ -17,7 +17,7 @@ use cluster_runtime::{OnEnd, Rounds, Tasks, WorkerThread};
 use sd_notify::NotifyState;
 use std::{sync::Arc, time::Duration};
 
-/// How often the store is given a chance to compact away tombstones, which slow down reads.
+/// How often the store is given a chance to compact away deletion markers, which slow down reads.
 const TIDY_EVERY: Duration = Duration::from_secs(30);
 
 impl Assembly {
@@ -167,7 +167,7 @@ impl Assembly {
     }
 }
 
-/// The job that lets the store compact away tombstones while there are no writes.
+/// The job that lets the store compact away deletion markers while there are no writes.
 struct Tidying(Arc<dyn Datastore>);
 
 impl Rounds for Tidying {

@@ -18,7 +18,7 @@ const IPFS_CONNECTIONS: usize = 64;
 /// continent can reply before the next heartbeat.
 const HEARTBEATS: u32 = 3;
 
-/// Initial backoff before retrying a failed pin.
+/// Initial back-off before retrying a failed pin.
 const FIRST_RETRY: Duration = Duration::from_secs(5);
 
 pub(crate) fn kubo(config: &Config) -> KuboConfig {

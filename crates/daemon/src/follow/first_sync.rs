@@ -15,8 +15,8 @@ const SHOW_EVERY: Duration = Duration::from_secs(1);
 /// How often progress is logged if there is no terminal.
 const LOG_EVERY: Duration = Duration::from_secs(30);
 
-/// Reports the progress of a follower's initial sync, which may span restarts. The sync is complete when no known block
-/// is missing and every pin has been attempted.
+/// Reports the progress of a follower's first sync, which may span restarts. The sync is complete when no
+/// known block is missing and every pin has been attempted.
 pub(super) struct FirstSync {
     counts: Counts,
     start: Instant,

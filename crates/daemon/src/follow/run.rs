@@ -33,7 +33,7 @@ const LOCK_LIMIT: Duration = Duration::from_secs(2);
 /// Pause between two attempts to take the lock.
 const LOCK_EVERY: Duration = Duration::from_millis(20);
 
-/// Runs a follower until a signal stops it. When run in a terminal, displays the progress of the initial sync.
+/// Runs a follower until a signal stops it. When run in a terminal, displays the progress of the first sync.
 ///
 /// # Errors
 /// The folder is locked, the IPFS daemon or the configuration is unavailable, or the peer fails to start or to shut

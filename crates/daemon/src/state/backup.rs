@@ -65,8 +65,8 @@ fn write_rows(store: &dyn Datastore, path: &Path) -> Result<(u64, ManifestFile),
         let mut cursor = Cursor::all(tree);
         while !cursor.is_done() {
             for row in cursor.next_page_of(&*snapshot, PAGE)? {
-                // Skip the row with the ID of the pinset's event stream. A restored store then gets a new ID, which
-                // tells clients that their old stream positions are invalid.
+                // Skip the row with the ID of the pinset's change feed. A restored store then gets a new ID,
+                // which tells clients that their old feed positions are invalid.
                 if events::is_history(tree, &row.0) {
                     continue;
                 }

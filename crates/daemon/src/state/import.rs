@@ -122,7 +122,7 @@ fn stage_all<B: Backend>(
     Ok(count)
 }
 
-/// A batch of pins to import, or the error that ended reading.
+/// A chunk of pins to import, or the error that ended reading.
 pub(super) type Chunk = Result<Vec<Pin>, StateError>;
 
 /// Spawns a thread that parses and validates the pins and applies the command-line overrides. Do not join it if the

@@ -151,8 +151,8 @@ impl OpenedState {
 pub(super) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> Result<(), StateError> {
     format::ensure(store, path)?;
     match format::bind_peer(store, &peer.to_bytes())? {
-        // Give the pinset's event stream a random ID, so that clients resuming from a previous store's stream can tell
-        // that they missed changes.
+        // Give the pinset's change feed a random ID, so that clients resuming from a previous store's feed
+        // can tell that they missed changes.
         None if events::history(&*store.snapshot()?)? == 0 => {
             Ok(events::begin_history(store, rand::random_range(1..=u32::MAX))?)
         }

@@ -169,7 +169,7 @@ impl Engine {
             || self.spaces.iter().any(|space| space.sealed_memtable_count() > 0)
     }
 
-    /// Runs a major compaction of `space`, which discards tombstones and old row versions.
+    /// Runs a major compaction of `space`, which discards deletion markers and old row versions.
     pub(super) fn merge(&self, space: Space) -> Result<(), StoreError> {
         let space = self.space(space);
         let fail = |error| translate(error, "merge", space.path());

@@ -1,17 +1,18 @@
-//! Decides when to compact the index keyspace to get rid of tombstones.
+//! Decides when to compact the index keyspace to get rid of deletion markers.
 //!
-//! A deleted row leaves a tombstone until a compaction reaches the last level. Some indexes are used as queues, so they
-//! accumulate tombstones quickly, and every scan has to skip over them.
+//! A deleted row leaves a deletion marker until a compaction reaches the last level. Some indexes are used as
+//! queues, so they accumulate deletion markers quickly, and every scan has to skip over them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Fewer tombstones than this do not justify a compaction: skipping them takes only a few milliseconds.
+/// Fewer deletion markers than this do not justify a compaction: skipping them takes only a few milliseconds.
 const FEW: u64 = 10_000;
 
-/// One extra tombstone is tolerated per this many rows, because larger keyspaces are more expensive to compact.
+/// One extra deletion marker is tolerated per this many rows, because larger keyspaces are more expensive to
+/// compact.
 const ROWS_PER_MARK: u64 = 100;
 
-/// Counts the tombstones in the index keyspace, and detects whether the store is idle.
+/// Counts the deletion markers in the index keyspace, and detects whether the store is idle.
 #[derive(Debug, Default)]
 pub(super) struct Remains {
     deleted: AtomicU64,
@@ -20,13 +21,13 @@ pub(super) struct Remains {
 }
 
 impl Remains {
-    /// Adds the rows deleted by a commit to the tombstone count.
+    /// Adds the rows deleted by a commit to the deletion marker count.
     pub(super) fn add(&self, deleted: usize) {
         self.deleted.fetch_add(deleted as u64, Ordering::Relaxed);
     }
 
-    /// Returns whether to compact now: nothing was committed since the previous call, and there are many tombstones
-    /// relative to `rows`. If so, resets the tombstone count.
+    /// Returns whether to compact now: nothing was committed since the previous call, and there are many
+    /// deletion markers relative to `rows`. If so, resets the deletion marker count.
     pub(super) fn are_due(&self, last_commit: u64, rows: u64) -> bool {
         let at_rest = self.seen.swap(last_commit, Ordering::Relaxed) == last_commit;
         let many = self.deleted.load(Ordering::Relaxed) >= FEW + rows / ROWS_PER_MARK;

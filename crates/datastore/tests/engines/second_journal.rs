@@ -8,7 +8,7 @@ use std::path::Path;
 
 /// Keys that are written first and never deleted.
 const STAY: Range<u32> = 0..100;
-/// Keys that the test deletes. There are enough for their tombstones to trigger a compaction.
+/// Keys that the test deletes. There are enough for their deletion markers to trigger a compaction.
 const GO: Range<u32> = 100..20_100;
 
 /// Opens the store with a memtable large enough for all test rows, so that they are still unflushed when the first

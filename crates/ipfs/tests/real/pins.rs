@@ -64,8 +64,8 @@ async fn a_recursive_pin_does_not_become_direct() {
     );
 }
 
-/// Repinning a CID with a missing block would make Kubo remove the existing pin and then fail, so the connector must
-/// leave the pin alone.
+/// Pinning a CID again while one of its blocks is missing would make Kubo remove the existing pin and then
+/// fail, so the connector must leave the pin alone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pin_whose_graph_has_a_hole_stays_with_its_name() {
     let daemon = daemon();

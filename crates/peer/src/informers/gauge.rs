@@ -143,7 +143,7 @@ fn tag((name, value): (&String, &String)) -> Reading {
     Reading { name: format!("tag:{name}"), value: value.clone(), weight: 0, partitionable: true }
 }
 
-/// Counts the queued pins, excluding pins in progress, which the datastore also records as *queued*.
+/// Counts the queued pins, excluding pins in progress, which the store also records as *queued*.
 fn queued(store: &dyn Datastore, in_flight: &InFlight) -> Result<u64, StoreError> {
     let snapshot = store.snapshot()?;
     let mut queued = 0;

@@ -1,4 +1,4 @@
-//! Extensions over Go IPFS Cluster: search, pagination, totals and the pinset change stream.
+//! Extensions over Go IPFS Cluster: search, pagination, totals and the change feed.
 
 use super::{Peer, totals::count};
 use cluster_core::{

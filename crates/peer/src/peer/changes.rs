@@ -1,4 +1,4 @@
-//! The pinset change stream: replays the stored history, then follows new changes.
+//! The change feed: replays the stored history, then follows new changes.
 
 use super::Peer;
 use cluster_core::{
@@ -14,7 +14,7 @@ use futures_util::{StreamExt, stream};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Number of batches of pinset changes to fetch per datastore read. A batch holds at most a few thousand changes.
+/// Number of batches of pinset changes to fetch per store read. A batch holds at most a few thousand changes.
 const BATCHES: usize = 4;
 
 /// Soft limit on the number of changes per page. It bounds the memory held while a slow client reads the page.
@@ -55,7 +55,7 @@ impl Peer {
     }
 }
 
-/// One client's cursor into the change stream.
+/// One client's cursor into the change feed.
 struct Reader {
     peer: Peer,
     position: EventPosition,
@@ -82,7 +82,7 @@ impl Reader {
             match tokio::time::timeout(QUIET, self.batches.changed()).await {
                 // Changes often come in groups: wait a moment, to read them all at once.
                 Ok(Ok(())) => tokio::time::sleep(GATHER).await,
-                // The datastore writer has stopped, so no more changes will come.
+                // The pinset's writer has stopped, so no more changes will come.
                 Ok(Err(_)) => return Ok(None),
                 Err(_) => return Ok(Some((EventPage::Quiet(self.position), self))),
             }
@@ -118,11 +118,11 @@ fn changes_behind(
     Ok(changes)
 }
 
-/// The range of change history that the store still retains.
+/// The part of the change feed that the store still retains.
 #[derive(Clone, Copy)]
 struct Kept {
     history: u32,
-    /// The number of the newest batch that has been trimmed from the change history.
+    /// The number of the newest batch that has been trimmed from the change feed.
     trimmed: u64,
 }
 

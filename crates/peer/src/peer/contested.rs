@@ -21,7 +21,7 @@ const CLOSE: Duration = Duration::from_secs(10);
 /// Polling interval for pinset changes. Changes are persisted, so none are missed between polls.
 const READ_EVERY: Duration = Duration::from_secs(1);
 
-/// Number of batches of pinset changes to fetch per datastore read.
+/// Number of batches of pinset changes to fetch per store read.
 const BATCHES: usize = 256;
 /// Maximum backlog of unread batches of changes. A larger backlog is skipped entirely.
 const MAX_BATCHES: u64 = 16_384;

@@ -1,4 +1,4 @@
-//! Removing a peer permanently (`peers rm --forget`), and readmitting it.
+//! Forgetting a peer (banning it with `peers rm --forget`), and readmitting it.
 
 use super::{Peer, reallocating::Loss};
 use cluster_core::{PeerId, ports::cluster_api::ApiError};
@@ -33,7 +33,7 @@ impl Peer {
         }
     }
 
-    /// Reallocates any pins still allocated to permanently removed peers, in case a shutdown or crash interrupted
+    /// Reallocates any pins still allocated to forgotten peers, in case a shutdown or crash interrupted
     /// [`Peer::forget`]. Waits for the other peers' metrics first, because allocation needs them.
     pub async fn reallocate_from_forgotten(self) {
         tokio::time::sleep(2 * self.config().ping_interval).await;
@@ -44,7 +44,7 @@ impl Peer {
         }
     }
 
-    /// Readmits a permanently removed peer.
+    /// Readmits a forgotten peer.
     pub(super) async fn take_back(&self, peer: PeerId) -> Result<(), ApiError> {
         if self.parts().trust.is_forgotten(&peer) {
             self.set_forgotten(peer, false).await?;

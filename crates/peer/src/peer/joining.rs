@@ -29,7 +29,7 @@ impl Peer {
         }
     }
 
-    /// Tries to join through each peer in `domain`'s dnsaddr records in turn. Permanently removed peers are skipped, so
+    /// Tries to join through each peer in `domain`'s dnsaddr records in turn. Forgotten peers are skipped, so
     /// that a DNS record cannot readmit them.
     async fn join_through_one_of(&self, domain: Multiaddr) -> Result<PeerId, ApiError> {
         let mut failure = None;

@@ -125,7 +125,7 @@ impl Peer {
                 return Ok(None);
             }
             let keys: Vec<PinKey> = page.into_iter().map(|tracked| tracked.key).collect();
-            // Submit all state transitions before awaiting any, so that the datastore can batch the writes.
+            // Submit all state transitions before awaiting any, so that the store can batch the writes.
             let transitions: Vec<_> = keys
                 .iter()
                 .map(|key| runtime.spawn(tracker.transition(TrackerInput::Recover { key: key.clone() })))

@@ -22,8 +22,8 @@ const ATTEMPTS: usize = 5;
 /// A peer whose pins must be reallocated, and the reason.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Loss {
-    /// The peer was removed permanently. It is dropped from every pin's allocations, unless it is the only holder and
-    /// no replacement is available.
+    /// The peer was forgotten (`peers rm --forget`). It is dropped from every pin's allocations, unless it is
+    /// the only holder and no replacement is available.
     Forgotten(PeerId),
     /// The peer stopped sending pings but may return. A pin is moved only if it is now under-replicated and a
     /// replacement peer is available.

@@ -1,4 +1,4 @@
-//! Computes pin totals from the counters maintained in the datastore.
+//! Computes pin totals from the counters maintained in the store.
 
 use cluster_core::{
     PinKind, TrackerStatus,

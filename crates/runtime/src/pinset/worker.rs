@@ -25,7 +25,7 @@ use unsynced::Unsynced;
 /// Maximum number of commands taken from the queue at a time.
 const MAX_COMMANDS: usize = 1024;
 
-/// Backoff for reopening the store after a failed write.
+/// Back-off for reopening the store after a failed write.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
 
 /// A shorter back-off than [`RETRIES`], used while an export blocks writes to the store.

@@ -28,7 +28,7 @@ pub(super) const ROUND: Duration = Duration::from_secs(10);
 /// Maximum number of additional peers asked for a block in each [`ROUND`]. Go uses the same limit.
 pub(super) const PEERS_PER_ROUND: usize = 64;
 
-/// Backoff before resending wants to a peer whose stream broke.
+/// Back-off before resending wants to a peer whose stream broke.
 const RETRIES: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(10) };
 
 /// An event that changes the wants, or what is known about a peer.
@@ -84,7 +84,7 @@ enum Alarm {
 enum Reachability {
     /// Wants are sent to the peer. Holds the number of stream failures since the peer's last message.
     Reachable(u32),
-    /// No wants are sent to the peer until its backoff expires. Holds the same failure count as `Reachable`.
+    /// No wants are sent to the peer until its back-off expires. Holds the same failure count as `Reachable`.
     BackingOff(u32),
     /// The peer does not support bitswap. No wants are sent to it until it sends us a message.
     Unsupported,
@@ -289,8 +289,8 @@ impl WantList {
     fn on_stream_lost(&mut self, id: PeerId, now: Instant, ready: &mut Vec<PeerId>) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         match peer.reachability {
-            // On the first failure, resend the wants without backoff. Most likely a duplicate connection was closed and
-            // the peer is still reachable.
+            // On the first failure, resend the wants without back-off. Most likely a duplicate connection was
+            // closed and the peer is still reachable.
             Reachability::Reachable(0) => {
                 peer.reachability = Reachability::Reachable(1);
                 for (cid, want) in &mut self.wants {

@@ -93,7 +93,7 @@ impl Default for ConnectionManagerConfig {
 pub struct ResourceLimits {
     /// Memory limit for the process in bytes, excluding `store_bytes`; 0 means a quarter of the machine's memory.
     pub memory_bytes: u64,
-    /// Memory allowed for the datastore in bytes, on top of `memory_bytes`.
+    /// Memory allowed for the store in bytes, on top of `memory_bytes`.
     pub store_bytes: u64,
     /// Number of file descriptors available to incoming connections (one each); 0 means half the process's open-file
     /// limit.

@@ -65,7 +65,7 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
             Ok(()) = changes.changed() => {
                 discovery.join();
                 discovery.answer();
-                // There may be new interfaces to query, so reset the backoff.
+                // There may be new interfaces to query, so reset the back-off.
                 (pause, next_query) = (FIRST_PAUSE, Instant::now());
             }
             () = sleep_until(next_query) => {

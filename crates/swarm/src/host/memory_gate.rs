@@ -28,7 +28,7 @@ impl MemoryGate {
             Ok(0) => Behaviour::with_max_percentage(SHARE).max_allowed_bytes(),
             bytes => bytes.unwrap_or(usize::MAX),
         };
-        // libp2p checks the memory of the whole process against this limit, so include the datastore's allowance.
+        // libp2p checks the memory of the whole process against this limit, so include the store's allowance.
         let store = usize::try_from(limits.store_bytes).unwrap_or(usize::MAX);
         Self(Behaviour::with_max_bytes(network.saturating_add(store)))
     }

@@ -35,7 +35,8 @@ impl RaftClient {
         Self { opener, local, lanes: Mutex::default(), stop }
     }
 
-    /// Must be called when `peer` connects. Clears the retry backoff, so that the next request is sent immediately.
+    /// Must be called when `peer` connects. Clears the retry back-off, so that the next request is sent
+    /// immediately.
     pub(crate) fn on_connected(&self, peer: PeerId) {
         let lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
         for lane in RaftLane::ALL {

@@ -177,7 +177,7 @@ impl Lane {
         }
     }
 
-    /// Must be called when the peer connects. Clears the retry backoff.
+    /// Must be called when the peer connects. Clears the retry back-off.
     pub(super) fn connected(&self) {
         self.lock().pause.end();
     }

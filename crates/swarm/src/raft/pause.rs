@@ -1,11 +1,11 @@
-//! The backoff before retrying a peer after a stream failure.
+//! The back-off before retrying a peer after a stream failure.
 
 use cluster_core::Backoff;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Backoff for consecutive failures. The maximum is short because a recovered member may not dial us, in which case we
-/// cannot reach it until the backoff expires.
+/// Back-off for consecutive failures. The maximum is short because a recovered member may not dial us, in
+/// which case we cannot reach it until the back-off expires.
 pub(super) const RETRIES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(2) };
 
 #[derive(Debug, Default)]
@@ -15,18 +15,18 @@ pub(super) struct Pause {
 }
 
 impl Pause {
-    /// Resets the backoff once the peer is reachable again.
+    /// Resets the back-off once the peer is reachable again.
     pub(super) fn end(&mut self) {
         *self = Self::default();
     }
 
-    /// Starts a backoff period, which grows with each consecutive failure.
+    /// Starts a back-off period, which grows with each consecutive failure.
     pub(super) fn grow(&mut self, now: Instant) {
         self.failures = self.failures.saturating_add(1);
         self.until = Some(now + RETRIES.after(self.failures));
     }
 
-    /// Returns whether the backoff is still in effect at `now`.
+    /// Returns whether the back-off is still in effect at `now`.
     pub(super) fn holds(&self, now: Instant) -> bool {
         self.until.is_some_and(|until| now < until)
     }

@@ -1,4 +1,4 @@
-//! Splits the body of a bulk request into batches of lines as it arrives.
+//! Splits the body of a bulk request into groups of lines as it arrives.
 
 use crate::server::{responder::request_body::BodyError, stopping::Stopping};
 use axum::body::{Body, BodyDataStream};
@@ -13,7 +13,7 @@ const MAX_LINE: usize = 2 << 20;
 /// Maximum number of lines per group. A group's changes run concurrently, so that the store can batch the writes.
 const GROUP_LINES: usize = 512;
 
-/// A batch of lines is considered full once it reaches this many bytes.
+/// A group of lines is considered full once it reaches this many bytes.
 const GROUP_BYTES: usize = 2 << 20;
 
 /// A line number, and either the line's content or the error that stopped reading at that line.

@@ -38,7 +38,7 @@ pub struct EngineConfig {
     pub max_wants: usize,
     /// A request for a block fails after this time.
     pub fetch_timeout: Duration,
-    /// Backoff for retrying the fetch of a missing block.
+    /// Back-off for retrying the fetch of a missing block.
     pub retries: Backoff,
     /// How long the initial fetch of the DAG may go without receiving a block. After that, pending operations are
     /// packed without waiting for the fetch to finish.

@@ -35,7 +35,8 @@ use tokio::{
 /// Timeout for getting the read index. Needed because a leader that has lost its majority would never answer.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Backoff for getting the first read index after startup. This peer serves no reads until it has that index.
+/// Back-off for getting the first read index after startup. This peer serves no reads until it has that
+/// index.
 const UNREADY: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
 
 /// Serves queued reads in a loop. Each iteration gets the read index from the leader once, and sends it to all reads

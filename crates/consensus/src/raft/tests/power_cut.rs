@@ -192,7 +192,7 @@ async fn a_power_cut_loses_nothing_acknowledged_and_leaves_a_matching_pinset() {
     assert!(lost > 0, "no power cut lost an entry, so this test showed nothing");
 }
 
-/// A store that lets the test stall writes to the Raft log.
+/// A store that lets the test stall writes to Raft's log.
 struct Slow {
     inner: MemoryStore,
     held: Mutex<bool>,

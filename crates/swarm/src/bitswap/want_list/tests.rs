@@ -231,7 +231,8 @@ fn wants_of_a_lost_stream_are_sent_again_at_once_and_then_with_growing_pauses() 
     assert_eq!(bench.sent_to(0), Some(WantKind::Block));
     bench.handle(WantInput::StreamLost(peer));
     assert_eq!(bench.sent_to(0), Some(WantKind::Block));
-    // On a second consecutive stream failure, the want goes to the other peers, and `peer` is retried after a backoff.
+    // On a second consecutive stream failure, the want goes to the other peers, and `peer` is retried after a
+    // back-off.
     bench.handle(WantInput::StreamLost(peer));
     assert_eq!((bench.sent_to(0), bench.sent_to(1)), (None, Some(WantKind::Have)));
     bench.wait(RETRIES.first * 2);

@@ -28,7 +28,7 @@ const BOOTSTRAP_EVERY: Duration = Duration::from_secs(30);
 /// Interval at which one disconnected peer from the configuration is dialled.
 const CONFIGURED_EVERY: Duration = Duration::from_secs(5 * 60);
 
-/// Backoff for redialling a peer after its connection was lost.
+/// Back-off for redialling a peer after its connection was lost.
 const REDIALS: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 
 /// Maximum number of redials after a connection is lost. Afterwards, only the periodic dialling of known peers retries
@@ -117,7 +117,7 @@ impl DialPlan {
 
     /// Plans to dial a peer again soon, after its connection was lost.
     pub(super) fn redial(&mut self, peer: PeerId, now: Instant) {
-        // Keep an existing entry, so that a flapping peer does not reset its backoff.
+        // Keep an existing entry, so that a flapping peer does not reset its back-off.
         if self.lost.len() < MAX_LOST && !self.lost.contains_key(&peer) {
             self.lost.insert(peer, (1, now + redial_pause(1)));
         }

@@ -17,9 +17,9 @@ enum Waiting {
 struct Removal {
     /// The blocks that added the key, and whose additions this removal cancels.
     observed: BTreeSet<Name>,
-    /// The root blocks of the DAG walks that were in progress when the key was removed. (A walk fetches all missing
-    /// ancestors of its root.) If such a walk is an initial sync, begun when the replica had no heads, the removal also
-    /// cancels any addition of the key that the walk finds later.
+    /// The root blocks of the DAG walks that were in progress when the key was removed. (A walk fetches all
+    /// missing ancestors of its root.) If such a walk is part of the initial fetch of the DAG, begun when the
+    /// replica had no heads, the removal also cancels any addition of the key that the walk finds later.
     roots: BTreeSet<Name>,
 }
 
@@ -46,8 +46,8 @@ pub(in crate::simulator) struct Model {
     tombstones: BTreeSet<(Vec<u8>, Name)>,
     waiting: BTreeMap<Vec<u8>, Waiting>,
     walks: Walks,
-    /// For each key whose removal has already been published in a block, the [`Removal::roots`]. Kept because the
-    /// removal must also cancel additions that the unfinished initial sync finds later.
+    /// For each key whose removal has already been published in a block, the [`Removal::roots`]. Kept because
+    /// the removal must also cancel additions that the unfinished initial fetch finds later.
     open: BTreeMap<Vec<u8>, BTreeSet<Name>>,
     pub(super) past: BTreeMap<String, Past>,
 }

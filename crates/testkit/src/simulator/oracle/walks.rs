@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Copy)]
 struct Walk {
     root: Name,
-    /// Whether the walk is part of the initial sync, that is, it began when the replica had no heads.
+    /// Whether the walk is part of the initial fetch, that is, it began when the replica had no heads.
     first: bool,
 }
 
-/// The DAG walks of one replica. They are tracked only until its initial sync has finished, because later walks do not
-/// affect the expected state.
+/// The DAG walks of one replica. They are tracked only until its initial fetch has finished, because later
+/// walks do not affect the expected state.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
     has_heads: bool,
@@ -24,8 +24,8 @@ pub(super) struct Walks {
 }
 
 impl Walks {
-    /// Records the arrival of a new block. If the walk that found it is part of the initial sync, returns the walk's
-    /// root.
+    /// Records the arrival of a new block. If the walk that found it is part of the initial fetch, returns
+    /// the walk's root.
     pub(super) fn find(&mut self, name: Name, links: &[Name], known: &BTreeSet<Name>) -> Option<Name> {
         if self.has_heads && self.open.is_empty() {
             return None;
@@ -43,7 +43,8 @@ impl Walks {
         self.open.get(&walk).filter(|walk| walk.first).map(|walk| walk.root)
     }
 
-    /// Removes the walks whose blocks have all arrived. Returns whether the initial sync is still in progress.
+    /// Removes the walks whose blocks have all arrived. Returns whether the initial fetch is still in
+    /// progress.
     pub(super) fn end(&mut self, known: &BTreeSet<Name>) -> bool {
         let ended: Vec<u64> =
             self.open.iter().filter(|(_, walk)| self.is_whole(walk.root, known)).map(|(n, _)| *n).collect();
@@ -81,7 +82,7 @@ impl Walks {
         self.open.values().map(|walk| walk.root).collect()
     }
 
-    /// Returns whether an unfinished walk of the initial sync started at one of `roots`.
+    /// Returns whether an unfinished walk of the initial fetch started at one of `roots`.
     pub(super) fn is_first_from(&self, roots: &BTreeSet<Name>) -> bool {
         self.open.values().any(|walk| walk.first && roots.contains(&walk.root))
     }
