@@ -159,7 +159,9 @@ impl MembershipApi for Peer {
             let views = join_all(members.iter().map(|member| {
                 let calls = self.calls(*member);
                 async move {
-                    let peers = calls.peers().filter_map(async |peer| peer.ok()).collect::<Vec<_>>().await;
+                    // With an async closure here, rustc 1.95 panics in incremental builds.
+                    let peers = calls.peers().filter_map(|peer| std::future::ready(peer.ok()));
+                    let peers = peers.collect::<Vec<_>>().await;
                     let swarm = match peers.iter().find(|peer| peer.id == *member) {
                         Some(PeerInfo { ipfs: Ok(_), .. }) => calls.ipfs_swarm_peers().await.ok(),
                         _ => None,
