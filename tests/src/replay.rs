@@ -88,12 +88,21 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
         .iter()
         .find(|entry| entry["id"] == id["id"])
         .context("GET /peers does not list the replayed peer")?;
-    ensure!(*listed == id, "GET /peers lists {listed}\nbut the peer itself reported {id}");
+    let (listed, id) = (with_sorted_addresses(listed.clone()), with_sorted_addresses(id));
+    ensure!(listed == id, "GET /peers lists {listed}\nbut the peer itself reported {id}");
 
     // Our peer must not have made any blocks of its own.
     let health: Value = serde_json::from_str(&get(peer, "/health/crdt")?)?;
     ensure!(health["blocks_known"] == session.blocks.len(), "GET /health/crdt: {health}");
     Ok(player.requests())
+}
+
+/// Sorts the addresses of the members in a peer's description. A Go peer lists them in another order in each answer.
+fn with_sorted_addresses(mut peer: Value) -> Value {
+    if let Some(addresses) = peer["cluster_peers_addresses"].as_array_mut() {
+        addresses.sort_by_key(Value::to_string);
+    }
+    peer
 }
 
 /// Checks that the pin status reported by `peer` itself (`own`) matches its entry in our peer's response (`gathered`).

@@ -80,7 +80,9 @@ async fn expired_pins_are_removed() {
     let plan = Plan::new(2, 2).variable("CLUSTER_STATESYNCINTERVAL", "3s");
     let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
     expire(&cluster, "all").await;
-    for family in [Family::Go, Family::Ours] {
+    // Go peers come last, because they stall if the peers that they are catching up from stop
+    // (docs/interoperability.md, "Weaknesses of Go peers").
+    for (family, permanent) in [(Family::Ours, 2), (Family::Go, 3)] {
         for number in cluster.of(family) {
             cluster.peers[number].service.stop().unwrap();
         }
@@ -90,8 +92,8 @@ async fn expired_pins_are_removed() {
             cluster.peers[number].start_again().await.unwrap();
         }
         cluster.until_all_see(4).await.unwrap();
+        cluster.until_equal(LIMIT, |pins| pins.len() == permanent).await.unwrap();
     }
-    cluster.until_equal(LIMIT, |pins| pins.len() == 3).await.unwrap();
     cluster.stop_and_compare().unwrap();
 }
 
