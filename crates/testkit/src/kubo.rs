@@ -5,7 +5,7 @@ use anyhow::{Context, Result, bail, ensure};
 use std::{
     ffi::OsStr,
     fs::{self, File},
-    io::{self, Read as _},
+    io::{Read as _, Write as _},
     net::Ipv4Addr,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
@@ -427,8 +427,14 @@ impl Drop for Kubo {
 /// # Errors
 /// If it cannot be written.
 pub fn write_random(file: &Path, size: u64) -> Result<()> {
-    let mut random = File::open("/dev/urandom")?.take(size);
-    io::copy(&mut random, &mut File::create(file)?)?;
+    // `io::copy` would be several times slower in a debug build.
+    let (mut random, mut file) = (File::open("/dev/urandom")?, File::create(file)?);
+    let mut buffer = vec![0; 64 << 10];
+    for start in (0..size).step_by(buffer.len()) {
+        let length = (size - start).min(buffer.len() as u64) as usize;
+        random.read_exact(&mut buffer[..length])?;
+        file.write_all(&buffer[..length])?;
+    }
     Ok(())
 }
 
