@@ -2,7 +2,7 @@
 
 pub use crate::long_cid::{LongCid, MAX_INLINED};
 
-use crate::{HashFunction, ImportError, OptionsError};
+use crate::{HashFunction, ImportError, OptionsError, hash::Digest};
 use cid::{Cid, CidGeneric, Version};
 use multihash::Multihash;
 
@@ -55,17 +55,31 @@ impl CidFormat {
         self.version
     }
 
+    /// Returns the hash function.
+    pub(crate) fn hash(self) -> HashFunction {
+        self.hash
+    }
+
     /// Makes the CID of a block.
     ///
     /// # Errors
     /// If the hash function is `identity` and the block is too large to inline.
     pub(crate) fn cid(self, codec: u64, block: &[u8]) -> Result<LongCid, ImportError> {
+        self.cid_of_hashed(codec, block, &self.hash.digest(block))
+    }
+
+    /// As [`CidFormat::cid`], for a block whose `digest` is known.
+    pub(crate) fn cid_of_hashed(
+        self,
+        codec: u64,
+        block: &[u8],
+        digest: &Digest,
+    ) -> Result<LongCid, ImportError> {
         if self.hash == HashFunction::IDENTITY || self.inline_limit.is_some_and(|limit| block.len() <= limit)
         {
             let hash = Multihash::wrap(HashFunction::IDENTITY.code(), block);
             return Ok(LongCid::new_v1(codec, hash.map_err(|_| ImportError::TooLongToInline(block.len()))?));
         }
-        let digest = self.hash.digest(block);
         let hash = Multihash::wrap(self.hash.code(), digest.as_ref());
         let hash = hash.map_err(|_| ImportError::TooLongToInline(block.len()))?;
         if self.version == Version::V0 && codec == DAG_PB {

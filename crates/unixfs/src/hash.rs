@@ -39,6 +39,10 @@ const NAMES: &[(&str, u64)] = &[
 const BLAKE2B: u64 = 0xb201;
 /// Multihash code of blake2s with a 1-byte digest. Each following code adds one byte, up to 32.
 const BLAKE2S: u64 = 0xb241;
+
+/// With fewer blocks than this, too many SIMD lanes would be idle, and hashing them one by one is faster.
+const MIN_GROUP: usize = 4;
+
 impl HashFunction {
     /// The identity multihash, whose digest is the content itself.
     pub(crate) const IDENTITY: Self = Self(0x00);
@@ -84,6 +88,21 @@ impl HashFunction {
     /// Returns the code in the multihash table.
     pub fn code(self) -> u64 {
         self.0
+    }
+
+    /// Returns how many blocks [`HashFunction::digests`] can hash at once on this processor.
+    pub(crate) fn lanes(self) -> usize {
+        if self == Self::SHA2_256 { tape_sha256::lane_width() } else { 1 }
+    }
+
+    /// Hashes each of `blocks`, as [`HashFunction::digest`] does.
+    pub(crate) fn digests(self, blocks: &[&[u8]]) -> Vec<Digest> {
+        if self.lanes().min(blocks.len()) < MIN_GROUP {
+            return blocks.iter().map(|block| self.digest(block)).collect();
+        }
+        let mut digests = vec![[0; 32]; blocks.len()];
+        tape_sha256::hash_many(blocks, &mut digests);
+        digests.into_iter().map(Digest::new).collect()
     }
 
     /// Hashes `data`. For the identity hash this returns an empty digest; callers must use `data` itself instead.

@@ -79,13 +79,40 @@ impl LeafFormat {
     /// # Errors
     /// If the hash function is `identity` and the chunk is too large to inline.
     pub fn leaf(&self, chunk: Chunk) -> Result<Leaf, ImportError> {
-        let (file_size, mut buffer) = (chunk.bytes().len() as u64, chunk.0);
-        let (codec, start) = match self.kind {
-            Some(kind) => (DAG_PB, wrap(&mut buffer, kind)),
-            None => (RAW, ROOM_BEFORE),
-        };
-        let cid = self.cids.cid(codec, &buffer[start..])?;
-        Ok(Leaf { cid, data: Bytes::from(buffer).slice(start..), file_size })
+        let file_size = chunk.bytes().len() as u64;
+        let data = self.encode(chunk);
+        Ok(Leaf { cid: self.cids.cid(self.codec(), &data)?, data, file_size })
+    }
+
+    /// Makes a leaf of each chunk, as [`LeafFormat::leaf`] does. For [`LeafFormat::lanes`] chunks of similar size, this is
+    /// up to several times faster.
+    ///
+    /// # Errors
+    /// As [`LeafFormat::leaf`].
+    pub fn leaves(&self, chunks: Vec<Chunk>) -> Result<Vec<Leaf>, ImportError> {
+        let encode = |chunk: Chunk| (chunk.bytes().len() as u64, self.encode(chunk));
+        let encoded: Vec<(u64, Bytes)> = chunks.into_iter().map(encode).collect();
+        let blocks: Vec<&[u8]> = encoded.iter().map(|(_, data)| &data[..]).collect();
+        let digests = self.cids.hash().digests(&blocks);
+        let leaves = encoded.into_iter().zip(digests).map(|((file_size, data), digest)| {
+            Ok(Leaf { cid: self.cids.cid_of_hashed(self.codec(), &data, &digest)?, data, file_size })
+        });
+        leaves.collect()
+    }
+
+    /// Returns how many chunks [`LeafFormat::leaves`] can hash at once on this processor.
+    pub fn lanes(&self) -> usize {
+        self.cids.hash().lanes()
+    }
+
+    fn codec(&self) -> u64 {
+        if self.kind.is_some() { DAG_PB } else { RAW }
+    }
+
+    /// Returns the bytes of the leaf block that holds `chunk`.
+    fn encode(&self, Chunk(mut buffer): Chunk) -> Bytes {
+        let start = self.kind.map_or(ROOM_BEFORE, |kind| wrap(&mut buffer, kind));
+        Bytes::from(buffer).slice(start..)
     }
 
     /// Makes the root of an empty file.
@@ -130,4 +157,30 @@ fn wrap(buffer: &mut Vec<u8>, kind: Kind) -> usize {
     let start = ROOM_BEFORE - before.len();
     buffer[start..ROOM_BEFORE].copy_from_slice(&before);
     start
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{CidFormat, HashFunction};
+    use cid::Version;
+
+    #[test]
+    fn a_group_of_chunks_gives_the_same_leaves_as_each_chunk_alone() {
+        let format = |name| CidFormat::new(Version::V1, HashFunction::from_name(name).unwrap()).unwrap();
+        let formats = [CidFormat::default(), format("sha2-256").inline(32).unwrap(), format("blake3")];
+        let content: Vec<u8> = (0..20_000u32).flat_map(u32::to_le_bytes).collect();
+        // Equal sizes, and sizes around SHA-256's block of 64 bytes and its padding.
+        let sizes: [&[usize]; 2] = [&[4096], &[70_000, 1, 55, 56, 63, 64, 65, 119, 120, 4096, 32]];
+        for (cids, raw_leaves) in formats.into_iter().flat_map(|cids| [(cids, false), (cids, true)]) {
+            let format = LeafFormat::new(&Options { cids, raw_leaves, ..Options::default() });
+            for (sizes, count) in sizes.into_iter().flat_map(|sizes| (0..=35).map(move |n| (sizes, n))) {
+                let chunks = || (0..count).map(|n| Chunk::copy_from(&content[n..][..sizes[n % sizes.len()]]));
+                let parts = |leaf: Leaf| (leaf.cid, leaf.data, leaf.file_size);
+                let together = format.leaves(chunks().collect()).unwrap().into_iter().map(parts);
+                let alone = chunks().map(|chunk| parts(format.leaf(chunk).unwrap()));
+                assert!(together.eq(alone), "{count} chunks, {format:?}");
+            }
+        }
+    }
 }

@@ -29,7 +29,7 @@ pub(super) async fn read(head: &Parts, mut body: Body) -> Result<Vec<String>, Pr
             None => match tokio::time::timeout(silence, body.frame()).await {
                 Ok(Some(Ok(frame))) => {
                     if let Ok(bytes) = frame.into_data() {
-                        form.push(&bytes);
+                        form.push(bytes);
                     }
                 }
                 Ok(Some(Err(_))) => {

@@ -58,7 +58,7 @@ pub(crate) struct Multipart {
     /// Searches for the end of a part: a newline, `--` and the boundary. The newline is `\n`, or `\r\n` if the first
     /// boundary line turns out to end in CRLF.
     delimiter: Finder<'static>,
-    buffer: BytesMut,
+    buffer: Bytes,
     state: State,
 }
 
@@ -79,13 +79,21 @@ impl Multipart {
 
     pub(crate) fn new(boundary: &[u8]) -> Self {
         // Seed the buffer with a newline, so that the delimiter also matches a boundary at the very start of the body.
-        let buffer = BytesMut::from(&b"\n"[..]);
+        let buffer = Bytes::from_static(b"\n");
         Self { delimiter: delimiter(b"\n", boundary), buffer, state: State::Preamble }
     }
 
-    pub(crate) fn push(&mut self, bytes: &[u8]) {
-        if self.state != State::End {
-            self.buffer.extend_from_slice(bytes);
+    pub(crate) fn push(&mut self, bytes: Bytes) {
+        if self.state == State::End {
+            return;
+        }
+        // Inside a large file the buffer is nearly always empty, so that its content is not copied.
+        if self.buffer.is_empty() {
+            self.buffer = bytes;
+        } else {
+            let mut joined = BytesMut::from(std::mem::take(&mut self.buffer));
+            joined.extend_from_slice(&bytes);
+            self.buffer = joined.freeze();
         }
     }
 
@@ -122,7 +130,7 @@ impl Multipart {
                     }
                     Found::Not { free: 0 } => return Ok(None),
                     Found::At(free) | Found::Not { free } => {
-                        return Ok(Some(MultipartEvent::Data(self.buffer.split_to(free).freeze())));
+                        return Ok(Some(MultipartEvent::Data(self.buffer.split_to(free))));
                     }
                 },
                 State::End => return Ok(Some(MultipartEvent::End)),
@@ -241,7 +249,7 @@ pub(crate) fn read_form(form: &[u8], size: usize) -> Result<Parts, String> {
     let mut reader = Multipart::new(b"b");
     let mut parts = Parts::new();
     for piece in form.chunks(size.max(1)) {
-        reader.push(piece);
+        reader.push(Bytes::copy_from_slice(piece));
         while let Some(event) = reader.next().map_err(|error| error.to_string())? {
             match event {
                 MultipartEvent::Part(head) => parts.push((head.path, Vec::new())),

@@ -128,7 +128,7 @@ impl Reader {
             Some(Ok(frame)) => {
                 if let Ok(bytes) = frame.into_data() {
                     self.pause = self.trickle.on_read(bytes.len(), began.elapsed());
-                    self.form.push(&bytes);
+                    self.form.push(bytes);
                 }
                 Ok(())
             }
