@@ -117,7 +117,8 @@ async def talking(ipfs, site):
     await use("version", of(ipfs.version(), lambda version: version["Version"]))
     await use("id", of(ipfs.id(), sorted))
     await use("swarm.connect", of(ipfs.swarm.connect(other), lambda answer: len(answer["Strings"])))
-    await use("swarm.peers", of(ipfs.swarm.peers(), lambda answer: sorted(answer["Peers"][0])))
+    # Kubo has the key "Streams" only while a stream to the peer happens to be open.
+    await use("swarm.peers", of(ipfs.swarm.peers(), lambda answer: sorted(set(answer["Peers"][0]) - {"Streams"})))
     await use("ping", of(collect(ipfs.ping(peer, count=1)), lambda pongs: [pong["Success"] for pong in pongs]))
     await use("bitswap.stat", of(ipfs.bitswap.stat(), sorted))
     await use("bitswap.wantlist", of(ipfs.bitswap.wantlist(), sorted))
