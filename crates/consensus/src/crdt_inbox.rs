@@ -111,6 +111,12 @@ impl CrdtInbox {
         if self.send(CrdtMessage::Heads { author, heads }) { Verdict::Accept } else { Verdict::Ignore }
     }
 
+    /// Handles heads that a connected peer sent directly, with the name of its cluster. Returns whether that is this
+    /// peer's cluster.
+    pub fn on_direct_heads(&self, from: PeerId, payload: &[u8]) -> bool {
+        of_cluster(&self.cluster_name, payload).map(|heads| self.on_heads(from, heads)).is_some()
+    }
+
     /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and
     /// after announcing new heads. An untrusted peer can still start an exchange itself.
     pub fn on_peer_of_this_suite(&self, peer: PeerId) {
@@ -169,8 +175,9 @@ pub(crate) fn of_cluster<'a>(name: &str, payload: &'a [u8]) -> Option<&'a [u8]> 
 impl HeadsExchange for CrdtInbox {
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(async move {
-            let Some(heads) = of_cluster(&self.cluster_name, &payload) else { return Vec::new() };
-            self.on_heads(from, heads);
+            if !self.on_direct_heads(from, &payload) {
+                return Vec::new();
+            }
             let store = self.store.clone();
             let read = tokio::task::spawn_blocking(move || heads_payload(&*store)).await;
             // Reply without heads when the store fails.

@@ -30,6 +30,10 @@ const OFFER_AGAIN: Duration = Duration::from_millis(10);
 /// Delay between broadcasting heads by gossip and also sending them directly to ipfs-cluster-rs peers.
 const EXCHANGE_DELAY: Duration = Duration::from_secs(1);
 
+/// Delay between sending a head directly to the connected peers and broadcasting it to all. Signing and checking the
+/// broadcast takes more CPU time than merging the block, which is what clients wait for.
+const GOSSIP_DELAY: Duration = Duration::from_millis(10);
+
 /// How often to log progress while fetching the DAG.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -69,6 +73,10 @@ pub struct CrdtWorker {
     exchanges: Exchanges,
     /// When to start the next round of direct head exchanges with other peers.
     next_round: Option<Instant>,
+    /// A broadcast that waits for [`GOSSIP_DELAY`], and when it is due.
+    delayed: Option<(Instant, Vec<u8>)>,
+    /// Whether a Go peer is connected. It learns of heads only from broadcasts, so they are not delayed then.
+    has_go_peers: bool,
     /// Whether the previous store access failed. Used to avoid logging the same failure repeatedly.
     was_failing: bool,
     /// Whether blocks were still being fetched when progress was last logged.
@@ -98,6 +106,8 @@ impl CrdtWorker {
             jobs: FuturesUnordered::new(),
             exchanges: Exchanges::default(),
             next_round: None,
+            delayed: None,
+            has_go_peers: false,
             was_failing: false,
             was_walking: false,
         };
@@ -118,8 +128,8 @@ impl CrdtWorker {
             if !self.outbox.is_empty() {
                 wait = wait.min(OFFER_AGAIN);
             }
-            if let Some(round) = self.next_round {
-                wait = wait.min(round.saturating_duration_since(Instant::now()));
+            for due in self.next_round.iter().chain(self.delayed.as_ref().map(|(due, _)| due)) {
+                wait = wait.min(due.saturating_duration_since(Instant::now()));
             }
             tokio::select! {
                 () = stop.cancelled() => break,
@@ -144,6 +154,9 @@ impl CrdtWorker {
             if self.engine.deadline() <= steady_now() {
                 self.handle(EngineInput::Tick { random: rand::random() });
             }
+            if self.delayed.as_ref().is_some_and(|(due, _)| *due <= Instant::now()) {
+                self.broadcast_delayed();
+            }
             if self.next_round.is_some_and(|round| round <= Instant::now()) {
                 self.next_round = None;
                 self.exchanges.begin_round();
@@ -152,6 +165,7 @@ impl CrdtWorker {
             self.offer();
             messages.note_dropped_heads(self.engine.dropped_heads());
         }
+        self.broadcast_delayed();
         for input in self.outbox.drain(..).chain([CrdtInput::Pack]) {
             self.parts.pinset.backend(input).await;
         }
@@ -186,7 +200,10 @@ impl CrdtWorker {
     fn on_message(&mut self, message: CrdtMessage) {
         match message {
             CrdtMessage::Heads { author, heads } => self.handle(EngineInput::HeadsHeard { author, heads }),
-            CrdtMessage::SlowPeers(connected) => self.handle(EngineInput::SlowPeers(connected)),
+            CrdtMessage::SlowPeers(connected) => {
+                self.has_go_peers = connected;
+                self.handle(EngineInput::SlowPeers(connected));
+            }
             CrdtMessage::PeerConnected(peer) => {
                 self.exchanges.on_connected(peer);
                 self.exchange();
@@ -267,21 +284,33 @@ impl CrdtWorker {
                     self.outbox.push_back(input);
                 }
                 EngineOutput::Fetch { id, from } => self.fetch(id, from),
-                EngineOutput::Announce(heads) => {
-                    if let Some(gossip) = &self.parts.gossip {
-                        let alone = if let [head] = heads.as_slice() { Some(head.cid()) } else { None };
-                        tracing::trace!(target: "crdt", heads = heads.len(), "announcing heads");
-                        gossip.publish_heads(Broadcast { heads }.encode());
-                        if let Some(head) = alone {
-                            // Send the block itself as well: it arrives before the gossip and saves ipfs-cluster-rs
-                            // peers a request.
-                            self.parts.blocks.offer(head);
-                        }
-                        self.exchanges.announced();
-                        self.next_round.get_or_insert_with(|| Instant::now() + EXCHANGE_DELAY);
-                    }
-                }
+                EngineOutput::Announce(heads) => self.announce(heads),
             }
+        }
+    }
+
+    /// Announces heads by gossip. A single head first goes directly to the connected ipfs-cluster-rs peers.
+    fn announce(&mut self, heads: Vec<BlockId>) {
+        let Some(gossip) = self.parts.gossip.clone() else { return };
+        tracing::trace!(target: "crdt", heads = heads.len(), "announcing heads");
+        self.broadcast_delayed();
+        let alone = if let [head] = heads.as_slice() { Some(head.cid()) } else { None };
+        let payload = Broadcast { heads }.encode();
+        if let Some(head) = alone {
+            self.parts.blocks.offer(head, &to_cluster(&self.cluster_name, &payload));
+        }
+        if alone.is_some() && !self.has_go_peers {
+            self.delayed = Some((Instant::now() + GOSSIP_DELAY, payload));
+        } else {
+            gossip.publish_heads(payload);
+        }
+        self.exchanges.announced();
+        self.next_round.get_or_insert_with(|| Instant::now() + EXCHANGE_DELAY);
+    }
+
+    fn broadcast_delayed(&mut self) {
+        if let (Some(gossip), Some((_, payload))) = (&self.parts.gossip, self.delayed.take()) {
+            gossip.publish_heads(payload);
         }
     }
 

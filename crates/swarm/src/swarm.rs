@@ -71,7 +71,8 @@ impl Swarm {
         let tasks = Tasks::new();
         let local = config.keypair.public().to_peer_id();
         let opener = Arc::new(OnceLock::<Host>::new());
-        let bitswap = Arc::new(Bitswap::new(opener.clone(), parts.blocks, tasks.stopping()));
+        let bitswap = Bitswap::new(opener.clone(), parts.blocks, tasks.stopping());
+        let bitswap = Arc::new(bitswap.with_listener(parts.listener.clone()));
         let calls = Arc::new(Calls {
             trusted: parts.trusted,
             follower: config.follower,

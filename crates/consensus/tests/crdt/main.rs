@@ -1,9 +1,12 @@
-//! The pinset's writer with the Merkle-CRDT, on an in-memory store.
+//! The pinset's writer and the worker with the Merkle-CRDT.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod captured;
+mod conformance;
 mod damage;
+mod exported;
 mod orswot;
 mod own_blocks;
 mod replica;
 mod visibility;
+mod worker;

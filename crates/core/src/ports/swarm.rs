@@ -44,6 +44,10 @@ pub trait SwarmListener: Send + Sync + 'static {
     /// Called when a peer's signed announcement of its DAG heads arrives (reference/wire-protocol.md#announced-heads).
     fn on_heads(&self, author: PeerId, payload: &[u8]) -> Verdict;
 
+    /// Called with an announcement that the connected peer `from` passed to [`Blocks::offer`]. It may be ignored, since
+    /// the same heads follow by gossip.
+    fn on_direct_heads(&self, _from: PeerId, _announcement: &[u8]) {}
+
     /// Called when a metric arrives. The metric was signed by the peer that it describes.
     fn on_metric(&self, metric: Metric) -> Verdict;
 
@@ -96,9 +100,10 @@ pub trait Blocks: Send + Sync + 'static {
     /// Notifies the swarm that a block is now available locally, so that it is sent to the peers waiting for it.
     fn announce(&self, cid: Cid);
 
-    /// Pushes a local block, if it is small, to connected ipfs-cluster-rs peers, saving them a request. Call this when
-    /// announcing the block.
-    fn offer(&self, cid: Cid);
+    /// Sends `announcement` of a local block directly to the connected ipfs-cluster-rs peers, which get it through
+    /// [`SwarmListener::on_direct_heads`]. A small block is sent along, saving them a request. Delivery is not
+    /// guaranteed, and a later announcement replaces one that is not sent yet. Reads the block, so it may block.
+    fn offer(&self, cid: Cid, announcement: &[u8]);
 }
 
 /// Supplies the blocks that this peer serves to other peers. Implementations may perform blocking I/O.

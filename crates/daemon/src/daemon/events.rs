@@ -88,6 +88,12 @@ impl SwarmListener for SwarmEvents {
         crdt.on_heads(author, payload)
     }
 
+    fn on_direct_heads(&self, from: PeerId, announcement: &[u8]) {
+        if let Some(crdt) = &self.crdt {
+            crdt.on_direct_heads(from, announcement);
+        }
+    }
+
     fn on_metric(&self, metric: Metric) -> Verdict {
         if self.trust.is_forgotten(&metric.peer) {
             return Verdict::Reject;

@@ -39,19 +39,12 @@ pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
     }
 }
 
-/// Builds and sends one batch of responses to the peer's pending wants. Returns `false` if sending failed.
+/// Sends the pending offer, or else one batch of responses to the peer's wants. Returns `false` if sending failed.
 async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut OutStream) -> bool {
     let Some(dialect) = open(shared, session, stream).await else { return false };
-    let Ok(permit) = shared.reads.acquire().await else { return false };
-    let (for_thread, of_peer) = (Arc::clone(shared), Arc::clone(session));
-    let made = tokio::task::spawn_blocking(move || make_answers(&for_thread, &of_peer, dialect)).await;
-    drop(permit);
-    let Ok(frames) = made else {
-        tracing::error!(
-            target: "bitswap", peer = %session.peer,
-            "cannot send the blocks that a peer requested: internal error (panic) while reading the datastore"
-        );
-        return true;
+    let frames = match shared.with_ledger(session, |ledger| ledger.take_offer(&session.peer)) {
+        Some(offer) => vec![offer],
+        None => read_answers(shared, session, dialect).await,
     };
     for frame in frames {
         let mut written = stream.write(&frame).await;
@@ -65,6 +58,21 @@ async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut Ou
         shared.counters.answer_messages_sent.increase();
     }
     true
+}
+
+/// Builds one batch of responses on a thread that may block.
+async fn read_answers(shared: &Arc<Shared>, session: &Arc<Session>, dialect: Dialect) -> Vec<Vec<u8>> {
+    // This cannot fail, because nobody closes the semaphore.
+    let _permit = shared.reads.acquire().await;
+    let (for_thread, of_peer) = (Arc::clone(shared), Arc::clone(session));
+    let made = tokio::task::spawn_blocking(move || make_answers(&for_thread, &of_peer, dialect)).await;
+    made.unwrap_or_else(|_| {
+        tracing::error!(
+            target: "bitswap", peer = %session.peer,
+            "cannot send the blocks that a peer requested: internal error (panic) while reading the datastore"
+        );
+        Vec::new()
+    })
 }
 
 async fn open(shared: &Shared, session: &Session, stream: &mut OutStream) -> Option<Dialect> {

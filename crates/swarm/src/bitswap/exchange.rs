@@ -3,9 +3,11 @@
 use super::{
     answer_writer::write_answers,
     counters::BitswapCounters,
+    dialect::Dialect,
     fetches::Started,
     inbound::read_stream,
     ledger::LedgerInput,
+    message::Message,
     session::Session,
     shared::{Shared, now},
     want_list::WantInput,
@@ -16,13 +18,16 @@ use cid::Cid;
 use cluster_core::{
     PeerId,
     ports::{
-        BlockSource, Blocks, BoxFuture,
+        BlockSource, Blocks, BoxFuture, SwarmListener,
         swarm::{FetchError, PeerEvent},
     },
 };
 use std::{future::Future, sync::Arc, time::Duration};
 use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
+
+/// Blocks of up to this many bytes are sent with their announcement.
+const MAX_OFFERED: usize = 1024;
 
 /// How long the timer sleeps when nothing is due.
 const IDLE_SLEEP: Duration = Duration::from_secs(3600);
@@ -42,6 +47,15 @@ impl Bitswap {
         let shared = Arc::new(Shared::new(opener, source, stop));
         tokio::spawn(run_timer(Arc::clone(&shared)));
         Self { shared }
+    }
+
+    /// Passes the announcements that peers send with their blocks ([`Blocks::offer`]) to `listener`. Without this call,
+    /// they are dropped.
+    #[must_use]
+    pub fn with_listener(self, listener: Arc<dyn SwarmListener>) -> Self {
+        // This fails only for a second listener, which would be a bug.
+        let _ = self.shared.listener.set(listener);
+        self
     }
 
     /// Must be called for every `PeerEvent`. Blocks are exchanged with a peer, and its streams accepted, only between
@@ -139,8 +153,15 @@ impl Blocks for Bitswap {
         self.shared.ledger(LedgerInput::Announced(cid));
     }
 
-    fn offer(&self, cid: Cid) {
-        self.shared.ledger(LedgerInput::Offered(cid));
+    fn offer(&self, cid: Cid, announcement: &[u8]) {
+        if !self.shared.lock_ledger().has_takers() {
+            return;
+        }
+        let block = self.shared.source.block(&cid).filter(|data| data.len() <= MAX_OFFERED);
+        let contained = block.is_some().then_some(cid);
+        let blocks = block.into_iter().map(|data| (cid, data)).collect();
+        let message = Message { blocks, announcement: announcement.to_vec(), ..Message::default() };
+        self.shared.ledger(LedgerInput::Offered { frame: &message.encode(Dialect::Current), contained });
     }
 }
 

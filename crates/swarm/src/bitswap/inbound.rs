@@ -96,6 +96,10 @@ fn on_message(shared: &Shared, session: &Session, message: Message) {
     if !message.blocks.is_empty() {
         shared.on_blocks(session, message.blocks);
     }
+    // After the blocks, so that an announced block is in the cache when it is fetched.
+    if let Some(listener) = shared.listener.get().filter(|_| !message.announcement.is_empty()) {
+        listener.on_direct_heads(peer, &message.announcement);
+    }
     for (cid, have) in message.presences {
         shared.update_want_list(session, WantInput::Presence { peer, cid, have });
     }

@@ -42,9 +42,13 @@ pub(super) enum LedgerInput<'a> {
     },
     /// A block was added to the local store, so earlier wants for it can now be answered.
     Announced(Cid),
-    /// A local block is about to be announced. It is pushed to all ipfs-cluster-rs peers right away, to save them
-    /// requesting it.
-    Offered(Cid),
+    /// An encoded message that announces a local block is to be sent to all ipfs-cluster-rs peers.
+    Offered {
+        /// The message. It replaces an earlier one that is not sent yet.
+        frame: &'a [u8],
+        /// The block, if the message contains it.
+        contained: Option<Cid>,
+    },
     /// A peer has stopped reading our responses, so its wants are discarded.
     Stuck(PeerId),
     /// The caller has looked up every want that [`Ledger::next`] returned for this peer. If too many wants remain
@@ -76,6 +80,8 @@ struct Account {
     due: OrderedMap<Cid, Due>,
     missing: OrderedMap<Cid, Due>,
     read_ahead: Option<ReadAhead>,
+    /// The encoded message of the latest [`LedgerInput::Offered`], until it is sent.
+    offer: Option<Vec<u8>>,
 }
 
 /// The wants of all connected peers.
@@ -116,18 +122,19 @@ impl Ledger {
                     }
                 }
             }
-            LedgerInput::Offered(cid) => {
+            LedgerInput::Offered { frame, contained } => {
                 for (peer, account) in &mut self.accounts {
                     let Some(ahead) = &mut account.read_ahead else { continue };
-                    if account.due.len() < MAX_DUE && !account.due.contains(&cid) && !ahead.was_sent(&cid) {
+                    if let Some(cid) = contained {
                         ahead.on_sent(cid);
-                        account.due.insert(cid, Due { block: false, dont_have: false });
-                        output.ready.push(*peer);
                     }
+                    account.offer = Some(frame.to_vec());
+                    output.ready.push(*peer);
                 }
             }
             LedgerInput::Stuck(peer) => {
                 if let Some(account) = self.accounts.get_mut(&peer) {
+                    account.offer = None;
                     output.dropped = account.due.clear() + account.missing.clear();
                 }
             }
@@ -136,9 +143,14 @@ impl Ledger {
         output
     }
 
-    /// Returns whether the peer has wants that are ready to be answered.
+    /// Returns whether an offer or answers to its wants are ready to be sent to the peer.
     pub(super) fn has_due(&self, peer: &PeerId) -> bool {
-        self.accounts.get(peer).is_some_and(|account| !account.due.is_empty())
+        self.accounts.get(peer).is_some_and(|account| !account.due.is_empty() || account.offer.is_some())
+    }
+
+    /// Returns whether any connected peer would get an offer.
+    pub(super) fn has_takers(&self) -> bool {
+        self.accounts.values().any(|account| account.read_ahead.is_some())
     }
 
     /// Pops `peer`'s oldest unanswered want. The want is marked as missing before the caller looks up the block, so
@@ -148,6 +160,11 @@ impl Ledger {
         let (cid, due) = account.due.pop_oldest()?;
         account.missing.insert(cid, Due { dont_have: false, ..due });
         Some((cid, due))
+    }
+
+    /// Takes the offer that waits to be sent to `peer`.
+    pub(super) fn take_offer(&mut self, peer: &PeerId) -> Option<Vec<u8>> {
+        self.accounts.get_mut(peer)?.offer.take()
     }
 
     /// Records that a want was answered with the block or with HAVE.

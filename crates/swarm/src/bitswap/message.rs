@@ -19,6 +19,9 @@ pub(super) const MAX_BLOCK: usize = MAX_MESSAGE - 64;
 /// the sender has a block). Further ones are skipped and counted.
 pub(super) const MAX_ENTRIES: usize = 4096;
 
+/// The field for [`Message::announcement`]. Its number is far from those of bitswap's own fields.
+const ANNOUNCEMENT: u64 = 9096;
+
 const DAG_PB: u64 = 0x70;
 const SHA2_256: u64 = 0x12;
 
@@ -60,6 +63,8 @@ pub(super) struct Message {
     pub(super) blocks: Vec<(Cid, Vec<u8>)>,
     /// Blocks that the sender has (HAVE, true) or lacks (DONT_HAVE, false).
     pub(super) presences: Vec<(Cid, bool)>,
+    /// New heads of the sender; empty if there are none. Only ipfs-cluster-rs peers send and read this field.
+    pub(super) announcement: Vec<u8>,
     /// Number of blocks skipped during decoding because their CID type is not the one used by the pinset's DAG. Not
     /// sent on the wire.
     pub(super) foreign: usize,
@@ -84,6 +89,7 @@ impl Message {
                 }
                 3 => message.read_payload(value.bytes()?)?,
                 4 => message.presences.push(read_presence(value.bytes()?)?),
+                ANNOUNCEMENT => message.announcement = value.bytes().unwrap_or_default().to_vec(),
                 _ => {}
             }
         }
@@ -157,6 +163,9 @@ impl Message {
                 put_bytes(&mut body, 1, &cid);
                 put_number(&mut body, 2, u64::from(!have));
             }
+        }
+        if !self.announcement.is_empty() {
+            put_bytes(&mut body, ANNOUNCEMENT, &self.announcement);
         }
 
         let mut frame = Vec::with_capacity(body.len() + 4);

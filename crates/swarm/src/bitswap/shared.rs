@@ -12,10 +12,13 @@ use super::{
 };
 use crate::open_streams::OpenStreams;
 use cid::Cid;
-use cluster_core::{PeerId, ports::BlockSource};
+use cluster_core::{
+    PeerId,
+    ports::{BlockSource, SwarmListener},
+};
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 use tokio::{
     sync::{Notify, Semaphore},
@@ -34,6 +37,7 @@ const MAX_INBOUND_BYTES: usize = 64 * 1024 * 1024;
 pub(super) struct Shared {
     pub(super) opener: Arc<dyn OpenStreams>,
     pub(super) source: Arc<dyn BlockSource>,
+    pub(super) listener: OnceLock<Arc<dyn SwarmListener>>,
     pub(super) counters: BitswapCounters,
     pub(super) reads: Semaphore,
     pub(super) inbound_bytes: Arc<Semaphore>,
@@ -55,6 +59,7 @@ impl Shared {
         Self {
             opener,
             source,
+            listener: OnceLock::new(),
             counters: BitswapCounters::default(),
             reads: Semaphore::new(MAX_READS),
             inbound_bytes: Arc::new(Semaphore::new(MAX_INBOUND_BYTES)),

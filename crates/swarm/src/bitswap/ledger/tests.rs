@@ -134,17 +134,17 @@ fn wants_for_missing_blocks_are_bounded_for_all_peers() {
 }
 
 #[test]
-fn an_offered_block_is_sent_once_to_each_peer_of_this_suite() {
+fn the_latest_offer_is_sent_to_each_peer_of_this_suite() {
     let (mut ledger, ours) = connected();
     let other = PeerId::random();
     ledger.handle(LedgerInput::Connected(other));
     ledger.handle(LedgerInput::RunsThisSuite(ours));
-    assert_eq!(ledger.handle(LedgerInput::Offered(cid(1))).ready, [ours]);
-    // An offered block is queued like a WANT_HAVE, so a small block is sent in full and a large one as HAVE.
-    assert_eq!(ledger.next(&ours), Some((cid(1), Due { block: false, dont_have: false })));
-    ledger.on_found(&ours, &cid(1));
-    assert!(ledger.handle(LedgerInput::Offered(cid(1))).ready.is_empty());
-    assert!(!ledger.has_due(&ours) && !ledger.has_due(&other));
+    for frame in [&b"first"[..], b"second"] {
+        assert_eq!(ledger.handle(LedgerInput::Offered { frame, contained: Some(cid(1)) }).ready, [ours]);
+    }
+    assert!(ledger.has_due(&ours) && !ledger.has_due(&other));
+    assert_eq!(ledger.take_offer(&ours), Some(b"second".to_vec()));
+    assert!(!ledger.has_due(&ours));
     // An explicit want is still answered, even though the block was already pushed.
     wants(&mut ledger, ours, &[want(1, WantKind::Block)]);
     assert!(ledger.has_due(&ours));

@@ -6,8 +6,18 @@ use crate::bitswap::{
     read_ahead::{MAX_STRIDE, MAX_STRIDE_BYTES},
 };
 use cid::Cid;
-use cluster_core::{PeerId, ports::Blocks};
-use std::time::{Duration, Instant};
+use cluster_core::{
+    Metric, PeerId,
+    ports::{
+        Blocks, SwarmListener,
+        swarm::{PeerEvent, Verdict},
+    },
+};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::mpsc;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -136,4 +146,40 @@ async fn a_wide_dag_is_fetched_completely() {
     })
     .await;
     assert!(bitswap.counters().want_messages_sent.get() < 30, "{:?}", bitswap.counters());
+}
+
+/// Passes on the announcements that arrive with blocks.
+struct Announcements(mpsc::UnboundedSender<(PeerId, Vec<u8>)>);
+
+impl SwarmListener for Announcements {
+    fn on_direct_heads(&self, from: PeerId, announcement: &[u8]) {
+        self.0.send((from, announcement.to_vec())).unwrap();
+    }
+
+    fn on_heads(&self, _: PeerId, _: &[u8]) -> Verdict {
+        Verdict::Ignore
+    }
+
+    fn on_metric(&self, _: Metric) -> Verdict {
+        Verdict::Ignore
+    }
+
+    fn on_peer(&self, _: PeerEvent) {}
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_offer_is_announced_and_only_a_large_block_must_be_requested() {
+    let network = Network::new();
+    let blocks = [chain(1, 200).remove(0), chain(1, 5000).remove(0)];
+    let (peer, server) = network.start(&Store::of(&blocks));
+    let (me, bitswap) = network.start(&Store::of(&[]));
+    let (sender, mut announced) = mpsc::unbounded_channel();
+    let bitswap = bitswap.with_listener(Arc::new(Announcements(sender)));
+    network.connect_ours(me, peer);
+    for (wants, (cid, data)) in (0..).zip(blocks) {
+        server.offer(cid, &cid.to_bytes());
+        assert_eq!(announced.recv().await, Some((peer, cid.to_bytes())));
+        assert_eq!(bitswap.fetch(cid, Some(peer), LIMIT).await, Ok(data));
+        assert_eq!(bitswap.counters().blocks_received.get(), wants);
+    }
 }

@@ -1,5 +1,4 @@
 //! Checks that the sample JSON objects in the API reference round-trip byte for byte.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{AddedOutput, Alert, Error, GlobalPinInfo, Id, Metric, Pin, RepoGc, Version, json};
 use serde::{Serialize, de::DeserializeOwned};

@@ -1,5 +1,4 @@
 //! Tests when the CRDT worker packs pending operations into a delta, using a real pinset writer thread.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_consensus::{
     CrdtConsensus, CrdtInbox, CrdtParts, CrdtWorker,
@@ -55,7 +54,7 @@ impl Blocks for Nobody {
 
     fn announce(&self, _: Cid) {}
 
-    fn offer(&self, _: Cid) {}
+    fn offer(&self, _: Cid, _: &[u8]) {}
 }
 
 impl Rpc for Nobody {
@@ -155,7 +154,7 @@ async fn batching_waits_for_its_number() {
     let running = start(Arc::new(MemoryStore::new()), Batching::new(3, LONG));
     running.pin(1).await;
     running.pin(2).await;
-    assert_eq!(running.deltas(), []);
+    assert_eq!(running.deltas(), [0; 0]);
     running.pin(3).await;
     running.until_deltas(&[3]).await;
     running.stop();

@@ -1,5 +1,4 @@
 //! Checks that pins stored by Go peers convert to the same JSON as in Go, and that imports follow Go's rules.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{Pin, core, json};
 use serde_json::Value;

@@ -1,5 +1,4 @@
 //! Some stores reject writes during an export. Tests that pinset changes are refused until the export finishes.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_consensus::{
     CrdtConsensus,

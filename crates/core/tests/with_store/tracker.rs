@@ -1,5 +1,4 @@
 //! Tests the tracker's state machine against the real pinset writer, without an IPFS daemon.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
     Backoff, Cid, PeerId, Pin, PinDepth, PinKey, ReplicationFactors, UnixMillis,

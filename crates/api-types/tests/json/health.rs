@@ -1,5 +1,4 @@
 //! Checks that graphs, metrics, alerts, GC results and `POST /peers` bodies serialize as in Go IPFS Cluster.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{
     Alert, ConnectGraph, GlobalRepoGc, Metric, PeerAddBody, PeerAddress, json, parse_peer_id,

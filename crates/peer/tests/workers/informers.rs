@@ -1,5 +1,4 @@
 //! Which metrics a peer broadcasts and when, and how it notices that others fall silent. Time is paused.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinDepth, PinKey, ReplicationFactors,

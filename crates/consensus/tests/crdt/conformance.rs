@@ -1,5 +1,4 @@
 //! Runs the `Consensus` conformance suite against the Merkle-CRDT, with immediate and with deferred packing.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_consensus::{
     CrdtConsensus,

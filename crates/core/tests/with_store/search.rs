@@ -1,5 +1,4 @@
 //! Tests of searches in the pinset, and of building their indexes while the pinset changes.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKind, PinKindFilter, ReplicationFactors, UnixMillis, UnixSeconds,

@@ -1,5 +1,4 @@
 //! Checks that statuses and peers serialize as in Go IPFS Cluster.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{GlobalPinInfo, Id, json};
 use cluster_core::{

@@ -1,5 +1,4 @@
 //! Tests the tracker's worker with the real writer thread and a store with injected read failures.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, ReplicationFactors,

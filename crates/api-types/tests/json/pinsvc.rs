@@ -1,5 +1,4 @@
 //! The JSON of the Pinning Service API: the exact bytes that a peer writes, and the forms that clients send.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_api_types::{
     json,

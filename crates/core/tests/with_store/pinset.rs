@@ -1,5 +1,4 @@
 //! Tests that call the pinset writer directly, covering validation, indexes and counters, results and store failures.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_core::{
     Cid, PeerId, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors, UnixMillis, UnixSeconds,

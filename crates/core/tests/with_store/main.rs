@@ -1,0 +1,6 @@
+//! Tests of the parts that work on a store.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod pinset;
+mod search;
+mod tracker;
