@@ -9,7 +9,7 @@ use crate::{
     stream_io::{within, write_all},
 };
 use futures_util::{AsyncReadExt, AsyncWriteExt};
-use std::{io, time::Duration};
+use std::{io, ops::Range, time::Duration};
 use tokio::time::timeout;
 
 /// A call fails if a write makes no progress for this long.
@@ -19,8 +19,12 @@ const STALL_LIMIT: Duration = Duration::from_secs(60);
 /// other side has not read yet.
 const LINGER_LIMIT: Duration = Duration::from_secs(10);
 
-/// At most this many bytes are read at once.
-const CHUNK: usize = 16 << 10;
+/// The size of the read buffer at first. Most calls and replies fit into it.
+const FIRST_BUFFER: usize = 2 << 10;
+
+/// The read buffer doubles whenever a read fills it, up to this size. From then on, it grows by this many bytes, and only
+/// for a value that needs them.
+const STEP: usize = 64 << 10;
 
 /// Why no value could be read.
 #[derive(Debug, thiserror::Error)]
@@ -40,11 +44,10 @@ pub(super) enum ReadError {
 pub(super) struct CallStream {
     stream: BoxedStream,
     scanner: Scanner,
-    /// The read buffer. It never exceeds the size of one msgpack value plus [`CHUNK`] bytes.
+    /// The read buffer. It never exceeds the size of one msgpack value plus [`STEP`] bytes.
     buffer: Vec<u8>,
-    /// Position of the next value in the buffer.
-    start: usize,
-    chunk: Box<[u8]>,
+    /// The part of `buffer` that was read but not used yet. It starts with the next value.
+    unused: Range<usize>,
     /// Whether our side of the stream was closed.
     closed: bool,
 }
@@ -54,9 +57,8 @@ impl CallStream {
         Self {
             stream,
             scanner: Scanner::default(),
-            buffer: Vec::new(),
-            start: 0,
-            chunk: vec![0; CHUNK].into_boxed_slice(),
+            buffer: vec![0; FIRST_BUFFER],
+            unused: 0..0,
             closed: false,
         }
     }
@@ -70,20 +72,31 @@ impl CallStream {
     /// Dropping the future loses nothing.
     pub(super) async fn read_value(&mut self, limits: Limits) -> Result<Option<&[u8]>, ReadError> {
         let length = loop {
-            if let Some(length) = self.scanner.advance(&self.buffer[self.start..], limits)? {
+            if let Some(length) = self.scanner.advance(&self.buffer[self.unused.clone()], limits)? {
                 break length;
             }
-            self.buffer.drain(..self.start);
-            self.start = 0;
-            match self.stream.read(&mut self.chunk).await? {
-                0 if self.buffer.is_empty() => return Ok(None),
+            self.make_room();
+            match self.stream.read(&mut self.buffer[self.unused.end..]).await? {
+                0 if self.unused.is_empty() => return Ok(None),
                 0 => return Err(ReadError::EndsEarly),
-                n => self.buffer.extend_from_slice(&self.chunk[..n]),
+                n => self.unused.end += n,
             }
         };
-        let value = self.start..self.start + length;
-        self.start = value.end;
-        Ok(Some(&self.buffer[value]))
+        let value = &self.buffer[self.unused.start..][..length];
+        self.unused.start += length;
+        Ok(Some(value))
+    }
+
+    /// Moves the unused bytes to the front of the buffer, and makes sure that there is room behind them.
+    fn make_room(&mut self) {
+        let size = self.buffer.len();
+        if self.unused.len() == size || (self.unused.end == size && size < STEP) {
+            self.buffer.resize(size + size.min(STEP), 0);
+        }
+        if self.unused.start > 0 {
+            self.buffer.copy_within(self.unused.clone(), 0);
+            self.unused = 0..self.unused.len();
+        }
     }
 
     /// Writes and flushes all bytes.
@@ -111,7 +124,8 @@ impl CallStream {
     /// # Errors
     /// When the other side resets the stream, or the connection is lost.
     pub(super) async fn input_end(&mut self) -> io::Result<()> {
-        while self.stream.read(&mut self.chunk).await? > 0 {}
+        self.unused = 0..0;
+        while self.stream.read(&mut self.buffer).await? > 0 {}
         Ok(())
     }
 
