@@ -175,11 +175,12 @@ fn scan(path: PathBuf) -> Result<Scanned, StoreError> {
 
 fn only_zeroes(mut file: &File, from: u64) -> std::io::Result<bool> {
     file.seek(SeekFrom::Start(from))?;
-    let mut chunk = vec![0; 256 * 1024];
+    let zeroes = vec![0; 256 * 1024];
+    let mut chunk = zeroes.clone();
     loop {
         match file.read(&mut chunk)? {
             0 => return Ok(true),
-            n if chunk[..n].iter().any(|byte| *byte != 0) => return Ok(false),
+            n if chunk[..n] != zeroes[..n] => return Ok(false),
             _ => {}
         }
     }
