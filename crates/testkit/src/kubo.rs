@@ -146,8 +146,13 @@ impl Kubo {
         let mut kubo = Self::init(binary, &[])?;
         kubo.run()?;
         // Reuse this API port on restarts, because the cluster peer's configuration refers to it.
-        let api = kubo.api.clone();
-        kubo.ipfs(&["config", "Addresses.API", &api])?;
+        let file = kubo.repo_path().join("config");
+        let mut config: serde_json::Value = serde_json::from_slice(&fs::read(&file)?)?;
+        config["Addresses"]["API"] = kubo.api.as_str().into();
+        // Replace the file in one step, because the daemon may read it at any time.
+        let new = file.with_extension("new");
+        fs::write(&new, config.to_string())?;
+        fs::rename(new, file)?;
         Ok(kubo)
     }
 
@@ -179,10 +184,8 @@ impl Kubo {
             child: None,
             api: String::new(),
         };
+        // This profile has no bootstrap peers and no mDNS, and listens on free loopback ports.
         kubo.ipfs(&["init", "--profile=test"])?;
-        kubo.ipfs(&["bootstrap", "rm", "--all"])?;
-        kubo.ipfs(&["config", "--json", "Discovery.MDNS.Enabled", "false"])?;
-        kubo.ipfs(&["config", "Addresses.Gateway", "/ip4/127.0.0.1/tcp/0"])?;
         Ok(kubo)
     }
 

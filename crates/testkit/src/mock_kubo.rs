@@ -54,7 +54,7 @@ impl MockKubo {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         let shared = Arc::new(Shared::default());
-        let task = tokio::spawn(server::serve(listener, shared.clone()));
+        let task = server::spawn(listener, shared.clone());
         Ok(Self { address, shared, task: Mutex::new(Some(task)) })
     }
 
@@ -81,7 +81,7 @@ impl MockKubo {
     pub async fn reopen(&self) -> io::Result<()> {
         self.shut();
         let listener = TcpListener::bind(self.address).await?;
-        let task = tokio::spawn(server::serve(listener, self.shared.clone()));
+        let task = server::spawn(listener, self.shared.clone());
         *self.task.lock().unwrap_or_else(PoisonError::into_inner) = Some(task);
         Ok(())
     }

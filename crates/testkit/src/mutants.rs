@@ -10,10 +10,10 @@ use std::{
 };
 
 /// Runs a simulation with each of these defects, and panics if one of them is not caught. `program` is the path of the
-/// simulation's program.
-pub fn check_caught(program: &str, defects: &[&str]) {
+/// simulation's program, and `first` the first seed to try.
+pub fn check_caught(program: &str, defects: &[&str], first: u64) {
     let mut command = Command::new(program);
-    command.args(["--mutations", "--only", &defects.join(",")]);
+    command.args(["--mutations", "--only", &defects.join(","), "--first", &first.to_string()]);
     command.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."));
     let output = command.output().unwrap_or_else(|error| panic!("{program} does not run: {error}"));
     let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

@@ -15,5 +15,6 @@ fn a_seed_replays_exactly() {
 /// Tries two of the deliberate defects; `cargo simulate-raft --mutations` tries all.
 #[test]
 fn deliberate_defects_are_caught() {
-    check_caught(env!("CARGO_BIN_EXE_simulate-raft"), &["count-unanswered", "ready-at-once"]);
+    // Few seeds show `ready-at-once`, and 91 is one. If a change of the code moves them, the search only takes longer.
+    check_caught(env!("CARGO_BIN_EXE_simulate-raft"), &["count-unanswered", "ready-at-once"], 91);
 }

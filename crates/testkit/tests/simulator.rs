@@ -15,5 +15,5 @@ fn a_seed_replays_exactly() {
 /// Tries two of the deliberate defects; `cargo simulate --mutations` tries all.
 #[test]
 fn deliberate_defects_are_caught() {
-    check_caught(env!("CARGO_BIN_EXE_simulate"), &["acknowledge-before-flush", "drop-tombstone"]);
+    check_caught(env!("CARGO_BIN_EXE_simulate"), &["acknowledge-before-flush", "drop-tombstone"], 0);
 }

@@ -20,6 +20,10 @@ const BLOCKS: usize = 16;
 const BUFFER_SIZE: usize = BLOCKS * 64;
 const ROUNDS: usize = 20;
 
+/// From this many bytes on, a message is encrypted with AVX-512.
+#[cfg(target_arch = "x86_64")]
+const LONG: usize = 4096;
+
 const CONSTANT: &[u8; 16] = b"expand 32-byte k";
 
 /// The cipher at some position of a stream.
@@ -58,7 +62,13 @@ impl XSalsa20 {
 
     /// Encrypts or decrypts the next bytes of the stream.
     pub fn apply(&mut self, bytes: &mut [u8]) {
-        Arch::new().dispatch(Apply(self, bytes));
+        let arch = match Arch::new() {
+            // Some processors slow down for a while after AVX-512 instructions, which a short message does not repay.
+            #[cfg(target_arch = "x86_64")]
+            Arch::V4(wide) if bytes.len() < LONG => Arch::V3(*wide),
+            arch => arch,
+        };
+        arch.dispatch(Apply(self, bytes));
     }
 
     /// Computes the next [`BLOCKS`] blocks of key stream.
@@ -83,11 +93,17 @@ impl XSalsa20 {
             for (output, input) in output.iter_mut().zip(input) {
                 *output = simd.add_u32s(*output, input);
             }
-            let output: &[u32] = cast_slice(&output);
-            for (lane, block) in blocks.iter_mut().enumerate() {
-                for (number, word) in block.iter_mut().enumerate() {
-                    *word = output[number * lanes + lane].to_le();
+            // Each register holds one word of all blocks. Four perfect shuffles sort the words by block.
+            for _ in 0..4 {
+                let unsorted = output;
+                let (first, second) = cast_slice::<_, u32>(&unsorted).split_at(8 * lanes);
+                let pairs = cast_slice_mut::<_, [u32; 2]>(&mut output);
+                for (pair, (first, second)) in pairs.iter_mut().zip(first.iter().zip(second)) {
+                    *pair = [*first, *second];
                 }
+            }
+            for (word, sorted) in blocks.as_flattened_mut().iter_mut().zip(cast_slice::<_, u32>(&output)) {
+                *word = sorted.to_le();
             }
         }
         self.used = 0;

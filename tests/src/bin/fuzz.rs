@@ -22,6 +22,9 @@ struct Arguments {
     /// Run only these targets, separated by commas
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
+    /// Build the targets, but run none
+    #[arg(long)]
+    build_only: bool,
 }
 
 /// Compiler flags that record which code an input reaches; libFuzzer needs that to find new inputs.
@@ -45,6 +48,9 @@ fn main() -> Result<()> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("the tests folder has no parent")?;
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
     let program = build(root, &target)?;
+    if arguments.build_only {
+        return Ok(());
+    }
     let corpus = root.join("tests/fuzz/corpus");
     // Get the fuzz target names from the corpus, which has one subfolder per target.
     let mut names: Vec<String> = fs::read_dir(&corpus)?
@@ -120,6 +126,9 @@ fn build(root: &Path, target: &Path) -> Result<PathBuf> {
 fn compile() -> Result<()> {
     let mut arguments = std::env::args_os().skip(1);
     let compiler = arguments.next().context("cargo did not name the compiler")?;
+    // Level 1 is for the sake of the simulators. Here it would add minutes to the build.
+    let arguments =
+        arguments.map(|argument| if argument == "opt-level=1" { "opt-level=0".into() } else { argument });
     let status = Command::new(compiler).args(arguments).args(FLAGS).status().context("cannot run rustc")?;
     std::process::exit(status.code().unwrap_or(1));
 }

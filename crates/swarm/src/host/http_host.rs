@@ -10,7 +10,7 @@ use super::{
     transport,
 };
 use crate::open_streams::{BoxedStream, OpenError};
-use cluster_core::{ClusterSecret, Multiaddr, PeerId};
+use cluster_core::{ClusterSecret, Multiaddr, PeerId, ports::BoxFuture};
 use cluster_runtime::{OnEnd, Tasks};
 use futures_util::StreamExt;
 use libp2p::{
@@ -132,56 +132,63 @@ impl HttpHost {
         Self::start(config, Arc::new(NoInbound), &Tasks::new()).await
     }
 
-    async fn start(
+    fn start(
         config: HttpHostConfig,
         inbound: Arc<dyn InboundStreams>,
         tasks: &Tasks,
-    ) -> Result<Self, SwarmError> {
-        let HttpHostConfig { keypair, secret, listen } = config;
-        let counters: Arc<SwarmCounters> = Arc::default();
-        let transport = transport::build_direct(&keypair, secret.as_ref(), DIAL_LIMIT, counters.clone())?;
-        let id = keypair.public().to_peer_id();
-        let limits = connection_limits::ConnectionLimits::default()
-            .with_max_established_per_peer(Some(MAX_PER_PEER))
-            .with_max_established_incoming(Some(MAX_CONNECTIONS))
-            .with_max_pending_incoming(Some(MAX_CONNECTIONS));
-        let identify = identify::Config::new("/ipfs/0.1.0".to_owned(), keypair.public()).with_cache_size(0);
-        let behaviour = HttpBehaviour {
-            limits: connection_limits::Behaviour::new(limits),
-            streams: Streams::new(inbound, counters),
-            identify: identify::Behaviour::new(identify),
-            ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_EVERY)),
-        };
-        let settings = Config::with_tokio_executor();
-        let mut swarm = libp2p::Swarm::new(transport, behaviour, id, settings);
-        let failed =
-            |address: &Multiaddr, cause: String| SwarmError::ListenHttp { address: address.clone(), cause };
-        for address in &listen {
-            swarm.listen_on(address.clone()).map_err(|error| failed(address, error.to_string()))?;
-        }
-        let mut addresses = Vec::new();
-        while addresses.len() < listen.len() {
-            match swarm.select_next_some().await {
-                SwarmEvent::NewListenAddr { address, .. } => addresses.push(address),
-                SwarmEvent::ListenerClosed { addresses: of_it, reason, .. } => {
-                    let address = of_it.first().or(listen.first()).cloned().unwrap_or_else(Multiaddr::empty);
-                    let cause = reason
-                        .err()
-                        .map_or_else(|| "the listener was closed".to_owned(), |error| error.to_string());
-                    return Err(failed(&address, cause));
-                }
-                _ => {}
+    ) -> BoxFuture<'_, Result<Self, SwarmError>> {
+        // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
+        Box::pin(async move {
+            let HttpHostConfig { keypair, secret, listen } = config;
+            let counters: Arc<SwarmCounters> = Arc::default();
+            let transport = transport::build_direct(&keypair, secret.as_ref(), DIAL_LIMIT, counters.clone())?;
+            let id = keypair.public().to_peer_id();
+            let limits = connection_limits::ConnectionLimits::default()
+                .with_max_established_per_peer(Some(MAX_PER_PEER))
+                .with_max_established_incoming(Some(MAX_CONNECTIONS))
+                .with_max_pending_incoming(Some(MAX_CONNECTIONS));
+            let identify =
+                identify::Config::new("/ipfs/0.1.0".to_owned(), keypair.public()).with_cache_size(0);
+            let behaviour = HttpBehaviour {
+                limits: connection_limits::Behaviour::new(limits),
+                streams: Streams::new(inbound, counters),
+                identify: identify::Behaviour::new(identify),
+                ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_EVERY)),
+            };
+            let settings = Config::with_tokio_executor();
+            let mut swarm = libp2p::Swarm::new(transport, behaviour, id, settings);
+            let failed = |address: &Multiaddr, cause: String| SwarmError::ListenHttp {
+                address: address.clone(),
+                cause,
+            };
+            for address in &listen {
+                swarm.listen_on(address.clone()).map_err(|error| failed(address, error.to_string()))?;
             }
-        }
-        let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
-        let stop = tasks.stopping();
-        let mut worker = Worker { swarm, requests, waiting: HashMap::new() };
-        tasks.spawn("libp2p http", OnEnd::Nothing, async move {
-            stop.run_until_cancelled(worker.run()).await;
-            // Without a limit, a peer that reads nothing could keep the host from stopping.
-            let _ = tokio::time::timeout(CLOSE_LIMIT, worker.close()).await;
-        });
-        Ok(Self { commands, id, addresses })
+            let mut addresses = Vec::new();
+            while addresses.len() < listen.len() {
+                match swarm.select_next_some().await {
+                    SwarmEvent::NewListenAddr { address, .. } => addresses.push(address),
+                    SwarmEvent::ListenerClosed { addresses: of_it, reason, .. } => {
+                        let address =
+                            of_it.first().or(listen.first()).cloned().unwrap_or_else(Multiaddr::empty);
+                        let cause = reason
+                            .err()
+                            .map_or_else(|| "the listener was closed".to_owned(), |error| error.to_string());
+                        return Err(failed(&address, cause));
+                    }
+                    _ => {}
+                }
+            }
+            let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
+            let stop = tasks.stopping();
+            let mut worker = Worker { swarm, requests, waiting: HashMap::new() };
+            tasks.spawn("libp2p http", OnEnd::Nothing, async move {
+                stop.run_until_cancelled(worker.run()).await;
+                // Without a limit, a peer that reads nothing could keep the host from stopping.
+                let _ = tokio::time::timeout(CLOSE_LIMIT, worker.close()).await;
+            });
+            Ok(Self { commands, id, addresses })
+        })
     }
 
     /// Returns the addresses that the host listens on, each ending in `/p2p/<id>`.

@@ -14,7 +14,10 @@ use super::{
     transport,
     worker::Worker,
 };
-use cluster_core::{Metric, Multiaddr, Named, ports::SwarmListener};
+use cluster_core::{
+    Metric, Multiaddr, Named,
+    ports::{BoxFuture, SwarmListener},
+};
 use cluster_runtime::{OnEnd, Tasks};
 use libp2p::{gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig};
 use socket2::{Domain, Socket, Type};
@@ -57,75 +60,85 @@ impl Host {
     ///
     /// # Errors
     /// When the host cannot listen on an address, or a part of it cannot be set up. The error says which.
-    pub async fn start(config: SwarmConfig, parts: HostParts) -> Result<Self, SwarmError> {
-        if config.secret.is_none() {
-            tracing::warn!(
-                target: "swarm",
-                "no cluster secret is set (setting cluster.secret): anyone who can reach this peer can join the \
-                 cluster's network"
-            );
-        }
-        tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting peer-to-peer messaging (pubsub)");
-        let listen = usable_listen_addresses(&config.listen)?;
-        let max_open_files = descriptors::raise_limit();
-        let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
-        let counters = shared.counters.clone();
-        let (transport, relay) =
-            transport::build(&config.keypair, config.secret.as_ref(), config.dial_timeout, counters)?;
-        let topics = [IdentTopic::new(METRICS_TOPIC), IdentTopic::new(heads_topic(&config.cluster_name))];
-        let behaviour =
-            Behaviour::new(&config, &topics, relay, parts.inbound, shared.counters.clone(), max_open_files)?;
-        let settings = Libp2pConfig::with_tokio_executor()
-            .with_idle_connection_timeout(NEVER)
-            .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
-        let mut swarm = libp2p::Swarm::new(transport, behaviour, shared.own, settings);
-        for address in &listen {
-            swarm
-                .listen_on(address.clone())
-                .map_err(|error| SwarmError::Listen { address: address.clone(), cause: error.to_string() })?;
-        }
-        import_peers(&config, &shared).await;
+    pub fn start(config: SwarmConfig, parts: HostParts) -> BoxFuture<'static, Result<Self, SwarmError>> {
+        // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
+        Box::pin(async move {
+            if config.secret.is_none() {
+                tracing::warn!(
+                    target: "swarm",
+                    "no cluster secret is set (setting cluster.secret): anyone who can reach this peer can join the \
+                     cluster's network"
+                );
+            }
+            tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting peer-to-peer messaging (pubsub)");
+            let listen = usable_listen_addresses(&config.listen)?;
+            let max_open_files = descriptors::raise_limit();
+            let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
+            let counters = shared.counters.clone();
+            let (transport, relay) =
+                transport::build(&config.keypair, config.secret.as_ref(), config.dial_timeout, counters)?;
+            let topics = [IdentTopic::new(METRICS_TOPIC), IdentTopic::new(heads_topic(&config.cluster_name))];
+            let behaviour = Behaviour::new(
+                &config,
+                &topics,
+                relay,
+                parts.inbound,
+                shared.counters.clone(),
+                max_open_files,
+            )?;
+            let settings = Libp2pConfig::with_tokio_executor()
+                .with_idle_connection_timeout(NEVER)
+                .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
+            let mut swarm = libp2p::Swarm::new(transport, behaviour, shared.own, settings);
+            for address in &listen {
+                swarm.listen_on(address.clone()).map_err(|error| SwarmError::Listen {
+                    address: address.clone(),
+                    cause: error.to_string(),
+                })?;
+            }
+            import_peers(&config, &shared).await;
 
-        let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
-        let stop = parts.tasks.stopping().child_token();
-        let finished = CancellationToken::new();
-        let host = Self {
-            shared: shared.clone(),
-            commands: commands.clone(),
-            encode_metric: parts.encode_metric,
-            stop: stop.clone(),
-            finished: finished.clone(),
-        };
-        let mut worker = Box::new(Worker::new(
-            swarm,
-            requests,
-            shared.clone(),
-            parts.listener,
-            parts.decode_metric,
-            topics,
-            &config,
-            stop.clone(),
-        ));
-        worker.listen(listen.len()).await?;
-        #[cfg(feature = "port-mapping")]
-        if config.port_mapping {
-            let mapping = super::port_mapping::run(shared.clone(), commands.clone(), stop.clone());
-            parts.tasks.spawn("port mapping", OnEnd::Nothing, mapping);
-        }
-        if config.mdns {
-            parts.tasks.spawn("mdns", OnEnd::Nothing, mdns::run(shared.clone(), commands, stop));
-        }
-        parts.tasks.spawn("bandwidth", OnEnd::Nothing, count_bandwidth(shared, host.stop.clone()));
-        let group = parts.tasks.stopping();
-        parts.tasks.spawn("swarm", OnEnd::Stop, async move {
-            worker.run().await;
-            drop(worker);
-            finished.cancel();
-            // The task group treats a task that exits early as a failure. The swarm may be stopped before the group, so
-            // keep this task alive until the group is cancelled.
-            group.cancelled().await;
-        });
-        Ok(host)
+            let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
+            let stop = parts.tasks.stopping().child_token();
+            let finished = CancellationToken::new();
+            let host = Self {
+                shared: shared.clone(),
+                commands: commands.clone(),
+                encode_metric: parts.encode_metric,
+                stop: stop.clone(),
+                finished: finished.clone(),
+            };
+            let mut worker = Box::new(Worker::new(
+                swarm,
+                requests,
+                shared.clone(),
+                parts.listener,
+                parts.decode_metric,
+                topics,
+                &config,
+                stop.clone(),
+            ));
+            worker.listen(listen.len()).await?;
+            #[cfg(feature = "port-mapping")]
+            if config.port_mapping {
+                let mapping = super::port_mapping::run(shared.clone(), commands.clone(), stop.clone());
+                parts.tasks.spawn("port mapping", OnEnd::Nothing, mapping);
+            }
+            if config.mdns {
+                parts.tasks.spawn("mdns", OnEnd::Nothing, mdns::run(shared.clone(), commands, stop));
+            }
+            parts.tasks.spawn("bandwidth", OnEnd::Nothing, count_bandwidth(shared, host.stop.clone()));
+            let group = parts.tasks.stopping();
+            parts.tasks.spawn("swarm", OnEnd::Stop, async move {
+                worker.run().await;
+                drop(worker);
+                finished.cancel();
+                // The task group treats a task that exits early as a failure. The swarm may be stopped before the group, so
+                // keep this task alive until the group is cancelled.
+                group.cancelled().await;
+            });
+            Ok(host)
+        })
     }
 }
 

@@ -16,12 +16,13 @@ pub(super) struct Descriptor {
 /// Splits at the commas that are not inside quotes, brackets, braces or parentheses.
 pub(super) fn split(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
-    let (mut depth, mut quoted, mut from) = (0_usize, false, 0);
-    for (index, byte) in text.bytes().enumerate() {
+    let (mut depth, mut from, mut next) = (0_usize, 0, 0);
+    while let Some(byte) = text.as_bytes().get(next) {
+        let index = next;
+        next += 1;
         match byte {
             // With `-xx` every byte of a string is written as `\xNN`, so a quote is never part of the string.
-            b'"' => quoted = !quoted,
-            _ if quoted => {}
+            b'"' => next = text[next..].find('"').map_or(text.len(), |length| next + length + 1),
             b'[' | b'{' | b'(' => depth += 1,
             b']' | b'}' | b')' => depth = depth.saturating_sub(1),
             b',' if depth == 0 => {

@@ -7,7 +7,7 @@ use super::{
     running::Running,
     supervisor, twins,
 };
-use cluster_core::ports::{Datastore, RaftCalls, consensus::RaftState};
+use cluster_core::ports::{BoxFuture, Datastore, RaftCalls, consensus::RaftState};
 use cluster_runtime::{Pinset, spawn};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio::sync::{Notify, Semaphore, watch};
@@ -32,41 +32,47 @@ impl RaftNode {
     ///
     /// # Errors
     /// When the store fails or is damaged, or the settings contradict each other.
-    pub async fn start(config: RaftConfig, parts: RaftParts) -> Result<Arc<Self>, StartRaftError> {
-        let settings = config.openraft().map_err(|error| StartRaftError::Config(Box::new(error)))?;
-        let RaftParts { store, pinset, calls } = parts;
-        let (rounds, reads) = Rounds::new();
-        let node = Arc::new(Self {
-            config,
-            settings: Arc::new(settings),
-            store,
-            caller: Caller::new(calls),
-            clocks: Clocks::default(),
-            waiters: Arc::default(),
-            places: Arc::new(Semaphore::new(SUBMISSIONS)),
-            rounds,
-            current: watch::Sender::new(Current::Down("Raft is starting".into())),
-            ready: Readiness::default(),
-            state: watch::Sender::new(RaftState::Waiting),
-            stop: CancellationToken::new(),
-            first_members: OnceLock::new(),
-            beginning: tokio::sync::Mutex::default(),
-            store_failed: Notify::new(),
-            met: watch::Sender::new(None),
-            tasks: Mutex::default(),
-        });
-        let mut failures = pinset.failures();
-        failures.mark_unchanged();
-        let running = Running::open(&node, pinset.clone()).await?;
-        node.current.send_replace(Current::Up(running.instance.clone()));
-        let tasks = vec![
-            spawn(supervisor::supervise(node.clone(), pinset, running, failures)),
-            spawn(reading::answer_rounds(node.clone(), reads)),
-            spawn(leading::do_leader_duties(node.clone())),
-            spawn(twins::notify(node.clone())),
-            spawn(entering::enter(node.clone())),
-        ];
-        *node.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
-        Ok(node)
+    pub fn start(
+        config: RaftConfig,
+        parts: RaftParts,
+    ) -> BoxFuture<'static, Result<Arc<Self>, StartRaftError>> {
+        // Not an `async fn`: that would be compiled, with all of openraft, again in each crate that calls it.
+        Box::pin(async move {
+            let settings = config.openraft().map_err(|error| StartRaftError::Config(Box::new(error)))?;
+            let RaftParts { store, pinset, calls } = parts;
+            let (rounds, reads) = Rounds::new();
+            let node = Arc::new(Self {
+                config,
+                settings: Arc::new(settings),
+                store,
+                caller: Caller::new(calls),
+                clocks: Clocks::default(),
+                waiters: Arc::default(),
+                places: Arc::new(Semaphore::new(SUBMISSIONS)),
+                rounds,
+                current: watch::Sender::new(Current::Down("Raft is starting".into())),
+                ready: Readiness::default(),
+                state: watch::Sender::new(RaftState::Waiting),
+                stop: CancellationToken::new(),
+                first_members: OnceLock::new(),
+                beginning: tokio::sync::Mutex::default(),
+                store_failed: Notify::new(),
+                met: watch::Sender::new(None),
+                tasks: Mutex::default(),
+            });
+            let mut failures = pinset.failures();
+            failures.mark_unchanged();
+            let running = Running::open(&node, pinset.clone()).await?;
+            node.current.send_replace(Current::Up(running.instance.clone()));
+            let tasks = vec![
+                spawn(supervisor::supervise(node.clone(), pinset, running, failures)),
+                spawn(reading::answer_rounds(node.clone(), reads)),
+                spawn(leading::do_leader_duties(node.clone())),
+                spawn(twins::notify(node.clone())),
+                spawn(entering::enter(node.clone())),
+            ];
+            *node.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
+            Ok(node)
+        })
     }
 }
