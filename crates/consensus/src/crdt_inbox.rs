@@ -114,7 +114,9 @@ impl CrdtInbox {
     /// Handles heads that a connected peer sent directly, with the name of its cluster. Returns whether that is this
     /// peer's cluster.
     pub fn on_direct_heads(&self, from: PeerId, payload: &[u8]) -> bool {
-        of_cluster(&self.cluster_name, payload).map(|heads| self.on_heads(from, heads)).is_some()
+        let Some(heads) = of_cluster(&self.cluster_name, payload) else { return false };
+        self.on_heads(from, heads);
+        true
     }
 
     /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and

@@ -31,7 +31,7 @@ const OFFER_AGAIN: Duration = Duration::from_millis(10);
 const EXCHANGE_DELAY: Duration = Duration::from_secs(1);
 
 /// Delay between sending a head directly to the connected peers and broadcasting it to all. Signing and checking the
-/// broadcast takes more CPU time than merging the block, which is what clients wait for.
+/// broadcast would take the processor from merging the block, which is what clients wait for.
 const GOSSIP_DELAY: Duration = Duration::from_millis(10);
 
 /// How often to log progress while fetching the DAG.

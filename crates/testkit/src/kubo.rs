@@ -82,6 +82,8 @@ impl KuboBinary {
             .args(["build", "-v", "-trimpath", "-o"])
             .arg(&program)
             .arg(PACKAGE)
+            // The compiler is faster if it collects garbage less often.
+            .env("GOGC", "400")
             .current_dir(MODULE)
             .status()
             .context("cannot run go")?;

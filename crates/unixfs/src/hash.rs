@@ -97,7 +97,9 @@ impl HashFunction {
 
     /// Hashes each of `blocks`, as [`HashFunction::digest`] does.
     pub(crate) fn digests(self, blocks: &[&[u8]]) -> Vec<Digest> {
-        if self.lanes().min(blocks.len()) < MIN_GROUP {
+        // `tape_sha256` takes minutes to optimise, and is very slow without. So debug builds use it only in unit tests.
+        let is_slow = cfg!(all(debug_assertions, not(test)));
+        if is_slow || self.lanes().min(blocks.len()) < MIN_GROUP {
             return blocks.iter().map(|block| self.digest(block)).collect();
         }
         let mut digests = vec![[0; 32]; blocks.len()];

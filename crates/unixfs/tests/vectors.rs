@@ -61,8 +61,8 @@ fn check(file: &str, data: &[u8], rows: &[Row]) -> usize {
         let inline = flags.inline.filter(|_| has_short);
         let format = LeafFormat::new(&AddFlags { inline, ..flags.clone() }.options().unwrap());
         if !made.iter().any(|(other, _)| *other == format) {
-            let chunks = chunks.iter().map(|chunk| Chunk::copy_from(chunk)).collect();
-            made.push((format, format.leaves(chunks).unwrap()));
+            let leaf = |chunk: &Vec<u8>| format.leaf(Chunk::copy_from(chunk)).unwrap();
+            made.push((format, chunks.iter().map(leaf).collect()));
         }
         let leaves = &made.iter().find(|(other, _)| *other == format).unwrap().1;
         let (mut tree, mut blocks) = (FileTree::new(&options, Attributes::default()), VecDeque::new());
