@@ -149,11 +149,11 @@ async fn a_wide_dag_is_fetched_completely() {
 }
 
 /// Passes on the announcements that arrive with blocks.
-struct Announcements(mpsc::UnboundedSender<(PeerId, Vec<u8>)>);
+struct Announcements(mpsc::Sender<(PeerId, Vec<u8>)>);
 
 impl SwarmListener for Announcements {
     fn on_direct_heads(&self, from: PeerId, announcement: &[u8]) {
-        self.0.send((from, announcement.to_vec())).unwrap();
+        self.0.try_send((from, announcement.to_vec())).unwrap();
     }
 
     fn on_heads(&self, _: PeerId, _: &[u8]) -> Verdict {
@@ -173,7 +173,7 @@ async fn an_offer_is_announced_and_only_a_large_block_must_be_requested() {
     let blocks = [chain(1, 200).remove(0), chain(1, 5000).remove(0)];
     let (peer, server) = network.start(&Store::of(&blocks));
     let (me, bitswap) = network.start(&Store::of(&[]));
-    let (sender, mut announced) = mpsc::unbounded_channel();
+    let (sender, mut announced) = mpsc::channel(1);
     let bitswap = bitswap.with_listener(Arc::new(Announcements(sender)));
     network.connect_ours(me, peer);
     for (wants, (cid, data)) in (0..).zip(blocks) {
