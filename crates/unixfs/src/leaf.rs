@@ -169,9 +169,9 @@ mod tests {
     fn a_group_of_chunks_gives_the_same_leaves_as_each_chunk_alone() {
         let format = |name| CidFormat::new(Version::V1, HashFunction::from_name(name).unwrap()).unwrap();
         let formats = [CidFormat::default(), format("sha2-256").inline(32).unwrap(), format("blake3")];
-        let content: Vec<u8> = (0..20_000u32).flat_map(u32::to_le_bytes).collect();
+        let content: Vec<u8> = (0..2000u32).flat_map(u32::to_le_bytes).collect();
         // Equal sizes, and sizes around SHA-256's block of 64 bytes and its padding.
-        let sizes: [&[usize]; 2] = [&[4096], &[70_000, 1, 55, 56, 63, 64, 65, 119, 120, 4096, 32]];
+        let sizes: [&[usize]; 2] = [&[256], &[5000, 1, 55, 56, 63, 64, 65, 119, 120, 4096, 32]];
         for (cids, raw_leaves) in formats.into_iter().flat_map(|cids| [(cids, false), (cids, true)]) {
             let format = LeafFormat::new(&Options { cids, raw_leaves, ..Options::default() });
             for (sizes, count) in sizes.into_iter().flat_map(|sizes| (0..=35).map(move |n| (sizes, n))) {

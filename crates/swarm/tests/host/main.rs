@@ -12,5 +12,6 @@ mod names;
 mod namespaces;
 mod peers_file;
 mod port_mapping;
+mod raft;
 mod relaying;
 mod router;

@@ -1,6 +1,6 @@
 //! Peers in the swarm that break the protocol.
 
-use crate::harness::{LIMIT, Members, Nothing, Peer, config};
+use super::harness::{LIMIT, Members, Nothing, Peer, config};
 use cluster_core::ports::{
     Network,
     raft::{MAX_RAFT_MESSAGE, RaftLane},

@@ -1,6 +1,6 @@
 //! Three members of a Raft cluster, each with a swarm of its own.
 
-use crate::harness::{LIMIT, Peer};
+use super::harness::{LIMIT, Peer};
 use cluster_consensus::{
     RaftConsensus,
     raft::{RaftBackend, RaftConfig, RaftInput, RaftNode, RaftParts},

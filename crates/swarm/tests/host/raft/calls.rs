@@ -1,6 +1,6 @@
 //! Raft's calls between swarms on loopback.
 
-use crate::harness::{LIMIT, Members, Peer};
+use super::harness::{LIMIT, Members, Peer};
 use cluster_core::ports::raft::{RaftCallError, RaftLane, RaftRefusal};
 use cluster_testkit::waiting::eventually;
 use futures_util::future::join_all;
