@@ -1,7 +1,10 @@
 //! Writes long lists of statuses as lines of JSON.
 
 use crate::{TextCache, Timestamp, json::to_compact};
-use cluster_core::ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer};
+use cluster_core::{
+    UnixMillis,
+    ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer},
+};
 use serde::Serialize;
 
 /// Writes the same bytes as [`GlobalPinInfo`](crate::GlobalPinInfo), but faster. Most of a line describes the peers and
@@ -47,11 +50,11 @@ impl StatusLines {
     /// Appends the line of one pin. Its peers must be sorted by the text of their IDs.
     pub fn push(&mut self, status: &GlobalPinStatus, out: &mut Vec<u8>) {
         let (pin, options) = (&status.pin, &status.pin.options);
-        push(out, r#"{"cid":"#, &pin.cid.to_string());
+        push_plain(out, r#"{"cid":"#, pin.cid.to_string().as_bytes());
         push(out, r#","name":"#, &options.name);
         push(out, r#","allocations":"#, &self.texts.peers(&pin.allocations));
         push(out, r#","origins":"#, &self.texts.addresses(&options.origins));
-        push(out, r#","created":"#, &Timestamp::from(status.created));
+        push_time(out, r#","created":"#, status.created);
         push(out, r#","metadata":"#, &Some(&options.metadata).filter(|metadata| !metadata.is_empty()));
         out.extend_from_slice(br#","peer_map":{"#);
         for (number, on_peer) in status.peers.iter().enumerate() {
@@ -59,8 +62,8 @@ impl StatusLines {
                 out.push(b',');
             }
             out.extend_from_slice(self.description(on_peer, number));
-            push(out, r#","status":"#, &on_peer.status.name());
-            push(out, r#","timestamp":"#, &Timestamp::from(on_peer.timestamp));
+            push_plain(out, r#","status":"#, on_peer.status.name().as_bytes());
+            push_time(out, r#","timestamp":"#, on_peer.timestamp);
             push(out, r#","error":"#, &on_peer.error);
             push(out, r#","attempt_count":"#, &on_peer.attempt_count);
             push(out, r#","priority_pin":"#, &on_peer.priority_pin);
@@ -90,11 +93,22 @@ fn push(out: &mut Vec<u8>, before: &str, value: &impl Serialize) {
     let _ = to_compact(value, out);
 }
 
+/// Like [`push`], for a string in which no character needs an escape.
+fn push_plain(out: &mut Vec<u8>, before: &str, text: &[u8]) {
+    for part in [before.as_bytes(), b"\"", text, b"\""] {
+        out.extend_from_slice(part);
+    }
+}
+
+fn push_time(out: &mut Vec<u8>, before: &str, time: UnixMillis) {
+    Timestamp::from(time).with_text(|text| push_plain(out, before, text));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{GlobalPinInfo, json::to_line};
-    use cluster_core::{PeerId, Pin, TrackerStatus, UnixMillis};
+    use cluster_core::{PeerId, Pin, TrackerStatus};
 
     #[test]
     fn lines_equal_those_of_the_struct_while_peers_come_go_and_change() {

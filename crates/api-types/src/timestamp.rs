@@ -60,6 +60,13 @@ impl Timestamp {
         format!("{:04}-{:02}-{:02} {:02}:{:02}:{:02}", c.year, c.month, c.day, c.hour, c.minute, c.second)
     }
 
+    /// Calls `take` with the timestamp's text, which is ASCII.
+    pub(crate) fn with_text<T>(self, take: impl FnOnce(&[u8]) -> T) -> T {
+        let mut text = [0u8; civil::MAX_TEXT];
+        let length = civil::write(&self.civil(), self.nanos, self.offset_minutes, &mut text);
+        take(text.get(..length).unwrap_or_default())
+    }
+
     fn civil(self) -> civil::Civil {
         civil::Civil::from_seconds(self.seconds + i64::from(self.offset_minutes) * 60)
     }
@@ -91,9 +98,7 @@ impl From<UnixMillis> for Timestamp {
 
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut text = [0u8; civil::MAX_TEXT];
-        let length = civil::write(&self.civil(), self.nanos, self.offset_minutes, &mut text);
-        f.write_str(str::from_utf8(text.get(..length).unwrap_or_default()).unwrap_or_default())
+        self.with_text(|text| f.write_str(str::from_utf8(text).unwrap_or_default()))
     }
 }
 
@@ -108,9 +113,7 @@ impl FromStr for Timestamp {
 
 impl Serialize for Timestamp {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut text = [0u8; civil::MAX_TEXT];
-        let length = civil::write(&self.civil(), self.nanos, self.offset_minutes, &mut text);
-        serializer.serialize_str(str::from_utf8(text.get(..length).unwrap_or_default()).unwrap_or_default())
+        self.with_text(|text| serializer.serialize_str(str::from_utf8(text).unwrap_or_default()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The worker of the Merkle-CRDT: it reports events to the [engine](crate::crdt::engine) and carries out its decisions.
 
+mod delayed_broadcast;
 mod exchanges;
 
 use crate::{
@@ -14,8 +15,9 @@ use cluster_core::{
     ports::{Blocks, BoxFuture, Broadcast as Gossip, Datastore, Rpc},
 };
 use cluster_runtime::{Feed, Pinset, WorkerThread, steady_now};
+use delayed_broadcast::DelayedBroadcast;
 use exchanges::Exchanges;
-use futures_util::{StreamExt, stream::FuturesUnordered};
+use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 use std::{
     collections::VecDeque,
     io,
@@ -30,9 +32,8 @@ const OFFER_AGAIN: Duration = Duration::from_millis(10);
 /// Delay between broadcasting heads by gossip and also sending them directly to ipfs-cluster-rs peers.
 const EXCHANGE_DELAY: Duration = Duration::from_secs(1);
 
-/// Delay between sending a head directly to the connected peers and broadcasting it to all. Signing and checking the
-/// broadcast would take the processor from merging the block, which is what clients wait for.
-const GOSSIP_DELAY: Duration = Duration::from_millis(10);
+/// Maximum number of this peer's new blocks that are offered with their announcement.
+const MAX_OFFERED: usize = 128;
 
 /// How often to log progress while fetching the DAG.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -73,8 +74,9 @@ pub struct CrdtWorker {
     exchanges: Exchanges,
     /// When to start the next round of direct head exchanges with other peers.
     next_round: Option<Instant>,
-    /// A broadcast that waits for [`GOSSIP_DELAY`], and when it is due.
-    delayed: Option<(Instant, Vec<u8>)>,
+    /// The blocks that this peer has written since its last announcement, newest first.
+    unannounced: VecDeque<BlockId>,
+    delayed: DelayedBroadcast,
     /// Whether a Go peer is connected. It learns of heads only from broadcasts, so they are not delayed then.
     has_go_peers: bool,
     /// Whether the previous store access failed. Used to avoid logging the same failure repeatedly.
@@ -106,7 +108,8 @@ impl CrdtWorker {
             jobs: FuturesUnordered::new(),
             exchanges: Exchanges::default(),
             next_round: None,
-            delayed: None,
+            unannounced: VecDeque::new(),
+            delayed: DelayedBroadcast::default(),
             has_go_peers: false,
             was_failing: false,
             was_walking: false,
@@ -128,15 +131,16 @@ impl CrdtWorker {
             if !self.outbox.is_empty() {
                 wait = wait.min(OFFER_AGAIN);
             }
-            for due in self.next_round.iter().chain(self.delayed.as_ref().map(|(due, _)| due)) {
+            for due in self.next_round.into_iter().chain(self.delayed.due()) {
                 wait = wait.min(due.saturating_duration_since(Instant::now()));
             }
             tokio::select! {
                 () = stop.cancelled() => break,
                 news = commits.next() => {
                     let Some(news) = news else { break };
-                    for done in news.items {
-                        self.on_committed(done);
+                    // Report the commits as one, so that their newest block is announced, not their oldest.
+                    if !news.items.is_empty() {
+                        self.on_committed(news.items.into_iter().flatten().collect());
                     }
                     if news.missed {
                         self.handle(EngineInput::CommitFailed);
@@ -151,10 +155,17 @@ impl CrdtWorker {
                 _ = progress.tick() => self.log_progress(),
                 () = tokio::time::sleep(wait) => {}
             }
+            // Blocks that came with their announcement are fetched without waiting. Take them all before the writer is
+            // woken.
+            while self.outbox.len() < MAX_OFFERED
+                && let Some(done) = self.jobs.next().now_or_never().flatten()
+            {
+                self.on_done(done);
+            }
             if self.engine.deadline() <= steady_now() {
                 self.handle(EngineInput::Tick { random: rand::random() });
             }
-            if self.delayed.as_ref().is_some_and(|(due, _)| *due <= Instant::now()) {
+            if self.delayed.due().is_some_and(|due| due <= Instant::now()) {
                 self.broadcast_delayed();
             }
             if self.next_round.is_some_and(|round| round <= Instant::now()) {
@@ -192,6 +203,10 @@ impl CrdtWorker {
         for output in &done {
             if let CrdtOutput::Announce(id) | CrdtOutput::Taken(id) = output {
                 self.parts.blocks.announce(id.cid());
+            }
+            if let CrdtOutput::Announce(id) = output {
+                self.unannounced.push_front(*id);
+                self.unannounced.truncate(MAX_OFFERED);
             }
         }
         self.handle(EngineInput::Committed(done));
@@ -289,19 +304,21 @@ impl CrdtWorker {
         }
     }
 
-    /// Announces heads by gossip. A single head first goes directly to the connected ipfs-cluster-rs peers.
+    /// Announces heads by gossip. A block that this peer has just written first goes directly to the connected
+    /// ipfs-cluster-rs peers, with the blocks written before it.
     fn announce(&mut self, heads: Vec<BlockId>) {
         let Some(gossip) = self.parts.gossip.clone() else { return };
         tracing::trace!(target: "crdt", heads = heads.len(), "announcing heads");
-        self.broadcast_delayed();
-        let alone = if let [head] = heads.as_slice() { Some(head.cid()) } else { None };
+        let is_new = self.unannounced.front().is_some_and(|newest| heads == [*newest]);
         let payload = Broadcast { heads }.encode();
-        if let Some(head) = alone {
-            self.parts.blocks.offer(head, &to_cluster(&self.cluster_name, &payload));
+        if is_new {
+            let blocks: Vec<_> = self.unannounced.drain(..).map(|id| id.cid()).collect();
+            self.parts.blocks.offer(&blocks, &to_cluster(&self.cluster_name, &payload));
         }
-        if alone.is_some() && !self.has_go_peers {
-            self.delayed = Some((Instant::now() + GOSSIP_DELAY, payload));
+        if is_new && !self.has_go_peers {
+            self.delayed.put(payload, Instant::now());
         } else {
+            self.broadcast_delayed();
             gossip.publish_heads(payload);
         }
         self.exchanges.announced();
@@ -309,7 +326,7 @@ impl CrdtWorker {
     }
 
     fn broadcast_delayed(&mut self) {
-        if let (Some(gossip), Some((_, payload))) = (&self.parts.gossip, self.delayed.take()) {
+        if let (Some(gossip), Some(payload)) = (&self.parts.gossip, self.delayed.take(Instant::now())) {
             gossip.publish_heads(payload);
         }
     }

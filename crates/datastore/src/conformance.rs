@@ -29,6 +29,7 @@ const CASES: &[Case] = &[
     ("pages respect all kinds of bounds", reads::bounds),
     ("pages are cut to the limit and to the longest page", reads::limits),
     ("prefixes end where they should, also after 0xff", reads::prefixes),
+    ("many values come in the order of their keys", reads::many),
     ("a snapshot does not see later commits", reads::isolation),
     ("a long snapshot stays valid while much is written", reads::long_snapshot),
     ("a cursor continues after commits", reads::cursor),

@@ -6,16 +6,15 @@ use crate::{
     lines::{Lines, MAX_LINE},
     metrics::KuboMetrics,
     throttle::Throttle,
-    transport::{Transport, cause_of},
+    transport::{Part, ResponseBody, Transport},
 };
 use bytes::{Bytes, BytesMut};
 use cluster_core::ports::ipfs_connector::IpfsError;
 use futures_util::stream;
 use http::{
     HeaderMap, HeaderValue, StatusCode,
-    header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, TE},
+    header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE},
 };
-use http_body_util::BodyExt;
 use opentelemetry::{
     Context, KeyValue, global,
     trace::{SpanKind, Status, TraceContextExt, Tracer},
@@ -30,9 +29,6 @@ pub(crate) const MAX_ERROR_BODY: usize = 4 * 1024;
 
 /// The default size limit, in bytes, for a response that consists of a single JSON object.
 pub(crate) const MAX_BODY: usize = 1024 * 1024;
-
-/// The HTTP trailer in which Kubo reports an error that occurs mid-response.
-const STREAM_ERROR: &str = "x-stream-error";
 
 /// A call's deadline, and whether missing it is reported as a timeout or as a stall.
 #[derive(Debug, Clone, Copy)]
@@ -100,7 +96,7 @@ impl Rpc {
         path: &'a str,
         deadline: Deadline,
     ) -> Result<Answer<'a>, IpfsError> {
-        self.execute(path, deadline, HeaderMap::new(), Body::default()).await
+        self.execute(path, deadline, HeaderMap::new(), None).await
     }
 
     /// Like [`Rpc::open`], but uploads a file that consists of `pieces`. Calls `on_sent` as each piece goes out.
@@ -124,7 +120,7 @@ impl Rpc {
         let length: usize = pieces.iter().map(Bytes::len).sum();
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, content_type), (CONTENT_LENGTH, length.into())]);
         let pieces = pieces.into_iter().inspect(move |_| on_sent()).map(Ok::<_, Infallible>);
-        self.execute(path, deadline, headers, Body::wrap_stream(stream::iter(pieces))).await
+        self.execute(path, deadline, headers, Some(Body::wrap_stream(stream::iter(pieces)))).await
     }
 
     async fn execute<'a>(
@@ -132,23 +128,23 @@ impl Rpc {
         path: &'a str,
         deadline: Deadline,
         mut headers: HeaderMap,
-        body: Body,
+        body: Option<Body>,
     ) -> Result<Answer<'a>, IpfsError> {
-        // Ask for trailers, which carry streaming errors. Kubo always sends them, but other servers need this header.
-        headers.insert(TE, HeaderValue::from_static("trailers"));
-        headers.extend(self.authorization.clone().map(|secret| (AUTHORIZATION, secret)));
+        if let Some(secret) = &self.authorization {
+            headers.insert(AUTHORIZATION, secret.clone());
+        }
         let span = traced(path, &mut headers);
         let request = async {
             self.throttle.pass().await;
             let began = Instant::now();
             let response = self.transport.post(path, headers, body).await;
             if let Some(metrics) = &self.metrics {
-                let status = response.as_ref().ok().map(|response| response.status().as_u16());
+                let status = response.as_ref().ok().map(|(status, _)| status.as_u16());
                 metrics.answered(status, began.elapsed());
             }
             response
         };
-        let response = match tokio::time::timeout_at(deadline.at, request).await {
+        let (status, body) = match tokio::time::timeout_at(deadline.at, request).await {
             // The deadline may have passed while the call was throttled because the daemon is unreachable. In that
             // case, report the connection error rather than a timeout.
             Err(_) => match self.throttle.why() {
@@ -165,8 +161,6 @@ impl Rpc {
                 response
             }
         };
-        let status = response.status();
-        let body = response.into_body();
         span.span().set_attribute(KeyValue::new("http.response.status_code", i64::from(status.as_u16())));
         let mut answer = Answer { rpc: self, path, body, lines: Lines::default(), _span: span };
         if status == StatusCode::OK { Ok(answer) } else { Err(answer.refusal(status, deadline).await) }
@@ -195,6 +189,9 @@ impl Rpc {
 /// Starts the trace span of a call (reference/observability.md#traces) and passes its context on to the daemon. Does
 /// nothing if no traces are collected.
 fn traced(path: &str, headers: &mut HeaderMap) -> Context {
+    if !cluster_runtime::collects_traces() {
+        return Context::new();
+    }
     let caller = Context::current();
     let tracer = global::tracer("ipfshttp");
     let span = tracer.span_builder("request").with_kind(SpanKind::Client);
@@ -212,7 +209,7 @@ fn traced(path: &str, headers: &mut HeaderMap) -> Context {
 pub(crate) struct Answer<'a> {
     rpc: &'a Rpc,
     path: &'a str,
-    body: Body,
+    body: ResponseBody<'a>,
     lines: Lines,
     /// Keeps the request's trace span open until the response is dropped.
     _span: Context,
@@ -257,22 +254,12 @@ impl Answer<'_> {
     }
 
     async fn next_piece(&mut self, deadline: Deadline) -> Result<Option<Bytes>, IpfsError> {
-        loop {
-            let frame = match tokio::time::timeout_at(deadline.at, self.body.frame()).await {
-                Err(_) => return Err(self.rpc.too_late(self.path, deadline)),
-                Ok(None) => return Ok(None),
-                Ok(Some(Err(error))) => return Err(self.rpc.unreachable(self.path, cause_of(error))),
-                Ok(Some(Ok(frame))) => frame,
-            };
-            match frame.into_data() {
-                Ok(piece) => return Ok(Some(piece)),
-                Err(other) => {
-                    let message = other.trailers_ref().and_then(|t| t.get(STREAM_ERROR));
-                    if let Some(message) = message.filter(|m| !m.is_empty()) {
-                        return Err(self.api(String::from_utf8_lossy(message.as_bytes()).into_owned()));
-                    }
-                }
-            }
+        match tokio::time::timeout_at(deadline.at, self.body.next()).await {
+            Err(_) => Err(self.rpc.too_late(self.path, deadline)),
+            Ok(Err(cause)) => Err(self.rpc.unreachable(self.path, cause)),
+            Ok(Ok(Part::Data(piece))) => Ok(Some(piece)),
+            Ok(Ok(Part::End)) => Ok(None),
+            Ok(Ok(Part::Failed(message))) => Err(self.api(message)),
         }
     }
 

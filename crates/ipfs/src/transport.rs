@@ -1,14 +1,20 @@
 //! Carries HTTP requests to the daemon.
 
+mod body_decoder;
 mod local_client;
+mod part;
+
+pub(crate) use part::Part;
 
 use crate::{
     config::{KuboConfig, KuboConfigError},
     endpoint::Route,
 };
 use cluster_core::ErrorChain;
-use http::{HeaderMap, Method, Response};
-use local_client::LocalClient;
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header::TE};
+use http_body_util::BodyExt;
+use local_client::{LocalBody, LocalClient};
+use part::STREAM_ERROR;
 use reqwest::{Body, Url};
 use std::time::Duration;
 
@@ -17,11 +23,20 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An HTTP client for one daemon.
 #[derive(Debug)]
-pub(crate) enum Transport {
-    /// For plain TCP to a daemon on this machine, or at a link-local address.
-    Local(LocalClient),
-    /// For other machines, TLS and Unix sockets. `base` ends in `/api/v0/`.
-    General { client: reqwest::Client, base: Url },
+pub(crate) struct Transport {
+    /// Makes the calls that have no body, if the daemon is on this machine or at a link-local address, without TLS.
+    local: Option<LocalClient>,
+    /// Makes all other calls.
+    general: reqwest::Client,
+    /// Ends in `/api/v0/`.
+    base: Url,
+}
+
+/// The body of a response, which has yet to be read.
+#[derive(Debug)]
+pub(crate) enum ResponseBody<'a> {
+    Local(LocalBody<'a>),
+    General(Body),
 }
 
 impl Transport {
@@ -30,12 +45,8 @@ impl Transport {
         let endpoint = config.endpoint()?;
         let connect_timeout = CONNECT_TIMEOUT.min(config.ipfs_request_timeout);
         cluster_runtime::choose_tls_cryptography();
-        if endpoint.route == Route::Direct
-            && !endpoint.is_tls()
-            && let Some(client) = LocalClient::new(&endpoint.base, connect_timeout)
-        {
-            return Ok(Self::Local(client));
-        }
+        let is_local = endpoint.route == Route::Direct && !endpoint.is_tls();
+        let local = LocalClient::new(&endpoint.base, connect_timeout).filter(|_| is_local);
         let mut client = reqwest::Client::builder()
             .http1_only()
             .redirect(reqwest::redirect::Policy::none())
@@ -50,7 +61,7 @@ impl Transport {
             Route::Direct => client.no_proxy(),
             Route::Socket(path) => client.no_proxy().unix_socket(path),
         };
-        Ok(Self::General { client: client.build()?, base: endpoint.base })
+        Ok(Self { local, general: client.build()?, base: endpoint.base })
     }
 
     /// Sends a request and waits for the response headers. `path` is everything after `/api/v0/`, with its arguments
@@ -59,28 +70,61 @@ impl Transport {
         &self,
         path: &str,
         headers: HeaderMap,
+        body: Option<Body>,
+    ) -> Result<(StatusCode, ResponseBody<'_>), String> {
+        match (&self.local, body) {
+            (Some(client), None) => match client.post(path, &headers).await {
+                Ok((status, body)) => Ok((status, ResponseBody::Local(body))),
+                Err(error) => Err(ErrorChain(&error).to_string()),
+            },
+            // Boxed, so that it does not enlarge the future of every local call.
+            (_, body) => Box::pin(self.post_general(path, headers, body.unwrap_or_default())).await,
+        }
+    }
+
+    async fn post_general(
+        &self,
+        path: &str,
+        mut headers: HeaderMap,
         body: Body,
-    ) -> Result<Response<Body>, String> {
+    ) -> Result<(StatusCode, ResponseBody<'_>), String> {
+        let (name, query) = path.split_once('?').map_or((path, None), |(name, query)| (name, Some(query)));
+        let mut url = self.base.clone();
+        url.set_path(&format!("{}{name}", self.base.path()));
+        url.set_query(query);
+        // Ask for trailers, which carry streaming errors. Kubo always sends them, but other servers need this header.
+        headers.insert(TE, HeaderValue::from_static("trailers"));
+        let mut request = reqwest::Request::new(Method::POST, url);
+        *request.headers_mut() = headers;
+        *request.body_mut() = Some(body);
+        let response = http::Response::from(self.general.execute(request).await.map_err(cause_of)?);
+        Ok((response.status(), ResponseBody::General(response.into_body())))
+    }
+}
+
+impl ResponseBody<'_> {
+    /// Reads the next part of the body. An error is returned as text.
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses nothing.
+    pub(crate) async fn next(&mut self) -> Result<Part, String> {
         match self {
-            Self::Local(client) => {
-                client.post(path, headers, body).await.map_err(|error| ErrorChain(&error).to_string())
-            }
-            Self::General { client, base } => {
-                let (name, query) =
-                    path.split_once('?').map_or((path, None), |(name, query)| (name, Some(query)));
-                let mut url = base.clone();
-                url.set_path(&format!("{}{name}", base.path()));
-                url.set_query(query);
-                let mut request = reqwest::Request::new(Method::POST, url);
-                *request.headers_mut() = headers;
-                *request.body_mut() = Some(body);
-                client.execute(request).await.map(Response::from).map_err(cause_of)
-            }
+            Self::Local(body) => body.next().await.map_err(|error| ErrorChain(&error).to_string()),
+            Self::General(body) => Ok(match body.frame().await.transpose().map_err(cause_of)? {
+                None => Part::End,
+                Some(frame) => match frame.into_data() {
+                    Ok(data) => Part::Data(data),
+                    Err(frame) => {
+                        let error = frame.trailers_ref().and_then(|trailers| trailers.get(STREAM_ERROR));
+                        Part::last(error.map(HeaderValue::as_bytes))
+                    }
+                },
+            }),
         }
     }
 }
 
 /// Describes an error of the transport, without the URL, which the caller adds.
-pub(crate) fn cause_of(error: reqwest::Error) -> String {
+fn cause_of(error: reqwest::Error) -> String {
     ErrorChain(&error.without_url()).to_string()
 }

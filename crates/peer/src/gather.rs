@@ -1,7 +1,7 @@
 //! Merges the statuses of all members by CID. All streams are read side by side in key order, so that memory use does
 //! not grow with the pinset (reference/rest-api.md#endpoints).
 
-mod spill;
+mod sorting;
 
 use cluster_core::{
     Multiaddr, PeerId, PinKey, TrackerStatus,
@@ -12,7 +12,7 @@ use cluster_core::{
     },
 };
 use futures_util::{StreamExt, future::join_all, stream};
-use spill::Spill;
+use sorting::{Statuses, in_key_order};
 use std::{collections::VecDeque, path::PathBuf};
 use tokio::sync::mpsc;
 
@@ -23,9 +23,6 @@ const FIRST_PAGE: usize = 32;
 
 /// Number of merged pages buffered for a slow client. Reading from the members pauses while the buffer is full.
 const AHEAD: usize = 1;
-
-/// A stream of pin statuses from one cluster member, in pages.
-pub(crate) type Statuses = BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
 /// One input of the merge: a cluster member's reply to a status query.
 pub(crate) struct Source {
@@ -129,55 +126,20 @@ pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer
 /// The read state of one member's stream of statuses.
 struct Input {
     template: PinStatusOnPeer,
-    rest: Option<Rest>,
+    rest: Option<Statuses>,
     ahead: VecDeque<(PinKey, LocalPinStatus)>,
     failed: Option<String>,
     /// Whether the stream was read to the end without an error.
     is_complete: bool,
 }
 
-enum Rest {
-    Stream(Statuses),
-    Spilled(Spill),
-}
-
 impl Input {
     async fn open(source: Source, scratch: PathBuf) -> Self {
         let Source { template, ordered, statuses } = source;
-        let mut input = Self {
-            template,
-            rest: Some(Rest::Stream(statuses)),
-            ahead: VecDeque::new(),
-            failed: None,
-            is_complete: false,
-        };
-        if !ordered {
-            input.sort(scratch).await;
-        }
+        let rest = Some(if ordered { statuses } else { in_key_order(statuses, scratch).await });
+        let mut input = Self { template, rest, ahead: VecDeque::new(), failed: None, is_complete: false };
         input.fill().await;
         input
-    }
-
-    /// Reads the member's whole reply and sorts it by key. Needed for members that send their statuses unsorted.
-    async fn sort(&mut self, scratch: PathBuf) {
-        let Some(Rest::Stream(mut statuses)) = self.rest.take() else { return };
-        let mut spill = Spill::new(scratch);
-        while let Some(page) = statuses.next().await {
-            let taken = match page {
-                Ok(page) => spill.add(page).await.map_err(|error| error.to_string()),
-                Err(CallError::Refused { .. }) => return,
-                Err(error) => Err(error.to_string()),
-            };
-            if let Err(error) = taken {
-                // Keep the statuses received before the error.
-                self.failed = Some(error);
-                break;
-            }
-        }
-        match spill.sorted().await {
-            Ok(spill) => self.rest = Some(Rest::Spilled(spill)),
-            Err(error) => self.failed = Some(error.to_string()),
-        }
     }
 
     /// Refills `ahead` with the member's next page if it is empty.
@@ -185,15 +147,11 @@ impl Input {
         while self.ahead.is_empty()
             && let Some(rest) = &mut self.rest
         {
-            let page = match rest {
-                Rest::Stream(statuses) => statuses.next().await,
-                Rest::Spilled(spill) => spill.next_page().await.map_err(spill::failure).transpose(),
-            };
-            match page {
+            match rest.next().await {
                 Some(Ok(page)) => self.ahead.extend(page.into_iter().map(|s| (s.pin.key(), s))),
                 None => {
                     self.rest = None;
-                    self.is_complete = self.failed.is_none();
+                    self.is_complete = true;
                 }
                 Some(Err(CallError::Refused { .. })) => self.rest = None,
                 Some(Err(error)) => {

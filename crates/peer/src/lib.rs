@@ -13,6 +13,7 @@ mod monitor_worker;
 mod pages;
 mod peer;
 mod ping_value;
+mod sorted_pages;
 mod status;
 mod tracker_worker;
 mod trust_watch;

@@ -20,7 +20,7 @@ use cluster_core::{
         Action, InFlight, InFlightPin, Job, JobResult, Tracker, TrackerCommand, TrackerConfig, TrackerEvent,
     },
 };
-use cluster_runtime::{Feed, Pinset, WorkerThread, now};
+use cluster_runtime::{Feed, Pinset, WorkerThread, now, until};
 use listing::Listing;
 use opentelemetry::{
     Context, KeyValue, global,
@@ -28,17 +28,22 @@ use opentelemetry::{
 };
 use std::{
     collections::{HashMap, VecDeque},
+    path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
-use tokio::task::JoinError;
+use tokio::{task::JoinError, time::Instant};
 use tokio_util::{sync::CancellationToken, task::JoinMap};
 
 /// How often the tracker looks for retries and checks that are due.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Delay before resubmitting state transitions when the writer's queue is full.
-const OFFER_AGAIN: Duration = Duration::from_millis(10);
+/// How long state transitions wait for the results of other running requests, so that the writer is woken once for all
+/// of them. Also the delay before they are resubmitted when the writer's queue is full.
+const OFFER_DELAY: Duration = Duration::from_millis(10);
+
+/// This many state transitions are sent to the writer without waiting for more.
+const OFFER_AT_ONCE: usize = 64;
 
 /// The tracker's interface to the pinset's writer thread.
 pub trait TrackerPort: Send + Sync + 'static {
@@ -76,6 +81,8 @@ pub struct TrackerParts {
     pub in_flight: InFlight,
     /// Notified whenever a pin operation starts or finishes, so that metrics can be rebroadcast.
     pub informers: Informers,
+    /// The folder in which a long list of the pins of the IPFS daemon is sorted.
+    pub scratch: PathBuf,
 }
 
 /// Runs the tracker's state machine.
@@ -105,7 +112,7 @@ impl TrackerWorker {
         let worker = Self {
             tracker: Tracker::new(config),
             store: parts.store.clone(),
-            listing: Listing::new(parts.ipfs.clone()),
+            listing: Listing::new(parts.ipfs.clone(), parts.scratch.clone()),
             jobs: Jobs::new(parts),
             events: VecDeque::new(),
             failing: false,
@@ -116,9 +123,10 @@ impl TrackerWorker {
     async fn run(mut self, mut commits: Feed<Vec<TrackerSignal>>, stop: CancellationToken) {
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut stopped = std::pin::pin!(stop.cancelled());
         loop {
             tokio::select! {
-                () = stop.cancelled() => break,
+                () = &mut stopped => break,
                 news = commits.next() => match news {
                     Some(news) => {
                         self.events.extend(news.items.into_iter().flatten().map(TrackerEvent::Signal));
@@ -134,7 +142,7 @@ impl TrackerWorker {
                 event = self.listing.next(), if self.listing.is_running() && self.tracker.has_room() => {
                     self.events.push_back(event);
                 }
-                () = tokio::time::sleep(OFFER_AGAIN), if !self.jobs.outbox.is_empty() => {}
+                () = until(self.jobs.offer_at) => {}
                 // Skip ticks while earlier events are still queued because the store is unreadable.
                 _ = tick.tick(), if self.events.is_empty() => {
                     self.events.extend(self.failing.then_some(TrackerEvent::Resync));
@@ -151,7 +159,9 @@ impl TrackerWorker {
                      are paused meanwhile"
                 );
             }
-            self.jobs.offer();
+            if self.jobs.is_offer_due() {
+                self.jobs.offer();
+            }
         }
         self.jobs.give_up();
     }
@@ -231,6 +241,8 @@ struct Jobs {
     running: JoinMap<(PinKey, u64), JobResult>,
     /// State transitions not yet sent to the pinset's writer. The state machine bounds their number.
     outbox: VecDeque<TrackerInput>,
+    /// When to send the transitions in `outbox` at the latest; `None` if there are none.
+    offer_at: Option<Instant>,
     /// Pins whose request has finished but whose new state is not committed yet, each with the request's revision.
     settling: HashMap<PinKey, u64>,
 }
@@ -245,12 +257,13 @@ impl Jobs {
             informers,
             running: JoinMap::new(),
             outbox: VecDeque::new(),
+            offer_at: None,
             settling: HashMap::new(),
         }
     }
 
     fn start(&mut self, job: Job, view: &dyn Snapshot) {
-        let pin = read::pin(view, &job.key).map(|found| found.map(|(pin, _)| pin));
+        let pin = read::untagged_pin(view, &job.key);
         // Only unpins are marked in flight here. `perform` marks a pin once the IPFS daemon starts on it.
         if job.action == Action::Unpin {
             self.in_flight.start(job.key.clone(), running(&job));
@@ -276,6 +289,12 @@ impl Jobs {
     fn transition(&mut self, input: TrackerInput) {
         self.settling.insert(input.key().clone(), input.revision().unwrap_or_default());
         self.outbox.push_back(input);
+        self.offer_at.get_or_insert_with(|| Instant::now() + OFFER_DELAY);
+    }
+
+    fn is_offer_due(&self) -> bool {
+        let has_waited = |at| at <= Instant::now();
+        self.running.is_empty() || self.outbox.len() >= OFFER_AT_ONCE || self.offer_at.is_some_and(has_waited)
     }
 
     /// Moves state transitions from `outbox` to the queue of the pinset's writer until that queue is full.
@@ -283,9 +302,11 @@ impl Jobs {
     fn offer(&mut self) {
         while let Some(input) = self.outbox.pop_front() {
             if let Err(input) = self.port.try_transition(input) {
-                return self.outbox.push_front(input);
+                self.outbox.push_front(input);
+                break;
             }
         }
+        self.offer_at = self.outbox.front().map(|_| Instant::now() + OFFER_DELAY);
     }
 
     /// Called when a pin's stored state has been updated. Removes the pin's finished IPFS request from `in_flight`.
@@ -302,6 +323,7 @@ impl Jobs {
     }
 
     fn give_up(&mut self) {
+        self.offer();
         for (key, revision) in self.running.keys() {
             self.in_flight.end(key, *revision);
         }
@@ -312,6 +334,9 @@ impl Jobs {
 /// Starts a tracing span for a job's IPFS calls, if tracing is enabled (reference/observability.md#traces). It is a
 /// root span, because the client request that created the pin has already completed, possibly days ago on another peer.
 fn traced(job: &Job) -> Context {
+    if !cluster_runtime::collects_traces() {
+        return Context::new();
+    }
     let tracer = global::tracer("pintracker");
     let mut span = tracer.start_with_context(name_of(job.action), &Context::new());
     if span.is_recording() {

@@ -30,6 +30,14 @@ pub fn steady_now() -> UnixMillis {
     wall.plus(began.elapsed())
 }
 
+/// Waits until `then`; for ever if it is `None`.
+pub async fn until(then: Option<tokio::time::Instant>) {
+    match then {
+        Some(then) => tokio::time::sleep_until(then).await,
+        None => std::future::pending().await,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{now, steady_now};

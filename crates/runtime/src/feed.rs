@@ -11,11 +11,15 @@ use tokio::{sync::mpsc, time::Instant};
 
 /// Capacity of the queue. On overflow, new commit notifications are dropped and the reader is told to reload its state
 /// from the store.
-const QUEUE: usize = 256;
+const QUEUE: usize = 1024;
 
 /// Minimum interval between deliveries to the reader. Waking a thread costs as much as processing a commit, so commits
 /// are batched under load. After an idle period, the next commit is delivered immediately.
 const PACE: Duration = Duration::from_millis(2);
+
+/// The interval after a delivery of several commits. A client that waits for the effect of each change before it makes
+/// the next causes one commit per delivery, so it is not slowed down.
+const BUSY_PACE: Duration = Duration::from_millis(10);
 
 /// The writer's end of the queue.
 #[derive(Debug)]
@@ -66,7 +70,7 @@ impl<T> FeedSender<T> {
 }
 
 impl<T> Feed<T> {
-    /// Waits until there are items and [`PACE`] has passed since the last delivery. Returns `None` when the sender was
+    /// Waits until there are items and the pause after the last delivery is over. Returns `None` when the sender was
     /// dropped.
     ///
     /// # Cancel safety
@@ -79,7 +83,7 @@ impl<T> Feed<T> {
         if self.queue.recv_many(&mut waiting, QUEUE).await == 0 {
             return None;
         }
-        self.next_delivery = Instant::now() + PACE;
+        self.next_delivery = Instant::now() + if waiting.len() > 1 { BUSY_PACE } else { PACE };
         let items = waiting.into_iter().flatten().collect();
         Some(News { items, missed: self.missed.swap(false, Ordering::AcqRel) })
     }
@@ -103,5 +107,15 @@ mod tests {
         assert_eq!(feed.next().await, Some(News { items: vec![], missed: true }));
         drop(sender);
         assert_eq!(feed.next().await, None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_pause_is_long_only_while_commits_pile_up() {
+        let (sender, mut feed) = feed();
+        for (commits, pause) in [(1, Duration::ZERO), (2, PACE), (3, BUSY_PACE), (1, BUSY_PACE), (1, PACE)] {
+            let began = Instant::now();
+            (0..commits).for_each(|n| sender.push(n));
+            assert_eq!((feed.next().await.unwrap().items.len(), began.elapsed()), (commits, pause));
+        }
     }
 }

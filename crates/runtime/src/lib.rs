@@ -8,21 +8,25 @@ mod new_file;
 mod pinset;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+mod sorter;
 mod spawn;
 mod spawned;
 mod stop_signal;
 mod tasks;
 mod tls;
+mod traces;
 mod worker_thread;
 
-pub use clock::{now, steady_now};
+pub use clock::{now, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
+pub use sorter::{KeyedRow, SortedRows, Sorter};
 pub use spawn::{blocking, spawn};
 pub use spawned::{Spawned, TaskGone};
 pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Rounds, Tasks, pause_after};
 pub use tls::choose_tls_cryptography;
+pub use traces::{begin_traces, collects_traces};
 pub use worker_thread::WorkerThread;

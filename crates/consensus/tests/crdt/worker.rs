@@ -54,7 +54,7 @@ impl Blocks for Nobody {
 
     fn announce(&self, _: Cid) {}
 
-    fn offer(&self, _: Cid, _: &[u8]) {}
+    fn offer(&self, _: &[Cid], _: &[u8]) {}
 }
 
 impl Rpc for Nobody {

@@ -1,6 +1,6 @@
 //! The key of a pin in the pinset and in every index.
 
-use cid::Cid;
+use cid::{Cid, multihash::Multihash};
 
 /// A pin's key in the pinset: its binary CID. The CIDv0 and CIDv1 of the same content are different keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,12 +28,7 @@ impl PinKey {
     /// # Errors
     /// When the bytes are not exactly one CID.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, PinKeyError> {
-        let cid = Cid::try_from(bytes).map_err(|_| PinKeyError::NotACid)?;
-        // `Cid::try_from` accepts trailing bytes; a key may not have any.
-        if cid.encoded_len() != bytes.len() {
-            return Err(PinKeyError::NotACid);
-        }
-        Ok(Self(bytes.into()))
+        Self::try_from(bytes.to_vec())
     }
 
     /// Parses the key format used in CRDT deltas: `/` and unpadded upper-case base32 (reference/wire-protocol.md#keys).
@@ -45,7 +40,7 @@ impl PinKey {
         let bytes = data_encoding::BASE32_NOPAD
             .decode(encoded.as_bytes())
             .map_err(|_| PinKeyError::NotADatastoreKey)?;
-        Self::from_bytes(&bytes)
+        Self::try_from(bytes)
     }
 
     /// Formats the key for use in a CRDT delta.
@@ -64,7 +59,36 @@ impl PinKey {
     /// Returns the CID.
     pub fn cid(&self) -> Cid {
         // The constructors checked the bytes, so the fallback is never used.
-        Cid::try_from(&*self.0).unwrap_or_default()
+        short_cid(&self.0).or_else(|| Cid::try_from(&*self.0).ok()).unwrap_or_default()
+    }
+}
+
+/// Like [`PinKey::from_bytes`], without copying the bytes.
+impl TryFrom<Vec<u8>> for PinKey {
+    type Error = PinKeyError;
+
+    fn try_from(bytes: Vec<u8>) -> Result<Self, PinKeyError> {
+        // `Cid::try_from` accepts trailing bytes; a key may not have any.
+        let is_cid = short_cid(&bytes).is_some()
+            || Cid::try_from(bytes.as_slice()).is_ok_and(|cid| cid.encoded_len() == bytes.len());
+        if is_cid { Ok(Self(bytes.into())) } else { Err(PinKeyError::NotACid) }
+    }
+}
+
+/// Parses a CID in which each number takes one byte, as in nearly all CIDs. Listings parse the key of every pin, and the
+/// general parser is slow.
+#[inline]
+fn short_cid(bytes: &[u8]) -> Option<Cid> {
+    match *bytes {
+        [0x12, 32, ref digest @ ..] if digest.len() == 32 => {
+            Cid::new_v0(Multihash::wrap(0x12, digest).ok()?).ok()
+        }
+        [1, codec @ ..0x80, hash @ ..0x80, length @ ..0x80, ref digest @ ..]
+            if digest.len() == usize::from(length) =>
+        {
+            Some(Cid::new_v1(codec.into(), Multihash::wrap(hash.into(), digest).ok()?))
+        }
+        _ => None,
     }
 }
 
@@ -83,6 +107,23 @@ impl std::fmt::Display for PinKey {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn keys_are_what_the_general_parser_reads_whole() {
+        let numbers = [0, 1, 0x12, 32, 0x55, 64, 65, 0x7f, 0x80];
+        let mut keys = 0;
+        for choice in 0..numbers.len().pow(4) {
+            let start = [0, 1, 2, 3].map(|place| numbers[choice / numbers.len().pow(place) % numbers.len()]);
+            for more in [0, 1, 29, 30, 31, 32, 33, 64, 65] {
+                let bytes = [start.as_slice(), &vec![7; more]].concat();
+                let expected =
+                    Cid::try_from(bytes.as_slice()).ok().filter(|cid| cid.encoded_len() == bytes.len());
+                assert_eq!(PinKey::from_bytes(&bytes).ok().map(|key| key.cid()), expected, "{bytes:?}");
+                keys += usize::from(expected.is_some());
+            }
+        }
+        assert!(keys > 100, "{keys}");
+    }
 
     #[test]
     fn datastore_keys_of_the_wire_protocol() {

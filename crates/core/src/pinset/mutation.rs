@@ -107,7 +107,11 @@ impl Mutation<'_> {
             self.unindex(key, &before.pin);
         }
         self.put_untracked(key, pin, value);
-        let old = self.tracker_row(key)?;
+        // Without a pin, a key has a tracker row only while it waits to be unpinned. Mostly no key does.
+        let mut unpinning = [TrackedState::UnpinQueued, TrackedState::UnpinError].into_iter();
+        let may_have_row =
+            before.is_some() || unpinning.any(|state| self.counters.get(Counter::State(state)) > 0);
+        let old = if may_have_row { self.tracker_row(key)? } else { None };
         self.track(key, pin, old.as_ref(), before.map(|b| &b.pin));
         Ok(())
     }

@@ -22,6 +22,36 @@ pub fn pin(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<(Pin, Etag)>,
     Ok(row.map(|row| (stored_pin::pin(key, &row), stored_pin::etag(&row))))
 }
 
+/// Reads the pin stored under `key`, without computing its ETag.
+///
+/// # Errors
+/// When the store fails.
+pub fn untagged_pin(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<Pin>, StoreError> {
+    Ok(snapshot.get(Tree::Pins, key.as_bytes())?.map(|row| stored_pin::pin(key, &row)))
+}
+
+/// Like [`untagged_pin`] for each of `keys`, but faster for many.
+///
+/// # Errors
+/// When the store fails.
+pub fn untagged_pins(snapshot: &dyn Snapshot, keys: &[PinKey]) -> Result<Vec<Option<Pin>>, StoreError> {
+    let rows = snapshot.get_many(Tree::Pins, &Vec::from_iter(keys.iter().map(PinKey::as_bytes)))?;
+    Ok(keys.iter().zip(rows).map(|(key, row)| Some(stored_pin::pin(key, &row?))).collect())
+}
+
+/// Reads the pins under `keys` with their state on this peer. Keys without a tracker row are left out.
+///
+/// # Errors
+/// When the store fails.
+pub fn tracked_pins(snapshot: &dyn Snapshot, keys: Vec<PinKey>) -> Result<Vec<Tracked>, StoreError> {
+    let pins = untagged_pins(snapshot, &keys)?;
+    let rows = snapshot.get_many(Tree::Tracker, &Vec::from_iter(keys.iter().map(PinKey::as_bytes)))?;
+    let all = keys.into_iter().zip(pins).zip(rows);
+    Ok(all
+        .filter_map(|((key, pin), row)| Some(Tracked { key, pin, row: TrackerRow::decode(&row?)? }))
+        .collect())
+}
+
 /// Reads the tracker row (this peer's pinning state) for `key`.
 ///
 /// # Errors

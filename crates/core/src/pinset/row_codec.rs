@@ -7,7 +7,10 @@ pub struct RowWriter(Vec<u8>);
 impl RowWriter {
     /// Creates a writer whose output starts with the format version byte `version`.
     pub fn new(version: u8) -> Self {
-        Self(vec![version])
+        // Most rows fit, so they are allocated once.
+        let mut row = Vec::with_capacity(48);
+        row.push(version);
+        Self(row)
     }
 
     /// Adds one byte.

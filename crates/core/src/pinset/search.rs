@@ -247,18 +247,15 @@ impl<'a> Rows<'a> {
             }
             _ => self.cursor.next_page_of(self.snapshot, limit)?,
         };
-        let mut found = Vec::with_capacity(rows.len());
-        for (key, row) in rows {
-            let pin = match &self.lead {
-                None => PinKey::from_bytes(&key).ok().map(|pin_key| stored_pin::pin(&pin_key, &row)),
-                Some(lead) => match lead.index.pin_key(&key) {
-                    Some(pin_key) => super::read::pin(self.snapshot, &pin_key)?.map(|(pin, _)| pin),
-                    None => None,
-                },
-            };
-            found.push((key, pin));
-        }
-        Ok(found)
+        let Some(lead) = &self.lead else {
+            let pin = |key: &[u8], row: &[u8]| Some(stored_pin::pin(&PinKey::from_bytes(key).ok()?, row));
+            return Ok(rows.into_iter().map(|(key, row)| (key.clone(), pin(&key, &row))).collect());
+        };
+        let keys: Vec<_> = rows.iter().map(|(key, _)| lead.index.pin_key(key)).collect();
+        let valid: Vec<_> = keys.iter().flatten().cloned().collect();
+        let mut pins = super::read::untagged_pins(self.snapshot, &valid)?.into_iter();
+        let pins = keys.into_iter().map(|key| key.and_then(|_| pins.next()?));
+        Ok(rows.into_iter().map(|(position, _)| position).zip(pins).collect())
     }
 }
 

@@ -122,6 +122,14 @@ pub trait Snapshot: Send + Sync {
     /// When the disk or a file fails.
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
 
+    /// Reads the values of `keys`, in the same order. An engine may read several at a time.
+    ///
+    /// # Errors
+    /// When the disk or a file fails.
+    fn get_many(&self, tree: Tree, keys: &[&[u8]]) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        keys.iter().map(|key| self.get(tree, key)).collect()
+    }
+
     /// Reads up to `limit` rows from a key range, in ascending order. `limit` is capped at [`MAX_PAGE`].
     ///
     /// # Errors

@@ -100,10 +100,11 @@ pub trait Blocks: Send + Sync + 'static {
     /// Notifies the swarm that a block is now available locally, so that it is sent to the peers waiting for it.
     fn announce(&self, cid: Cid);
 
-    /// Sends `announcement` of a local block directly to the connected ipfs-cluster-rs peers, which get it through
-    /// [`SwarmListener::on_direct_heads`]. A small block is sent along, saving them a request. Delivery is not
-    /// guaranteed, and a later announcement replaces one that is not sent yet. Reads the block, so it may block.
-    fn offer(&self, cid: Cid, announcement: &[u8]);
+    /// Sends `announcement` directly to the connected ipfs-cluster-rs peers, which get it through
+    /// [`SwarmListener::on_direct_heads`]. As many of the local `blocks` as fit are sent along, from the first on, saving
+    /// those peers requests. Delivery is not guaranteed, and a later announcement replaces one that is not sent yet.
+    /// Reads the blocks, so it may block.
+    fn offer(&self, blocks: &[Cid], announcement: &[u8]);
 }
 
 /// Supplies the blocks that this peer serves to other peers. Implementations may perform blocking I/O.

@@ -208,8 +208,8 @@ impl Tracker {
             if !row.state.wants_pin() || !self.listing.answers(&key, row.since) {
                 continue;
             }
-            let wish = read::pin(view, &key)?;
-            if wish.is_some_and(|(wish, _)| pin.status.satisfies(wish.depth)) {
+            let wish = read::untagged_pin(view, &key)?;
+            if wish.is_some_and(|wish| pin.status.satisfies(wish.depth)) {
                 self.settling.insert(key.clone());
                 let (revision, size) = (row.revision, 0);
                 commands.push(TrackerCommand::Transition(TrackerInput::Pinned { key, revision, size }));

@@ -46,6 +46,7 @@ impl Assembly {
             port: self.consensus.tracker.clone(),
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
+            scratch: self.opened.path.clone(),
         };
         let tracker = settings::tracker(&prepared.config);
         let tracker = TrackerWorker::start(tracker, parts, tracker_feed, jobs.stopping())

@@ -62,6 +62,7 @@ impl Traces {
             .build();
         global::set_tracer_provider(provider.clone());
         global::set_text_map_propagator(TraceContextPropagator::new());
+        cluster_runtime::begin_traces();
         tracing::info!(
             target: "cluster",
             share = config.sampling_prob,

@@ -5,7 +5,7 @@
 
 use super::{
     BesideGo, StateError, go_store,
-    import::{Chunk, fill},
+    import::fill,
     old_states,
     opened::{OpenedState, make_ready},
     progress::Progress,
@@ -16,6 +16,7 @@ use crate::{
 };
 use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
+    Pin,
     pinset::{counters::Counters, read},
     ports::datastore::{Cursor, Snapshot, Tree},
 };
@@ -50,15 +51,8 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
     let count = {
         let view = opened.store.long_snapshot()?;
         let total = Counters::load(&*view)?.pins();
-        let progress = Progress::of_pins("converting", Some(total), None);
-        fill(
-            prepared,
-            wanted,
-            &store,
-            pins(&*view).inspect(|page| {
-                progress.advance(page.as_ref().map_or(0, |page| page.len() as u64));
-            }),
-        )?
+        let progress = Progress::of_pins_to_store("converting", total);
+        fill(prepared, wanted, &store, pins(&*view).inspect(|_| progress.advance(1)))?
     };
     drop(store);
     opened.store.close()?;
@@ -72,14 +66,12 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
 }
 
 /// Reads all pins, page by page.
-fn pins(view: &dyn Snapshot) -> impl Iterator<Item = Chunk> {
+fn pins(view: &dyn Snapshot) -> impl Iterator<Item = Result<Pin, StateError>> {
     let mut cursor = Cursor::all(Tree::Pins);
-    std::iter::from_fn(move || {
-        if cursor.is_done() {
-            return None;
-        }
-        let page = cursor.next_page_of(view, PAGE);
-        Some(page.map(read::decode_pins).map_err(StateError::from))
+    let pages = std::iter::from_fn(move || (!cursor.is_done()).then(|| cursor.next_page_of(view, PAGE)));
+    pages.flat_map(|page| match page {
+        Ok(page) => read::decode_pins(page).into_iter().map(Ok).collect(),
+        Err(error) => vec![Err(error.into())],
     })
 }
 

@@ -126,9 +126,6 @@ pub enum StateError {
     /// A thread could not be spawned.
     #[error("cannot start a thread: {0}")]
     Thread(#[source] std::io::Error),
-    /// The thread that reads the input panicked.
-    #[error("the thread that reads the input crashed, nothing was changed; the log has details")]
-    Reader,
     /// The input is not a sequence of JSON objects.
     #[error("object {number} of the input cannot be read, nothing was changed: {source}")]
     Json {

@@ -2,6 +2,9 @@
 //!
 //! The pins are committed to a new store as ordinary pin operations, so they replicate to other peers as usual. The new
 //! store replaces the current one only after the whole input has been read, so invalid input changes nothing.
+//!
+//! The pins are sorted by key first. In any other order, the store would write each row again and again while it merges
+//! its tables, and the more often the larger the pinset is.
 
 use super::{
     StateError, StateImport, cleanup, go_store,
@@ -20,20 +23,13 @@ use cluster_core::{
     ports::datastore::{Datastore, StoreError},
 };
 use cluster_datastore::BuildPurpose;
-use cluster_runtime::now;
+use cluster_runtime::{Sorter, now};
 use std::{
     fs::File,
     io::{self, Read},
     path::Path,
-    sync::{Arc, mpsc},
-    thread::{self, JoinHandle},
+    sync::Arc,
 };
-
-/// Number of pins that the reader thread sends to the writer at a time.
-const CHUNK: usize = 256;
-
-/// Capacity, in chunks, of the channel from the reader thread to the writer.
-const CHUNKS: usize = 16;
 
 pub(super) fn run(prepared: &Prepared, options: &StateImport) -> Result<(), StateError> {
     match &options.file {
@@ -43,13 +39,13 @@ pub(super) fn run(prepared: &Prepared, options: &StateImport) -> Result<(), Stat
                 path: path.clone(),
                 source,
             })?;
-            let progress = Progress::of_file("importing", &file);
+            let progress = Progress::of_file("reading", &file);
             let input = progress.reading(file);
             import(prepared, options, input, progress)
         }
         None => {
             eprintln!("reading from stdin, Ctrl-D to finish");
-            let progress = Progress::of_input("importing");
+            let progress = Progress::of_input("reading");
             import(prepared, options, progress.reading(io::stdin()), progress)
         }
     }
@@ -58,7 +54,7 @@ pub(super) fn run(prepared: &Prepared, options: &StateImport) -> Result<(), Stat
 fn import(
     prepared: &Prepared,
     options: &StateImport,
-    input: impl Read + Send + 'static,
+    input: impl Read,
     progress: Progress,
 ) -> Result<(), StateError> {
     let old = OldState::open(prepared)?;
@@ -68,11 +64,20 @@ fn import(
     let peer = prepared.identity.id();
     make_ready(&*store, &old.path, &peer)?;
     go_store::accept_empty(&*store)?;
-    let (chunks, reader) = read_ahead(input, options.clone())?;
-    let count = fill(prepared, prepared.config.consensus.kind(), &store, chunks)?;
-    if reader.join().is_err() {
-        return Err(StateError::Reader);
-    }
+    let sort_failed = |source| StateError::File {
+        action: "sort the pins in a temporary file in",
+        path: old.path.clone(),
+        source,
+    };
+    let mut sorter = Sorter::new(old.path.clone());
+    let total = pin_reader::read(input, options, |row| sorter.add(row).map_err(sort_failed))?;
+    drop(progress);
+    let progress = Progress::of_pins_to_store("importing", total);
+    let pins = sorter.finish().map_err(sort_failed)?.map(|row| {
+        progress.advance(1);
+        row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
+    });
+    let count = fill(prepared, prepared.config.consensus.kind(), &store, pins)?;
     drop(store);
     old.close()?;
     // `finish` also closes the new store, which flushes any unsynced commits to disk.
@@ -88,16 +93,16 @@ pub(super) fn fill(
     prepared: &Prepared,
     consensus: ConsensusKind,
     store: &Arc<dyn Datastore>,
-    chunks: impl IntoIterator<Item = Chunk>,
+    pins: impl Iterator<Item = Result<Pin, StateError>>,
 ) -> Result<u64, StateError> {
     let (config, local) = (&prepared.config, prepared.identity.id());
     match consensus {
         ConsensusKind::Crdt => {
             let backend = CrdtBackend::new(Packing::Immediate);
-            stage_all(writer(store.clone(), config, local, backend)?, chunks)
+            stage_all(writer(store.clone(), config, local, backend)?, pins)
         }
         ConsensusKind::Raft => {
-            let count = stage_all(writer(store.clone(), config, local, RaftBackend::default())?, chunks)?;
+            let count = stage_all(writer(store.clone(), config, local, RaftBackend::default())?, pins)?;
             raft::create_cluster(&**store, local)?;
             Ok(count)
         }
@@ -106,46 +111,18 @@ pub(super) fn fill(
 
 fn stage_all<B: Backend>(
     mut writer: Writer<B>,
-    chunks: impl IntoIterator<Item = Chunk>,
+    pins: impl Iterator<Item = Result<Pin, StateError>>,
 ) -> Result<u64, StateError> {
     let mut count = 0u64;
-    for chunk in chunks {
-        for pin in chunk? {
-            count += 1;
-            writer.stage(Input::Import(Box::new(pin)), now());
-            if writer.is_full() {
-                commit(&mut writer)?;
-            }
+    for pin in pins {
+        count += 1;
+        writer.stage(Input::Import(Box::new(pin?)), now());
+        if writer.is_full() {
+            commit(&mut writer)?;
         }
     }
     commit(&mut writer)?;
     Ok(count)
-}
-
-/// A chunk of pins to import, or the error that ended reading.
-pub(super) type Chunk = Result<Vec<Pin>, StateError>;
-
-/// Spawns a thread that parses and validates the pins and applies the command-line overrides. Do not join it if the
-/// import fails: it may be blocked on input forever.
-fn read_ahead(
-    input: impl Read + Send + 'static,
-    options: StateImport,
-) -> Result<(mpsc::Receiver<Chunk>, JoinHandle<()>), StateError> {
-    let (sender, chunks) = mpsc::sync_channel(CHUNKS);
-    let read = move || {
-        let mut chunk = Vec::new();
-        pin_reader::read(input, &options, |pin| match pin {
-            Ok(pin) => {
-                chunk.push(pin);
-                chunk.len() < CHUNK || sender.send(Ok(std::mem::take(&mut chunk))).is_ok()
-            }
-            Err(error) => sender.send(Err(error)).is_ok(),
-        });
-        // Sending fails only if the import has already failed and dropped the receiver.
-        let _ = sender.send(Ok(chunk));
-    };
-    let reader = thread::Builder::new().name("import".to_owned()).spawn(read).map_err(StateError::Thread)?;
-    Ok((chunks, reader))
 }
 
 fn commit<B: Backend>(writer: &mut Writer<B>) -> Result<(), StoreError> {

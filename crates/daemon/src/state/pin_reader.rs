@@ -4,6 +4,7 @@
 use super::{StateError, StateImport};
 use cluster_api_types::Pin as WirePin;
 use cluster_core::{Pin, pin::ReplicationError, pinset::plan::MAX_VALUE, text::TextReader};
+use cluster_runtime::KeyedRow;
 use serde::{
     Deserializer,
     de::{Error, SeqAccess, Visitor},
@@ -16,32 +17,23 @@ use std::{
 /// Size of the read buffer, in bytes.
 const BUFFER: usize = 64 * 1024;
 
-/// Passes each pin to `take`. Reading ends after an invalid pin, which is passed as an error, or when `take` returns
-/// false.
+/// Passes the key and the stored form of each pin to `take`, and returns the number of pins. Stops at the first invalid
+/// pin, or the first error of `take`.
 pub(super) fn read(
     input: impl Read,
     options: &StateImport,
-    take: impl FnMut(Result<Pin, StateError>) -> bool,
-) {
+    take: impl FnMut(KeyedRow) -> Result<(), StateError>,
+) -> Result<u64, StateError> {
     let mut input = BufReader::with_capacity(BUFFER, TextReader::new(input));
     let is_list = first_letter(&mut input) == Some(b'[');
     let mut objects = serde_json::Deserializer::from_reader(input);
-    let mut reading = Reading { options, take, number: 0, goes_on: true };
-    if is_list {
-        let read = objects.deserialize_seq(&mut reading).and_then(|()| objects.end());
-        if let Err(error) = read
-            && reading.goes_on
-        {
-            reading.object(Err(error));
-        }
-    } else {
-        let mut objects = objects.into_iter();
-        while reading.goes_on
-            && let Some(object) = objects.next()
-        {
-            reading.object(object);
-        }
+    let mut reading = Reading { options, take, number: 0, failure: None };
+    if !is_list {
+        objects.into_iter().try_for_each(|object| reading.object(object))?;
+    } else if let Err(error) = objects.deserialize_seq(&mut reading).and_then(|()| objects.end()) {
+        reading.failure.take().map_or_else(|| reading.object(Err(error)), Err)?;
     }
+    Ok(reading.number)
 }
 
 /// Peeks at the first non-whitespace byte of `input`. Ignores I/O errors, which the next read will report.
@@ -61,32 +53,27 @@ struct Reading<'a, F> {
     take: F,
     /// Position in the input of the most recently read JSON object, starting at 1.
     number: u64,
-    goes_on: bool,
+    /// Why a pin in a JSON array was not taken. The parser can only return errors of its own type.
+    failure: Option<StateError>,
 }
 
-impl<F: FnMut(Result<Pin, StateError>) -> bool> Reading<'_, F> {
-    fn object(&mut self, object: Result<WirePin, serde_json::Error>) {
+impl<F: FnMut(KeyedRow) -> Result<(), StateError>> Reading<'_, F> {
+    fn object(&mut self, object: Result<WirePin, serde_json::Error>) -> Result<(), StateError> {
         self.number += 1;
-        let pin = self.pin(object);
-        let is_good = pin.is_ok();
-        self.goes_on = (self.take)(pin) && is_good;
-    }
-
-    fn pin(&self, object: Result<WirePin, serde_json::Error>) -> Result<Pin, StateError> {
         let number = self.number;
         let object = object.map_err(|source| StateError::Json { number, source })?;
         let mut pin = Pin::try_from(object).map_err(|source| StateError::Pin { number, source })?;
         adjust(&mut pin, self.options);
         check(&pin).map_err(|source| StateError::Replication { number, source })?;
-        let size = pin.encode().len();
-        if size > MAX_VALUE {
-            return Err(StateError::TooLarge { number, size, limit: MAX_VALUE });
+        let value = pin.encode();
+        if value.len() > MAX_VALUE {
+            return Err(StateError::TooLarge { number, size: value.len(), limit: MAX_VALUE });
         }
-        Ok(pin)
+        (self.take)((pin.key(), value))
     }
 }
 
-impl<'de, F: FnMut(Result<Pin, StateError>) -> bool> Visitor<'de> for &mut Reading<'_, F> {
+impl<'de, F: FnMut(KeyedRow) -> Result<(), StateError>> Visitor<'de> for &mut Reading<'_, F> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -95,8 +82,8 @@ impl<'de, F: FnMut(Result<Pin, StateError>) -> bool> Visitor<'de> for &mut Readi
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
         while let Some(object) = list.next_element()? {
-            self.object(Ok(object));
-            if !self.goes_on {
+            self.failure = self.object(Ok(object)).err();
+            if self.failure.is_some() {
                 return Err(A::Error::custom("nobody reads on"));
             }
         }

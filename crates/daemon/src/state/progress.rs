@@ -43,6 +43,11 @@ impl Progress {
         Self::shown(doing, pins, if pins.is_some() { PINS } else { SOME_PINS })
     }
 
+    /// Creates a progress bar for writing `pins` pins to a store.
+    pub(super) fn of_pins_to_store(doing: &'static str, pins: u64) -> Self {
+        Self::shown(doing, Some(pins), PINS)
+    }
+
     /// Creates a progress indicator that counts the rows written, without a total.
     pub(super) fn of_rows(doing: &'static str) -> Self {
         Self::shown(doing, None, SOME_ROWS)

@@ -39,6 +39,23 @@ pub(super) fn bounds(fixture: &mut dyn Fixture) {
     }
 }
 
+pub(super) fn many(fixture: &mut dyn Fixture) {
+    let store = fixture.open();
+    let keys: Vec<[u8; 2]> = (0..1500).map(u16::to_le_bytes).collect();
+    let value = |key: &[u8]| key[0].is_multiple_of(3).then(|| key.repeat(2));
+    for key in &keys {
+        if let Some(value) = value(key) {
+            put(&*store, TREE, key, &value, Durability::Lazy);
+        }
+    }
+    let snapshot = store.snapshot().unwrap();
+    for count in [0, 1, 256, 257, 1500] {
+        let keys: Vec<&[u8]> = keys[..count].iter().map(|key| &key[..]).collect();
+        let expected: Vec<_> = keys.iter().map(|key| value(key)).collect();
+        assert_eq!(snapshot.get_many(TREE, &keys).unwrap(), expected, "{count} keys");
+    }
+}
+
 fn is_within(key: &[u8], from: Bound<&[u8]>, to: Bound<&[u8]>) -> bool {
     let above = match from {
         Bound::Included(from) => key >= from,

@@ -8,6 +8,14 @@ use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
 use fjall::Readable as _;
 use std::ops::Bound;
 use std::sync::Arc;
+use std::thread;
+
+/// `get_many` gives each thread this many keys. In a large store nearly every key costs a read of a file and the
+/// decompression of a block, so that this many take much longer than starting a thread.
+const KEYS_PER_THREAD: usize = 256;
+
+/// Limit on the threads of one `get_many`.
+const MAX_THREADS: usize = 4;
 
 /// A read view of the database as of one commit, shared by all snapshots taken before the next commit.
 pub(super) struct View {
@@ -59,6 +67,25 @@ impl Snapshot for FjallSnapshot {
         value
             .map(|value| value.map(|bytes| bytes.to_vec()))
             .map_err(|error| translate(error, "read", &view.engine.folder_of(space)))
+    }
+
+    fn get_many(&self, tree: Tree, keys: &[&[u8]]) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        let read = |keys: &[&[u8]]| keys.iter().map(|key| self.get(tree, key)).collect::<Result<Vec<_>, _>>();
+        let mut parts = keys.chunks(keys.len().div_ceil(MAX_THREADS).max(KEYS_PER_THREAD));
+        let own = parts.next().unwrap_or_default();
+        thread::scope(|scope| {
+            let start = |part| (part, thread::Builder::new().spawn_scoped(scope, move || read(part)));
+            let others: Vec<_> = parts.map(start).collect();
+            let mut values = read(own)?;
+            for (part, thread) in others {
+                values.extend(match thread {
+                    Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
+                    // The system has no thread to spare.
+                    Err(_) => read(part)?,
+                });
+            }
+            Ok(values)
+        })
     }
 
     fn page(

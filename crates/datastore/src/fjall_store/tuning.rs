@@ -4,11 +4,14 @@ use super::{MemoryBudget, layout::Space};
 use fjall::{
     KeyspaceCreateOptions,
     compaction::Leveled,
-    config::{BlockSizePolicy, BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry},
+    config::{
+        BlockSizePolicy, BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry,
+        PartitioningPolicy,
+    },
 };
 use std::sync::Arc;
 
-/// Returns the settings of a keyspace.
+/// Returns the settings of a new keyspace. fjall stores them, so a keyspace keeps the settings that it was made with.
 pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptions {
     let memtable = budget.memtable(space);
     let options = KeyspaceCreateOptions::default()
@@ -17,6 +20,10 @@ pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptio
         .max_memtable_size(u64::MAX)
         .data_block_size_policy(BlockSizePolicy::all(8 * 1024))
         .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
+        // Split the filter and the index of each table into small blocks, except on the first level, where they stay in
+        // memory. With millions of pins they outgrow the cache, and each lookup would read them whole.
+        .filter_block_partitioning_policy(PartitioningPolicy::new([false, true]))
+        .index_block_partitioning_policy(PartitioningPolicy::new([false, false, true]))
         .compaction_strategy(Arc::new(
             Leveled::default().with_l0_threshold(4).with_table_target_size(memtable.max(4 * 1024 * 1024)),
         ));

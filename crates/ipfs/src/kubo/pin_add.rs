@@ -72,7 +72,7 @@ impl Kubo {
             return pinning.await;
         }
         // Stop connecting to origins as soon as pinning finishes.
-        match select(pin!(pinning), pin!(self.connect_origins(&request.origins))).await {
+        match select(pin!(pinning), Box::pin(self.connect_origins(&request.origins))).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), pinning)) => pinning.await,
         }

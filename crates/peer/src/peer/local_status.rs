@@ -34,7 +34,7 @@ impl Peer {
         let key = key.clone();
         self.read(move |store| {
             let snapshot = store.snapshot()?;
-            Ok((read::pin(&*snapshot, &key)?.map(|(pin, _)| pin), read::tracker_row(&*snapshot, &key)?))
+            Ok((read::untagged_pin(&*snapshot, &key)?, read::tracker_row(&*snapshot, &key)?))
         })
         .await
     }
@@ -138,7 +138,7 @@ impl Peer {
                 }
                 let snapshot = store.snapshot()?;
                 if let Some(row) = read::tracker_row(&*snapshot, &key)? {
-                    let pin = read::pin(&*snapshot, &key)?.map(|(pin, _)| pin);
+                    let pin = read::untagged_pin(&*snapshot, &key)?;
                     recovered.push(of_tracked(&template, read::Tracked { key, pin, row }, &running));
                 }
             }

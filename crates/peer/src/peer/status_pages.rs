@@ -120,15 +120,8 @@ impl Peer {
         let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
         self.read(move |store| {
             let running = in_flight.all();
-            let snapshot = store.snapshot()?;
-            let mut statuses = Vec::with_capacity(keys.len());
-            for key in keys {
-                if let Some(row) = read::tracker_row(&*snapshot, &key)? {
-                    let pin = read::pin(&*snapshot, &key)?.map(|(pin, _)| pin);
-                    statuses.push(of_tracked(&template, read::Tracked { key, pin, row }, &running));
-                }
-            }
-            Ok(statuses)
+            let tracked = read::tracked_pins(&*store.snapshot()?, keys)?;
+            Ok(tracked.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect())
         })
         .await
     }

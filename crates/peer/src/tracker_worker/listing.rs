@@ -1,33 +1,31 @@
 //! Reads all pins of the IPFS daemon for the tracker, a page at a time.
 
+use crate::sorted_pages::sorted;
 use cluster_core::{
     PinKey,
     ports::{
         IpfsConnector,
-        ipfs_connector::{IpfsError, IpfsPin, IpfsPinStatus},
+        ipfs_connector::{IpfsPin, IpfsPinStatus},
     },
     tracker::TrackerEvent,
 };
-use futures_util::StreamExt;
-use std::sync::Arc;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::{io, path::PathBuf, sync::Arc};
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Limit on the pins in a page.
+/// Number of listed pins that are handed to the sorter at a time.
 const PAGE: usize = 1024;
 
-/// Number of pages buffered for the tracker. Reading from the IPFS daemon pauses while the buffer is full.
+/// Number of pages buffered for the tracker. Reading the sorted pins pauses while the buffer is full.
 const PAGES_AHEAD: usize = 2;
 
-/// Number of listed pins to buffer and sort by key at a time. The IPFS daemon lists pins in arbitrary order, but the
-/// store is faster when accessed in key order.
-const SORTED: usize = 32 * PAGE;
-
-type Page = Result<Vec<IpfsPin>, IpfsError>;
+type Page = Result<Vec<IpfsPin>, String>;
 
 /// Manages the background request, if any, that lists all pins on the IPFS daemon.
 pub(super) struct Listing {
     ipfs: Arc<dyn IpfsConnector>,
+    scratch: PathBuf,
     running: Option<Running>,
 }
 
@@ -37,8 +35,8 @@ struct Running {
 }
 
 impl Listing {
-    pub(super) fn new(ipfs: Arc<dyn IpfsConnector>) -> Self {
-        Self { ipfs, running: None }
+    pub(super) fn new(ipfs: Arc<dyn IpfsConnector>, scratch: PathBuf) -> Self {
+        Self { ipfs, scratch, running: None }
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -47,7 +45,7 @@ impl Listing {
 
     pub(super) fn start(&mut self) {
         let (sender, pages) = mpsc::channel(PAGES_AHEAD);
-        let reader = tokio::spawn(read(self.ipfs.clone(), sender));
+        let reader = tokio::spawn(read(self.ipfs.clone(), self.scratch.clone(), sender));
         self.running = Some(Running { pages, _reader: AbortOnDropHandle::new(reader) });
     }
 
@@ -74,27 +72,27 @@ impl Listing {
     }
 }
 
-async fn read(ipfs: Arc<dyn IpfsConnector>, pages: mpsc::Sender<Page>) {
-    for kind in [IpfsPinStatus::Recursive, IpfsPinStatus::Direct] {
-        let mut listing = ipfs.pin_ls(kind).chunks(SORTED);
-        while let Some(pins) = listing.next().await {
-            let (mut sorted, mut failure) = (Vec::with_capacity(pins.len()), None);
-            for pin in pins {
-                match pin {
-                    Ok(pin) => sorted.push(pin),
-                    Err(error) => failure = Some(error),
-                }
-            }
-            sorted.sort_by_cached_key(|pin| PinKey::from_cid(&pin.cid));
-            for page in sorted.chunks(PAGE) {
-                if pages.send(Ok(page.to_vec())).await.is_err() {
-                    return;
-                }
-            }
-            if let Some(error) = failure {
-                _ = pages.send(Err(error)).await;
+/// Sends the pins of each kind in key order. The IPFS daemon lists them in another order, in which nearly every pin of
+/// a large pinset would cost the store a read from the disk.
+async fn read(ipfs: Arc<dyn IpfsConnector>, scratch: PathBuf, pages: mpsc::Sender<Page>) {
+    for status in [IpfsPinStatus::Recursive, IpfsPinStatus::Direct] {
+        let keys = ipfs.pin_ls(status).map_ok(|pin| (PinKey::from_cid(&pin.cid), Vec::new()));
+        let listed = keys.try_chunks(PAGE).flat_map(|page| match page {
+            Ok(page) => stream::iter(vec![Ok(page)]),
+            Err(cut_short) => stream::iter(vec![Ok(cut_short.0), Err(cut_short.1.to_string())]),
+        });
+        let mut listed = sorted(listed, scratch.clone(), file_error).await;
+        while let Some(page) = listed.next().await {
+            let has_failed = page.is_err();
+            let pins =
+                page.map(|page| page.iter().map(|(key, _)| IpfsPin { cid: key.cid(), status }).collect());
+            if pages.send(pins).await.is_err() || has_failed {
                 return;
             }
         }
     }
+}
+
+fn file_error(error: io::Error) -> String {
+    format!("cannot sort them in a temporary file: {error}")
 }

@@ -271,6 +271,7 @@ async fn requests_that_end_while_the_store_cannot_be_read_are_not_forgotten() {
         port: Arc::new(pinset.clone()),
         in_flight: InFlight::default(),
         informers: Informers::new(0),
+        scratch: std::env::temp_dir(),
     };
     let in_flight = parts.in_flight.clone();
     let limits = TrackerConfig { concurrent_pins: 3, ..TrackerConfig::default() };

@@ -26,8 +26,8 @@ use std::{future::Future, sync::Arc, time::Duration};
 use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
-/// Blocks of up to this many bytes are sent with their announcement.
-const MAX_OFFERED: usize = 1024;
+/// Blocks of up to this many bytes in total are sent with their announcement.
+pub(super) const MAX_OFFERED: usize = 32 * 1024;
 
 /// How long the timer sleeps when nothing is due.
 const IDLE_SLEEP: Duration = Duration::from_secs(3600);
@@ -153,13 +153,18 @@ impl Blocks for Bitswap {
         self.shared.ledger(LedgerInput::Announced(cid));
     }
 
-    fn offer(&self, cid: Cid, announcement: &[u8]) {
+    fn offer(&self, cids: &[Cid], announcement: &[u8]) {
         if !self.shared.lock_ledger().has_takers() {
             return;
         }
-        let block = self.shared.source.block(&cid).filter(|data| data.len() <= MAX_OFFERED);
-        let contained = block.is_some().then_some(cid);
-        let blocks = block.into_iter().map(|data| (cid, data)).collect();
+        let mut room = MAX_OFFERED;
+        let fitting = |cid: &Cid| {
+            let data = self.shared.source.block(cid)?;
+            room = room.checked_sub(data.len())?;
+            Some((*cid, data))
+        };
+        let blocks: Vec<_> = cids.iter().map_while(fitting).collect();
+        let contained = &cids[..blocks.len()];
         let message = Message { blocks, announcement: announcement.to_vec(), ..Message::default() };
         self.shared.ledger(LedgerInput::Offered { frame: &message.encode(Dialect::Current), contained });
     }

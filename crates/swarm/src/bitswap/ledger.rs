@@ -46,8 +46,8 @@ pub(super) enum LedgerInput<'a> {
     Offered {
         /// The message. It replaces an earlier one that is not sent yet.
         frame: &'a [u8],
-        /// The block, if the message contains it.
-        contained: Option<Cid>,
+        /// The blocks that the message contains.
+        contained: &'a [Cid],
     },
     /// A peer has stopped reading our responses, so its wants are discarded.
     Stuck(PeerId),
@@ -125,9 +125,7 @@ impl Ledger {
             LedgerInput::Offered { frame, contained } => {
                 for (peer, account) in &mut self.accounts {
                     let Some(ahead) = &mut account.read_ahead else { continue };
-                    if let Some(cid) = contained {
-                        ahead.on_sent(cid);
-                    }
+                    contained.iter().for_each(|cid| ahead.on_sent(*cid));
                     account.offer = Some(frame.to_vec());
                     output.ready.push(*peer);
                 }

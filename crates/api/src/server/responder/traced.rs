@@ -16,6 +16,9 @@ pub(crate) struct Traced(Context);
 impl Traced {
     /// Starts a span. Its parent is the span that the client names in the header `traceparent`.
     pub(crate) fn begin(name: ApiName, head: &Parts) -> Self {
+        if !cluster_runtime::collects_traces() {
+            return Self(Context::new());
+        }
         let caller =
             global::get_text_map_propagator(|format| format.extract(&HeaderExtractor(&head.headers)));
         let tracer = global::tracer(name.log_name());

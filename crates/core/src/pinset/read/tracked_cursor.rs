@@ -1,6 +1,6 @@
 //! Reads pins together with their state on this peer: all of them, or those in some states.
 
-use super::{pin, tracker_row};
+use super::tracked_pins;
 use crate::{
     Pin, PinKey,
     pinset::{
@@ -99,8 +99,9 @@ fn scan(
     let mut page = Vec::with_capacity(rows.len());
     for (bytes, row) in rows {
         while pins.next_if(|(other, _)| *other < bytes).is_some() {}
-        let (Ok(key), Some(row)) = (PinKey::from_bytes(&bytes), TrackerRow::decode(&row)) else { continue };
-        let pin = pins.next_if(|(other, _)| *other == bytes).map(|(_, row)| stored_pin::pin(&key, &row));
+        let (Ok(key), Some(row)) = (PinKey::try_from(bytes), TrackerRow::decode(&row)) else { continue };
+        let pin =
+            pins.next_if(|(other, _)| other == key.as_bytes()).map(|(_, row)| stored_pin::pin(&key, &row));
         page.push(Tracked { key, pin, row });
     }
     if let Some(tracked) = page.last() {
@@ -151,23 +152,33 @@ impl Wanted {
         last: &mut Option<PinKey>,
         limit: usize,
     ) -> Result<Vec<Tracked>, StoreError> {
-        let mut page = Vec::new();
-        while page.len() < limit {
-            for range in &mut self.ranges {
-                range.advance(snapshot, last.as_ref())?;
+        loop {
+            let mut keys = Vec::new();
+            while keys.len() < limit
+                && let Some(key) = self.next_key(snapshot, last.as_ref())?
+            {
+                keys.push(last.insert(key).clone());
             }
-            let from = last.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
-            let of_more = self.more.range::<PinKey, _>((from, Bound::Unbounded)).next();
-            let next = self.ranges.iter().filter_map(|range| range.ahead.front()).chain(of_more).min();
-            let Some(key) = next.cloned() else { break };
-            *last = Some(key.clone());
-            // The row may have left the state since its key was read ahead. The caller filters by the row's present state.
-            if let Some(row) = tracker_row(snapshot, &key)? {
-                let pin = pin(snapshot, &key)?.map(|(pin, _)| pin);
-                page.push(Tracked { key, pin, row });
+            let is_end = keys.len() < limit;
+            // A row may have left its state since its key was read ahead. The caller filters by the present state.
+            let page = tracked_pins(snapshot, keys)?;
+            if is_end || !page.is_empty() {
+                return Ok(page);
             }
         }
-        Ok(page)
+    }
+
+    fn next_key(
+        &mut self,
+        snapshot: &dyn Snapshot,
+        last: Option<&PinKey>,
+    ) -> Result<Option<PinKey>, StoreError> {
+        for range in &mut self.ranges {
+            range.advance(snapshot, last)?;
+        }
+        let from = last.map_or(Bound::Unbounded, Bound::Excluded);
+        let of_more = self.more.range::<PinKey, _>((from, Bound::Unbounded)).next();
+        Ok(self.ranges.iter().filter_map(|range| range.ahead.front()).chain(of_more).min().cloned())
     }
 }
 

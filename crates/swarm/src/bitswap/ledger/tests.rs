@@ -140,7 +140,7 @@ fn the_latest_offer_is_sent_to_each_peer_of_this_suite() {
     ledger.handle(LedgerInput::Connected(other));
     ledger.handle(LedgerInput::RunsThisSuite(ours));
     for frame in [&b"first"[..], b"second"] {
-        assert_eq!(ledger.handle(LedgerInput::Offered { frame, contained: Some(cid(1)) }).ready, [ours]);
+        assert_eq!(ledger.handle(LedgerInput::Offered { frame, contained: &[cid(1)] }).ready, [ours]);
     }
     assert!(ledger.has_due(&ours) && !ledger.has_due(&other));
     assert_eq!(ledger.take_offer(&ours), Some(b"second".to_vec()));

@@ -168,17 +168,17 @@ impl SwarmListener for Announcements {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_offer_is_announced_and_only_a_large_block_must_be_requested() {
+async fn an_offer_is_announced_and_only_blocks_that_do_not_fit_must_be_requested() {
     let network = Network::new();
-    let blocks = [chain(1, 200).remove(0), chain(1, 5000).remove(0)];
+    let blocks = [200, 5000, super::super::exchange::MAX_OFFERED].map(|size| chain(1, size).remove(0));
     let (peer, server) = network.start(&Store::of(&blocks));
     let (me, bitswap) = network.start(&Store::of(&[]));
     let (sender, mut announced) = mpsc::channel(1);
     let bitswap = bitswap.with_listener(Arc::new(Announcements(sender)));
     network.connect_ours(me, peer);
-    for (wants, (cid, data)) in (0..).zip(blocks) {
-        server.offer(cid, &cid.to_bytes());
-        assert_eq!(announced.recv().await, Some((peer, cid.to_bytes())));
+    server.offer(&blocks.each_ref().map(|(cid, _)| *cid), b"heads");
+    assert_eq!(announced.recv().await, Some((peer, b"heads".to_vec())));
+    for (wants, (cid, data)) in [0, 0, 1].into_iter().zip(blocks) {
         assert_eq!(bitswap.fetch(cid, Some(peer), LIMIT).await, Ok(data));
         assert_eq!(bitswap.counters().blocks_received.get(), wants);
     }

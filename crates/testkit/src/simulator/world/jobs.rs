@@ -56,7 +56,7 @@ impl World {
                 let replica = &mut self.replicas[peer];
                 let life = replica.life;
                 let pin = match job.action {
-                    Action::Pin => read::pin(&*replica.store.snapshot()?, &job.key)?.map(|(pin, _)| pin),
+                    Action::Pin => read::untagged_pin(&*replica.store.snapshot()?, &job.key)?,
                     Action::Unpin | Action::Check => None,
                 };
                 if let Some(process) = &mut replica.process {
