@@ -47,6 +47,7 @@ mod runs;
 mod simulated_runtime;
 mod snapshot;
 mod soundness;
+mod spares;
 mod state_machine;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ use super::{
     messages::{Answer, Request},
     removed::Removed,
     runs::{RunId, Runs, Speaker},
+    spares::Spares,
     trailer::Trailer,
     waiting_members::WaitingMembers,
 };
@@ -24,6 +25,7 @@ use tokio::time::Instant;
 pub(super) struct Caller {
     pub(super) calls: Arc<dyn RaftCalls>,
     pub(super) waiting_members: WaitingMembers,
+    pub(super) spares: Spares,
     pub(super) removed: Removed,
     pub(super) identity: Identity,
     pub(super) strangers: Strangers,
@@ -62,6 +64,7 @@ impl Caller {
         Self {
             calls,
             waiting_members: WaitingMembers::default(),
+            spares: Spares::default(),
             removed: Removed::default(),
             identity: Identity::default(),
             strangers: Strangers::default(),

@@ -2,13 +2,16 @@
 //!
 //! The leader must also send its commit index. To save requests, the pipeline delays a new commit index and piggybacks
 //! it on the next entries, but only while entries arrive in quick succession and the member is not waiting for the
-//! result of its own request.
+//! result of its own request. Under the same conditions, a member that the leader can spare gets its entries in larger
+//! requests (`spares`).
 
 use super::{
     client::Client,
+    codec,
     type_config::{LogId, TypeConfig},
 };
 use cluster_core::ports::raft::RaftLane;
+use cluster_runtime::until;
 use futures_util::{
     Stream, StreamExt as _,
     stream::{Fuse, FuturesOrdered},
@@ -32,23 +35,26 @@ const HOLD: Duration = Duration::from_millis(2);
 
 /// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
 /// efficient batches.
-const COMMIT_INTERVAL: Duration = Duration::from_millis(5);
+const COMMIT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A new commit index is held back for the next entries only while entries arrive less than this far apart.
 const PACE: Duration = Duration::from_millis(5);
+
+/// A member that lacks more entries than this does not rest.
+const MAX_RESTING_LAG: u64 = 32;
 
 /// Tracks whether entries are arriving in quick succession (less than [`PACE`] apart).
 #[derive(Default)]
 struct Pace {
     /// When openraft last passed entries to the pipeline.
     last: Option<Instant>,
-    /// Whether the last two sets of entries arrived less than [`PACE`] apart.
+    /// Whether the last two entries arrived less than [`PACE`] apart, or together.
     is_brisk: bool,
 }
 
 impl Pace {
-    fn note(&mut self, now: Instant) {
-        self.is_brisk = self.is_recent(now);
+    fn note(&mut self, entries: usize, now: Instant) {
+        self.is_brisk = entries > 1 || self.is_recent(now);
         self.last = Some(now);
     }
 
@@ -70,6 +76,8 @@ pub(super) struct Pipeline<'s, S: Stream> {
     pace: Pace,
     /// A delayed request that carries only a commit index, and the deadline for sending it.
     held: Option<(AppendEntriesRequest<TypeConfig>, Instant)>,
+    /// Until when the member gets no requests, because the leader can spare it.
+    rests_until: Option<Instant>,
     /// The commit index that was last sent, and when.
     sent_commit: Option<(Option<LogId>, Instant)>,
     /// The in-flight requests. Each yields its result and whether the replication stream can continue.
@@ -84,6 +92,7 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
             input: input.fuse(),
             pace: Pace::default(),
             held: None,
+            rests_until: None,
             sent_commit: None,
             under_way: FuturesOrdered::new(),
         }
@@ -93,11 +102,15 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     /// `false` if a failure has ended the stream.
     pub(super) async fn next(&mut self) -> Option<(Appended, bool)> {
         loop {
-            let has_room = self.under_way.len() < WINDOW;
+            let has_room = self.under_way.len() < WINDOW && self.rests_until.is_none();
             let latest = self.held.as_ref().map(|(_, latest)| *latest);
             tokio::select! {
                 biased;
-                Some(answer) = self.under_way.next() => return Some(answer),
+                Some(answer) = self.under_way.next() => {
+                    self.on_answer(&answer.0, Instant::now());
+                    return Some(answer);
+                }
+                () = until(self.rests_until), if self.rests_until.is_some() => self.rests_until = None,
                 Some(request) = self.input.next(), if has_room => self.take(request, Instant::now()),
                 () = until(latest), if has_room && latest.is_some() => {
                     if let Some((request, _)) = self.held.take() {
@@ -109,11 +122,23 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
         }
     }
 
+    fn on_answer(&mut self, answer: &Appended, now: Instant) {
+        let Ok(Ok(Some(stored))) = answer else { return };
+        let client = self.client;
+        // A member that is far behind must not rest, or it would never catch up.
+        let is_close = || client.log.last().is_some_and(|last| last.index <= stored.index + MAX_RESTING_LAG);
+        let may_rest =
+            self.rests_until.is_none() && self.pace.is_brisk && !client.is_peer_waiting(now) && is_close();
+        let rest =
+            client.caller.spares.on_stored(client.target.peer(), codec::position(stored), may_rest, now);
+        self.rests_until = self.rests_until.or(rest);
+    }
+
     fn take(&mut self, mut request: AppendEntriesRequest<TypeConfig>, now: Instant) {
         // Discard any delayed request: it carries only a commit index, which `request` supersedes.
         self.held = None;
         match request.entries.last() {
-            Some(_) => self.pace.note(now),
+            Some(_) => self.pace.note(request.entries.len(), now),
             // The member's next entries are purged, so end the stream: it needs a snapshot. The stream's first request
             // is exempt, because it may be a heartbeat, which the member needs even during a snapshot transfer.
             None if self.sent_commit.is_some() && self.client.is_gone(request.prev_log_id.as_ref()) => {
@@ -152,14 +177,6 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     }
 }
 
-/// Waits until `then`; for ever if it is `None`.
-async fn until(then: Option<Instant>) {
-    match then {
-        Some(then) => tokio::time::sleep_until(then).await,
-        None => std::future::pending().await,
-    }
-}
-
 async fn append(
     client: &Client,
     request: AppendEntriesRequest<TypeConfig>,
@@ -192,6 +209,7 @@ mod tests {
             network::Network,
             position::LogPosition,
             runs::RunId,
+            spares::REST,
             trailer::Trailer,
             type_config::Entry,
         },
@@ -295,10 +313,30 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn while_entries_come_fast_the_commit_index_is_sent_less_often() {
-        let (arrived, matched) = sent(false, 12, HOLD / 2).await;
+        let (arrived, matched) = sent(false, 22, HOLD / 2).await;
         let committed: Vec<u64> = arrived.iter().map(|(_, _, committed)| *committed).collect();
-        assert_eq!(committed, [0, 0, 0, 0, 0, 5, 5, 5, 5, 5, 10, 10, 10]);
-        assert_eq!(matched, (1..=13).collect::<Vec<u64>>());
+        assert_eq!(committed, [[0; 10].as_slice(), &[10; 10], &[20; 3]].concat());
+        assert_eq!(matched, (1..=23).collect::<Vec<u64>>());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_that_can_be_spared_gets_its_next_entries_after_a_rest() {
+        let caller = Caller::new(Arc::new(Taker(RunId::random(), Mutex::default())));
+        let (peer, other, began) = (PeerId::random(), PeerId::random(), Instant::now());
+        caller.spares.set_voters([peer, other].into_iter());
+        caller.spares.on_stored(other, LogPosition { term: 1, index: 6 }, false, began);
+        let (mut log, _) = RaftLogStore::open(Arc::new(MemoryStore::new())).unwrap();
+        tokio::time::resume();
+        log.purge(log_id(LogPosition { term: 1, index: 4 })).await.unwrap();
+        tokio::time::pause();
+        let client = Network { caller, log }.new_client(peer.into(), &EmptyNode {}).await;
+        let input = stream::iter([request(5..7, 4), request(7..9, 6), request(9..11, 8)]);
+        let (mut pipeline, began) = (Pipeline::new(&client, input, Duration::from_secs(1)), Instant::now());
+        // Only the first entries are stored by the other voter too.
+        for rests in [0, 1, 1] {
+            assert!(matches!(pipeline.next().await, Some((Ok(Ok(_)), true))));
+            assert_eq!(began.elapsed().as_millis() / REST.as_millis(), rests);
+        }
     }
 
     #[tokio::test]
@@ -321,11 +359,13 @@ mod tests {
     fn more_entries_are_expected_only_while_they_come_fast() {
         let (mut pace, start) = (Pace::default(), Instant::now());
         assert!(!pace.goes_on(start));
-        pace.note(start);
+        pace.note(1, start);
         assert!(!pace.goes_on(start), "one alone");
-        pace.note(start + PACE / 2);
+        pace.note(1, start + PACE / 2);
         assert!(pace.goes_on(start + PACE) && !pace.goes_on(start + PACE * 2));
-        pace.note(start + PACE * 3);
+        pace.note(1, start + PACE * 3);
         assert!(!pace.goes_on(start + PACE * 3));
+        pace.note(2, start + PACE * 5);
+        assert!(pace.goes_on(start + PACE * 5), "several at once");
     }
 }

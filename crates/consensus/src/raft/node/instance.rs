@@ -21,17 +21,11 @@ pub(super) struct Instance {
 impl Instance {
     /// Waits until openraft ends by itself, and returns the reason.
     pub(super) async fn ended(&self) -> String {
-        let mut metrics = self.raft.metrics();
-        loop {
-            let state = metrics.borrow_watched().running_state.clone();
-            if let Err(fatal) = state {
-                return fatal.to_string();
-            }
-            if metrics.changed().await.is_err() {
-                let state = metrics.borrow_watched().running_state.clone();
-                return state.err().map_or_else(|| "Raft panicked".to_owned(), |fatal| fatal.to_string());
-            }
-        }
+        // Wait on the metrics that rarely change: the others would wake this task several times for each entry.
+        let mut rare = self.raft.server_metrics();
+        while rare.changed().await.is_ok() {}
+        let state = self.raft.metrics().borrow_watched().running_state.clone();
+        state.err().map_or_else(|| "Raft panicked".to_owned(), |fatal| fatal.to_string())
     }
 
     pub(super) fn leader(&self) -> Option<PeerId> {

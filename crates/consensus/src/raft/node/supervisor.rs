@@ -95,6 +95,8 @@ async fn follow(
         node.ready.set_recent(true);
     }
     loop {
+        let others = instance.voters().into_iter().filter(|voter| *voter != instance.local);
+        node.caller.spares.set_voters(others);
         let state = node.state_of(instance);
         // A removed peer must not stand for election. Nobody would vote for it, and it would try again and again.
         if node.set_state(state) {
