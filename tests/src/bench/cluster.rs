@@ -55,6 +55,11 @@ impl<'a> Cluster<'a> {
         self.environment.push((name, value));
     }
 
+    /// Gives a peer that was made elsewhere the secret and the settings of this cluster, from its next start on.
+    pub(crate) fn admit(&self, peer: &mut Peer) {
+        self.environment.iter().for_each(|(name, value)| peer.set(name, value.clone()));
+    }
+
     /// Initializes a peer that will join `others`, and starts a stub IPFS daemon for it with a response delay of
     /// `delay` milliseconds.
     pub(crate) async fn peer(&self, others: &[&Peer], delay: f64) -> Result<(Peer, Server)> {

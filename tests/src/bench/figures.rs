@@ -92,9 +92,12 @@ figures! {
     StatusFirst: "all statuses: first byte", "ms", Bar::AtMost(20.0);
     StatusTotal: "all statuses: total", "s", Bar::AtMost(5.0);
     StatusPeak: "all statuses: peak RSS over idle", "MiB", Bar::AtMost(50.0);
+    StatusCpu: "all statuses: CPU time a pin", "µs", Bar::None;
+    StatusFilterCpu: "the same with filter=pinned", "µs", Bar::None;
     Filter: "slowest filter with few matches", "ms", Bar::AtMost(5.0);
     PageStatus: "page of 1,000 by status, p99", "ms", Bar::AtMost(20.0);
     PageName: "page of 1,000 by name prefix, p99", "ms", Bar::AtMost(20.0);
+    PageStatusByName: "page of 1,000 statuses by name prefix, p99", "ms", Bar::AtMost(50.0);
     PageMetadata: "page of 1,000 by metadata, p99", "ms", Bar::AtMost(20.0);
     ListRate: "all pins streamed", "1/s", Bar::AtLeast(300_000.0);
     ListGrowth: "RSS growth while listing during 5,000 writes", "MiB", Bar::AtMost(64.0);
@@ -111,6 +114,8 @@ figures! {
     RestartStop: "first correct answer after a stop", "s", Bar::AtMost(0.4);
     RestartKill: "first correct answer after a kill", "s", Bar::AtMost(2.0);
     IdleRss: "idle RSS with the pins present", "MiB", Bar::AtMost(100.0);
+    SyncAll: "fresh peer: has the large pinset", "s", Bar::None;
+    SyncRss: "fresh peer: RSS peak until then", "MiB", Bar::None;
     OntoRate: "pins added to those present, c = 256", "1/s", Bar::None;
     OntoRatio: "the same over the short run", "x", Bar::AtLeast(0.6);
     OntoP999: "p99.9 ack of it", "ms", Bar::AtMost(400.0);
@@ -129,6 +134,12 @@ figures! {
     Agreed5Of256: "5 peers agree: acked pins, c = 256", "1/s", Bar::None;
     Agreed5Written: "5 peers agree: bytes written per peer and pin, c = 1", "B", Bar::None;
     AgreedErrors: "errors in these loads", "", Bar::AtMost(0.0);
+    Cpu1Of1: "CPU time a pin, 1 peer, c = 1", "µs", Bar::None;
+    Cpu1Of16: "CPU time a pin, 1 peer, c = 16", "µs", Bar::None;
+    Cpu3Of1: "CPU time a pin, 3 peers together, c = 1", "µs", Bar::None;
+    Cpu3Of16: "CPU time a pin, 3 peers together, c = 16", "µs", Bar::None;
+    Cpu5Of1: "CPU time a pin, 5 peers together, c = 1", "µs", Bar::None;
+    Cpu5Of16: "CPU time a pin, 5 peers together, c = 16", "µs", Bar::None;
     BehindAll: "restarted voter: has all pins that it missed", "s", Bar::None;
     BehindKilled: "the same with kills: running time until it has all", "s", Bar::None;
     BehindHalf: "pins shown of a partly installed pinset", "", Bar::AtMost(0.0);
@@ -170,18 +181,18 @@ impl Results {
     /// Prints a measured value and stores it for the report.
     pub(crate) fn record(&mut self, side: Side, figure: Figure, value: f64) {
         self.samples.entry((figure, side)).or_default().push(value);
-        println!("  {:<4} {:<40} {:>12} {}", side.title(), figure.title(), number(value), figure.unit());
+        println!("  {:<6} {:<40} {:>12} {}", side.title(), figure.title(), number(value), figure.unit());
     }
 
     /// Prints a remark and keeps it for the report.
     pub(crate) fn note(&mut self, side: Side, text: &str) {
-        println!("  {:<4} - {text}", side.title());
+        println!("  {:<6} - {text}", side.title());
         self.notes.push(format!("{}: {text}", side.title()));
     }
 
     /// Prints and records a measurement of the disk's sync rate.
     pub(crate) fn probed(&mut self, rate: f64) {
-        println!("       - append + fdatasync of 256 B: {rate:.0}/s");
+        println!("         - append + fdatasync of 256 B: {rate:.0}/s");
         self.probes.add(rate);
     }
 
@@ -192,7 +203,7 @@ impl Results {
 
     /// Prints why a benchmark failed, and records the message for the report.
     pub(crate) fn fail(&mut self, side: Side, text: &str) {
-        eprintln!("  {:<4} FAILED {text}", side.title());
+        eprintln!("  {:<6} FAILED {text}", side.title());
         self.failures.push(format!("{}: {text}", side.title()));
     }
 

@@ -4,6 +4,7 @@ mod acks;
 mod agreed;
 mod arrival;
 mod behind;
+mod cpu;
 mod empty;
 mod events;
 mod filters;
@@ -47,8 +48,10 @@ impl Measure {
             Self::Indexes => indexes::run(stage, results).await,
             Self::Mixed => mixed::run(stage, results).await,
             Self::Restart => restart::run(stage, results).await,
+            Self::Sync => newcomer::large(stage, results).await,
             Self::Onto => onto::run(stage, results).await,
             Self::Agreed => agreed::run(stage, results).await,
+            Self::Cpu => cpu::run(stage, results).await,
             Self::Behind => behind::run(stage, results).await,
             Self::Replicate => replicate::run(stage, results).await,
             Self::Newcomer => newcomer::batched(stage, results).await,

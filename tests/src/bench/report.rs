@@ -7,7 +7,8 @@ use super::suite::Side;
 use anyhow::Result;
 use std::fmt::Write;
 
-const TITLES: [&str; 6] = ["figure", "unit", "ours", "Go", "bar", "ours / bar"];
+const TITLES: [&str; 9] =
+    ["figure", "unit", "ours", "Go", "ours / Go", "before", "ours / before", "bar", "ours / bar"];
 
 /// Formats the results as a plain-text table for the terminal.
 pub(crate) fn text(limits: &Limits, settings: &Settings, results: &Results) -> Result<String> {
@@ -31,7 +32,7 @@ pub(crate) fn text(limits: &Limits, settings: &Settings, results: &Results) -> R
 /// Formats the results as a Markdown table.
 pub(crate) fn markdown(limits: &Limits, settings: &Settings, results: &Results) -> Result<String> {
     let mut out = head(limits, settings, "- ")?;
-    writeln!(out, "\n| {} |\n|---|---|---:|---:|---:|---:|", TITLES.join(" | "))?;
+    writeln!(out, "\n| {} |\n|---|---|{}", TITLES.join(" | "), "---:|".repeat(TITLES.len() - 2))?;
     for row in rows(results) {
         writeln!(out, "| {} |", row.join(" | "))?;
     }
@@ -85,9 +86,9 @@ fn tail(out: &mut String, results: &Results, mark: &str) -> Result<()> {
     Ok(())
 }
 
-fn rows(results: &Results) -> Vec<[String; 6]> {
+fn rows(results: &Results) -> Vec<[String; TITLES.len()]> {
     let measured = |figure: &&Figure| {
-        [Side::Ours, Side::Go].iter().any(|side| results.median(*side, **figure).is_some())
+        [Side::Ours, Side::Before, Side::Go].iter().any(|side| results.median(*side, **figure).is_some())
     };
     let sync_rate = results.probes().steady_rate();
     Figure::ALL
@@ -95,6 +96,10 @@ fn rows(results: &Results) -> Vec<[String; 6]> {
         .filter(measured)
         .map(|figure| {
             let cell = |side| results.median(side, *figure).map_or_else(|| "–".to_owned(), number);
+            let share = |side| match (results.median(Side::Ours, *figure), results.median(side, *figure)) {
+                (Some(ours), Some(other)) if other > 0.0 => format!("{:.2}", ours / other),
+                _ => "–".to_owned(),
+            };
             let bar = figure.bar();
             let ratio = results
                 .median(Side::Ours, *figure)
@@ -105,6 +110,9 @@ fn rows(results: &Results) -> Vec<[String; 6]> {
                 figure.unit().to_owned(),
                 cell(Side::Ours),
                 cell(Side::Go),
+                share(Side::Go),
+                cell(Side::Before),
+                share(Side::Before),
                 bar_text(bar, sync_rate),
                 ratio,
             ]

@@ -29,6 +29,9 @@ pub(crate) struct Settings {
     /// Folder with ipfs-cluster-service and ipfs-cluster-ctl of IPFS Cluster 1.1.6, to measure them too
     #[arg(long, env = "CLUSTER_GO_BIN")]
     pub(crate) go: Option<PathBuf>,
+    /// Folder with cluster-service and cluster-ctl of an earlier build of this project, to measure them too
+    #[arg(long)]
+    pub(crate) before: Option<PathBuf>,
     /// Measure one suite alone
     #[arg(long, value_enum)]
     pub(crate) only: Option<Only>,
@@ -53,7 +56,7 @@ pub(crate) struct Settings {
     /// Times a peer is killed under load [default: 24, quick 3]
     #[arg(long)]
     kills: Option<u32>,
-    /// Sizes of the clusters in the measure `agreed`: 1, 3 or 5 peers
+    /// Sizes of the clusters in the measures `agreed` and `cpu`: 1, 3 or 5 peers
     #[arg(long, value_delimiter = ',', default_values_t = [1, 3, 5])]
     pub(crate) agreeing: Vec<usize>,
     /// Pins timed one by one from one peer to another [default: 200, quick 20]
@@ -124,6 +127,8 @@ pub(crate) enum Measure {
     Statuses,
     /// List the pins of every status that few pins have
     Filters,
+    /// A fresh peer fetches the large pinset
+    Sync,
     /// Pages of searches, and the list of all pins, also while pins are added
     Pages,
     /// Rebuild the search indexes while the daemon is killed again and again
@@ -136,6 +141,8 @@ pub(crate) enum Measure {
     Onto,
     /// Acknowledged pins a second on one of 1, 3 and 5 peers at c = 1, 16, 256, and what each peer writes
     Agreed,
+    /// CPU time per pin of 1, 3 and 5 peers together at c = 1 and 16, until all are idle again
+    Cpu,
     /// Stop a voter, load the large pinset, and time how long the voter takes to catch up, also when killed (raft)
     Behind,
     /// Three peers: time from a pin on one until another one shows it

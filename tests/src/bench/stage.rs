@@ -19,6 +19,10 @@ pub(crate) const TRANSFER_LIMIT: Duration = Duration::from_secs(1800);
 const SETTLE_LIMIT: Duration = Duration::from_secs(3600);
 /// A peer that uses less than this share of one core counts as idle.
 const RESTING: f64 = 0.1;
+/// For [`until_idle`]: the time between two readings of the CPU time, and the number of idle ones in a row.
+const LOOKS: (Duration, u32) = (Duration::from_millis(100), 10);
+/// For [`until_idle`]: an idle daemon uses fewer CPU seconds than this between two readings.
+const RESTING_SECONDS: f64 = 0.015;
 
 /// The context of a benchmark: the programs under test, the settings, and a lazily created large pinset.
 #[derive(Debug)]
@@ -94,9 +98,13 @@ impl Stage<'_> {
         let large = self.large.as_mut().context("no large pinset")?;
         if !large.settled {
             large.stub.set_delay(settings.drain_delay).await?;
+            let began = Instant::now();
             let mut daemon = large.peer.start()?;
             daemon.first_answer(&cids::text(settings.seed, 0), 200).await?;
             settle(&mut daemon).await?;
+            let (seconds, peak) = (began.elapsed().as_secs_f64(), procfs::peak_mib(daemon.id())?);
+            let note = format!("first start: idle after {seconds:.0} s, RSS peak {peak:.0} MiB");
+            results.note(self.suite.side, &note);
             daemon.stop().await?;
             large.stub.set_delay(settings.delay).await?;
             large.settled = true;
@@ -158,8 +166,35 @@ pub(crate) async fn settle(daemon: &mut Daemon) -> Result<()> {
     Ok(())
 }
 
+/// Like [`settle`], but looks more closely, and returns when the daemon became idle.
+pub(crate) async fn until_idle(daemon: &mut Daemon) -> Result<Instant> {
+    let began = Instant::now();
+    let (mut since, mut looks, mut before) = (began, 0, procfs::cpu_seconds(daemon.id())?);
+    loop {
+        if began.elapsed() > SETTLE_LIMIT {
+            bail!("timed out after {} s waiting for the daemon to become idle", SETTLE_LIMIT.as_secs());
+        }
+        tokio::time::sleep(LOOKS.0).await;
+        daemon.check_alive()?;
+        let used = procfs::cpu_seconds(daemon.id())?;
+        if used - before > RESTING_SECONDS {
+            (since, looks) = (Instant::now(), 0);
+        } else {
+            looks += 1;
+        }
+        before = used;
+        // Low CPU use is not enough: the daemon may still be starting. Also require its API to report an empty queue.
+        if looks >= LOOKS.1 {
+            if queued(daemon).await.is_ok_and(|queued| !queued) {
+                return Ok(since);
+            }
+            (since, looks) = (Instant::now(), 0);
+        }
+    }
+}
+
 /// Returns whether the tracker still has work.
-pub(crate) async fn queued(daemon: &Daemon) -> Result<bool> {
+async fn queued(daemon: &Daemon) -> Result<bool> {
     let path = "/pins?local=true&filter=queued,pinning,unpinning";
     let (status, body) = daemon.fetch(path, Duration::from_secs(300)).await?;
     match status {

@@ -10,6 +10,8 @@ use std::path::PathBuf;
 pub(crate) enum Side {
     /// This project.
     Ours,
+    /// An earlier build of this project.
+    Before,
     /// Go IPFS Cluster.
     Go,
 }
@@ -19,6 +21,7 @@ impl Side {
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Ours => "ours",
+            Self::Before => "before",
             Self::Go => "Go",
         }
     }
@@ -40,6 +43,10 @@ pub(crate) fn find(settings: &Settings) -> Result<Vec<Suite>> {
     let mut suites = Vec::new();
     if settings.only != Some(super::settings::Only::Go) {
         suites.push(ours(settings)?);
+        if let Some(folder) = &settings.before {
+            let (service, ctl) = (folder.join("cluster-service"), folder.join("cluster-ctl"));
+            suites.push(Suite { side: Side::Before, service, ctl }.checked()?);
+        }
     }
     if settings.only != Some(super::settings::Only::Ours) {
         if let Some(folder) = &settings.go {

@@ -7,6 +7,7 @@ use crate::bench::median::median;
 use crate::bench::peer::Peer;
 use crate::bench::procfs;
 use crate::bench::stage::{Stage, settle};
+use crate::cids;
 use anyhow::{Context, Result};
 
 /// The pinset that the joining peer fetches, and the figures under which the results are recorded.
@@ -42,6 +43,29 @@ pub(super) async fn chained(stage: &Stage<'_>, results: &mut Results) -> Result<
         all: Figure::ChainAll,
     };
     run(stage, results, &task).await
+}
+
+/// Measures how fast a new peer syncs the large pinset.
+pub(super) async fn large(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
+    let side = stage.suite.side;
+    let (daemon, _) = stage.start_large(results).await?;
+    daemon.stop().await?;
+    let mut large = stage.large.take().context("no large pinset")?;
+    let cluster = Cluster::new(stage, Blocks::AsSet)?;
+    cluster.admit(&mut large.peer);
+    let mut holder = large.peer.start()?;
+    holder.first_answer(&cids::text(stage.settings.seed, 0), 200).await?;
+    let (arrival, cpu, peak) = newcomer(&cluster, stage, &large.peer, large.count).await?;
+    results.record(side, Figure::SyncAll, arrival.sample.as_secs_f64());
+    results.record(side, Figure::SyncRss, peak);
+    let listed = arrival.all.as_secs_f64();
+    results.note(
+        side,
+        &format!("it had listed all {} pins after {listed:.1} s, with {cpu:.1} s of CPU", large.count),
+    );
+    holder.stop().await?;
+    stage.large = Some(large);
+    Ok(())
 }
 
 async fn run(stage: &Stage<'_>, results: &mut Results, task: &Task) -> Result<()> {

@@ -37,6 +37,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let mut searches = vec![
         (Figure::PageStatus, "/pins?local=true&filter=pinned", count),
         (Figure::PageName, "/allocations?name-prefix=bench-0", count),
+        (Figure::PageStatusByName, "/pins?local=true&name-prefix=bench-0", count),
     ];
     if described {
         searches.push((Figure::PageMetadata, "/allocations?meta-group=bench", count.div_ceil(DESCRIBED)));
@@ -90,8 +91,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     );
     ensure!(written.errors == 0, "pins failed: {}", written.describe());
     daemon.stop().await?;
-    // Discard the modified pinset, so that later benchmarks recreate the original.
-    stage.large = None;
+    if let Some(large) = &mut stage.large {
+        large.count += WRITES;
+    }
     Ok(())
 }
 

@@ -19,9 +19,11 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     daemon.check_alive()?;
     let idle = procfs::rss_mib(daemon.id())?;
     let mut peak: f64 = 0.0;
-    for (path, recorded) in
-        [("/pins?local=true", true), ("/pins?local=true&filter=pinned", false), ("/pins", false)]
-    {
+    for (path, figure) in [
+        ("/pins?local=true", Some(Figure::StatusCpu)),
+        ("/pins?local=true&filter=pinned", Some(Figure::StatusFilterCpu)),
+        ("/pins", None),
+    ] {
         let (mut firsts, mut totals) = (Vec::new(), Vec::new());
         let cpu = procfs::cpu_seconds(daemon.id())?;
         for _ in 0..REPEATS {
@@ -35,10 +37,12 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
             peak = peak.max(procfs::peak_mib(daemon.id())? - idle);
         }
         let cpu = (procfs::cpu_seconds(daemon.id())? - cpu) / (REPEATS as u64 * large.count) as f64;
-        results.note(side, &format!("GET {path}: {:.2} µs of the daemon's CPU time a pin", cpu * 1e6));
+        if let Some(figure) = figure {
+            results.record(side, figure, cpu * 1e6);
+        }
         let first = median(&firsts).context("no samples were taken")?;
         let total = median(&totals).context("no samples were taken")?;
-        if recorded {
+        if figure == Some(Figure::StatusCpu) {
             results.record(side, Figure::StatusFirst, first);
             results.record(side, Figure::StatusTotal, total);
             results.record(side, Figure::StatusPeak, peak);
