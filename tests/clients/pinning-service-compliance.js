@@ -2,8 +2,8 @@
 //
 // Two things differ from running the suite by hand:
 // - The suite downloads the API's specification. Here it gets the schemas that it needs from this file.
-// - The suite waits a second before each request. Here only a GET waits, until a second after the last POST: pins store
-//   their creation time in whole seconds.
+// - The suite waits a second before each request. Here a GET or a POST only waits until the second of the last POST is
+//   over. Pins store their creation time in whole seconds, and two pins of one second can make a page end early.
 import dns from 'node:dns'
 import { createRequire } from 'node:module'
 
@@ -41,9 +41,11 @@ getQueue(url, { concurrency: 1 })
 const { fetch } = globalThis
 let passed = 0
 globalThis.fetch = async (address, init) => {
-  if (init.method === 'GET') await new Promise((resolve) => setTimeout(resolve, passed - Date.now()))
+  while (init.method !== 'DELETE' && Date.now() < passed) {
+    await new Promise((resolve) => setTimeout(resolve, passed - Date.now()))
+  }
   const answer = await fetch(address, init)
-  if (init.method === 'POST') passed = Date.now() + 1000
+  if (init.method === 'POST') passed = (Math.floor(Date.now() / 1000) + 1) * 1000
   return answer
 }
 await import(suite)

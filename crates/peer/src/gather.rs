@@ -136,8 +136,14 @@ struct Input {
 impl Input {
     async fn open(source: Source, scratch: PathBuf) -> Self {
         let Source { template, ordered, statuses } = source;
-        let rest = Some(if ordered { statuses } else { in_key_order(statuses, scratch).await });
-        let mut input = Self { template, rest, ahead: VecDeque::new(), failed: None, is_complete: false };
+        let (statuses, failure) =
+            if ordered { (statuses, None) } else { in_key_order(statuses, scratch).await };
+        // An unsorted reply that was cut short may lack any CID, so its error counts from the first CID on.
+        let (rest, failed) = match failure {
+            Some(CallError::Refused { .. }) => (None, None),
+            failure => (Some(statuses), failure.map(|error| error.to_string())),
+        };
+        let mut input = Self { template, rest, ahead: VecDeque::new(), failed, is_complete: false };
         input.fill().await;
         input
     }
@@ -151,7 +157,7 @@ impl Input {
                 Some(Ok(page)) => self.ahead.extend(page.into_iter().map(|s| (s.pin.key(), s))),
                 None => {
                     self.rest = None;
-                    self.is_complete = true;
+                    self.is_complete = self.failed.is_none();
                 }
                 Some(Err(CallError::Refused { .. })) => self.rest = None,
                 Some(Err(error)) => {

@@ -8,14 +8,14 @@ use std::{io, path::PathBuf};
 /// Maximum number of rows in a sorted page.
 const PAGE: usize = 1024;
 
-/// Reads `pages` up to their end or their first error. Returns the rows that were read, in key order, followed by that
+/// Reads `pages` up to their end or their first error. Returns the rows that were read, in key order, and that
 /// error. Of several rows with one key, the last one counts. Many rows are sorted in a file in the folder `scratch`;
 /// `file_error` converts the errors of that file.
 pub(crate) async fn sorted<E: Send + 'static>(
     pages: impl Stream<Item = Result<Vec<KeyedRow>, E>>,
     scratch: PathBuf,
     file_error: fn(io::Error) -> E,
-) -> BoxStream<'static, Result<Vec<KeyedRow>, E>> {
+) -> (BoxStream<'static, Result<Vec<KeyedRow>, E>>, Option<E>) {
     let mut pages = std::pin::pin!(pages);
     let mut failure = None;
     let read = async {
@@ -29,7 +29,7 @@ pub(crate) async fn sorted<E: Send + 'static>(
     };
     let rows = match read.await {
         Ok(rows) => rows,
-        Err(error) => return Box::pin(stream::iter([Err(file_error(error))])),
+        Err(error) => return (Box::pin(stream::empty()), Some(file_error(error))),
     };
     let sorted = stream::try_unfold(rows, move |mut rows| async move {
         let next_page = move || {
@@ -38,7 +38,7 @@ pub(crate) async fn sorted<E: Send + 'static>(
         };
         blocking(next_page).await.map_err(file_error)
     });
-    Box::pin(sorted.chain(stream::iter(failure.map(Err))))
+    (Box::pin(sorted), failure)
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
@@ -58,11 +58,12 @@ mod tests {
     async fn the_rows_before_an_error_are_kept_and_a_failing_file_is_reported() {
         let folder = tempfile::tempdir().unwrap();
         let sort = async |pages: Vec<Result<Vec<KeyedRow>, &'static str>>| {
-            let sorted = sorted(stream::iter(pages), folder.path().join("missing"), |_| "file").await;
-            sorted.collect::<Vec<_>>().await
+            let (sorted, failure) =
+                sorted(stream::iter(pages), folder.path().join("missing"), |_| "file").await;
+            (sorted.collect::<Vec<_>>().await, failure)
         };
         let pages = vec![Ok(rows(&[3, 1], 1)), Ok(rows(&[2], 1)), Err("input"), Ok(rows(&[0], 1))];
-        assert_eq!(sort(pages).await, [Ok(rows(&[1, 2, 3], 1)), Err("input")]);
-        assert_eq!(sort(vec![Ok(rows(&[1, 2], 5 << 20))]).await, [Err("file")]);
+        assert_eq!(sort(pages).await, (vec![Ok(rows(&[1, 2, 3], 1))], Some("input")));
+        assert_eq!(sort(vec![Ok(rows(&[1, 2], 5 << 20))]).await, (vec![], Some("file")));
     }
 }

@@ -52,8 +52,7 @@ fn troubles(hang: &str, early: &str) -> Vec<(End, String)> {
         (End::HalfObject, format!("{unusable}EOF while parsing a string at line 1 column 67")),
         (
             End::Break,
-            "cannot reach the IPFS daemon at NODE (CALL): request or response body \
-             error: error reading a body from connection: unexpected EOF during chunk size line"
+            "cannot reach the IPFS daemon at NODE (CALL): the connection was closed before the response was complete"
                 .to_owned(),
         ),
     ]

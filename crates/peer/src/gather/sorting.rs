@@ -18,11 +18,11 @@ const VERSION: u8 = 1;
 /// A stream of pin statuses from one cluster member, in pages.
 pub(crate) type Statuses = BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-/// Reads all of `statuses`, and returns them in key order. If they end in an error, so does the result.
-pub(super) async fn in_key_order(statuses: Statuses, scratch: PathBuf) -> Statuses {
+/// Reads all of `statuses`, and returns them in key order. Also returns the error that ended them, if any.
+pub(super) async fn in_key_order(statuses: Statuses, scratch: PathBuf) -> (Statuses, Option<CallError>) {
     let rows = statuses.map_ok(|page| page.iter().map(|status| (status.pin.key(), encode(status))).collect());
-    let rows = sorted(rows, scratch, file_error).await;
-    Box::pin(rows.map_ok(|page| page.iter().filter_map(|(key, row)| decode(key, row)).collect()))
+    let (rows, failure) = sorted(rows, scratch, file_error).await;
+    (Box::pin(rows.map_ok(|page| page.iter().filter_map(|(key, row)| decode(key, row)).collect())), failure)
 }
 
 fn file_error(error: io::Error) -> CallError {

@@ -81,7 +81,8 @@ async fn read(ipfs: Arc<dyn IpfsConnector>, scratch: PathBuf, pages: mpsc::Sende
             Ok(page) => stream::iter(vec![Ok(page)]),
             Err(cut_short) => stream::iter(vec![Ok(cut_short.0), Err(cut_short.1.to_string())]),
         });
-        let mut listed = sorted(listed, scratch.clone(), file_error).await;
+        let (listed, failure) = sorted(listed, scratch.clone(), file_error).await;
+        let mut listed = listed.chain(stream::iter(failure.map(Err)));
         while let Some(page) = listed.next().await {
             let has_failed = page.is_err();
             let pins =
