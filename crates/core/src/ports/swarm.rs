@@ -215,6 +215,9 @@ pub trait Network: Send + Sync + 'static {
     /// whenever its peers are unreachable.
     fn peers_at(&self, domain: Multiaddr) -> BoxFuture<'_, Result<Vec<PeerId>, ConnectError>>;
 
+    /// Writes the known addresses to the peerstore file, and returns when they are on disk. A failure is only logged.
+    fn save_addresses(&self) -> BoxFuture<'_, ()>;
+
     /// Closes all connections to a peer, drops its addresses, and refuses its connections until [`Network::allow`].
     fn forget(&self, peer: PeerId);
 

@@ -53,8 +53,20 @@ impl Peer {
         Err(failure.unwrap_or_else(|| ConnectError::NobodyNamed { domain, cause }.into()))
     }
 
-    async fn join_through(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerId, ApiError> {
+    /// Connects to a peer that is about to share a cluster with this one, and puts its address on disk. A Raft member
+    /// that loses its store and knows no address would take itself for new, and create a second cluster.
+    pub(super) async fn connect_and_remember(
+        &self,
+        peer: PeerId,
+        addresses: Vec<Multiaddr>,
+    ) -> Result<(), ConnectError> {
         self.parts().network.connect(peer, addresses).await?;
+        self.parts().network.save_addresses().await;
+        Ok(())
+    }
+
+    async fn join_through(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerId, ApiError> {
+        self.connect_and_remember(peer, addresses).await?;
         self.calls(peer).add_peer(self.config().id).await?;
         if self.parts().members.is_some() {
             // Connect to the other members too, in case `peer` goes down.

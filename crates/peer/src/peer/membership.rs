@@ -114,7 +114,7 @@ impl MembershipApi for Peer {
         Box::pin(async move {
             if peer != self.config().id {
                 self.take_back(peer).await?;
-                self.parts().network.connect(peer, addresses).await?;
+                self.connect_and_remember(peer, addresses).await?;
                 if let Some(members) = &self.parts().members {
                     members.change(MemberChange::Add(peer)).await?;
                 }

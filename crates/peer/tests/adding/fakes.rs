@@ -309,6 +309,10 @@ impl Network for Unused {
         unexpected()
     }
 
+    fn save_addresses(&self) -> BoxFuture<'_, ()> {
+        unexpected()
+    }
+
     fn forget(&self, _: PeerId) {
         unexpected()
     }

@@ -55,8 +55,8 @@ pub(super) enum Command {
     /// The router now forwards these external addresses to this peer. They replace all earlier ones.
     #[cfg(feature = "port-mapping")]
     Mapped(Vec<Multiaddr>),
-    /// Rewrite the peerstore file to include a newly added `/dnsaddr/` domain.
-    Save,
+    /// Rewrite the peerstore file, and then drop the sender.
+    Save(Option<oneshot::Sender<()>>),
 }
 
 /// The running libp2p host of the private swarm. Clones are handles of the same host.
@@ -163,12 +163,20 @@ impl Network for Host {
             };
             if is_new {
                 // A full command queue is harmless: the next write of the peerstore file will include the domain.
-                _ = self.commands.try_send(Command::Save);
+                _ = self.commands.try_send(Command::Save(None));
             }
             if others.is_empty() {
                 return Err(nobody("it names only this peer".to_owned()));
             }
             Ok(others.into_iter().collect())
+        })
+    }
+
+    fn save_addresses(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let (waiter, written) = oneshot::channel();
+            _ = self.commands.send(Command::Save(Some(waiter))).await;
+            _ = written.await;
         })
     }
 

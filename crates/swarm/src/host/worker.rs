@@ -7,6 +7,7 @@ mod domain_queries;
 mod domains;
 mod gossip_events;
 mod identify_events;
+mod peerstore_writer;
 mod relaying;
 mod relays;
 mod trimming;
@@ -43,16 +44,15 @@ use libp2p::{
         SwarmEvent,
     },
 };
+use peerstore_writer::PeerstoreWriter;
 use relays::Relays;
 use std::{
     collections::{HashMap, HashSet},
-    path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::{
     sync::mpsc,
-    task::JoinHandle,
     time::{MissedTickBehavior, interval, timeout},
 };
 use tokio_util::sync::CancellationToken;
@@ -84,11 +84,7 @@ pub(super) struct Worker {
     wrong_secret_alarm: WrongSecretAlarm,
     refusal_alarm: RefusalAlarm,
     topic_alarm: TopicAlarm,
-    peerstore: Option<PathBuf>,
-    /// The task currently writing the peerstore file, if any.
-    saving: Option<JoinHandle<()>>,
-    /// Whether the peerstore file must be written again, because something changed during the running write.
-    unsaved: bool,
+    peerstore: PeerstoreWriter,
     stop: CancellationToken,
 }
 
@@ -131,9 +127,7 @@ impl Worker {
             wrong_secret_alarm,
             refusal_alarm,
             topic_alarm,
-            peerstore: config.peerstore_file.clone(),
-            saving: None,
-            unsaved: false,
+            peerstore: PeerstoreWriter::new(config.peerstore_file.clone()),
             stop,
         }
     }
@@ -175,8 +169,10 @@ impl Worker {
                 event = self.swarm.select_next_some() => self.on_event(event),
                 Some(answer) = self.domain_queries.running.next() => self.on_domain(answer),
                 () = shared.forgotten_changed.notified() => self.apply_forgotten(),
+                Some(()) = self.peerstore.finished() => {}
                 _ = tick.tick() => self.on_tick(Instant::now()),
             }
+            self.peerstore.start(|| peerstore_text(&shared));
             self.dial_next();
         }
         self.close().await;
@@ -188,7 +184,7 @@ impl Worker {
         for peer in peers {
             _ = self.swarm.disconnect_peer_id(peer);
         }
-        let before: Option<String> = self.peerstore_text();
+        let before = peerstore_text(&self.shared);
         let closing = async {
             while !self.connections.is_empty() {
                 let event = self.swarm.select_next_some().await;
@@ -201,14 +197,12 @@ impl Worker {
                 "timed out waiting for peer connections to close during shutdown"
             );
         }
-        if let Some(saving) = self.saving.take() {
-            _ = saving.await;
+        if self.shared.is_ready() {
+            self.save_peers();
         }
-        if let Some((path, text)) = self.peerstore.clone().zip(before)
-            && self.shared.is_ready()
-        {
-            _ = tokio::task::spawn_blocking(move || save(&path, &text)).await;
-        }
+        self.peerstore.finished().await;
+        self.peerstore.start(|| before);
+        self.peerstore.finished().await;
     }
 
     fn on_command(&mut self, command: Command) {
@@ -220,7 +214,7 @@ impl Worker {
             Command::PublishMetric(payload) => self.publish(self.metrics_topic.clone(), payload),
             Command::PublishHeads(payload) => self.publish(self.heads_topic.clone(), payload),
             Command::Discovered { peer, addresses } => self.dial_in_background(peer, addresses),
-            Command::Save => self.save_peers(),
+            Command::Save(waiter) => self.peerstore.request(waiter),
             #[cfg(feature = "port-mapping")]
             Command::Mapped(addresses) => {
                 self.own_addresses.set_mapped(addresses);
@@ -408,9 +402,6 @@ impl Worker {
         self.on_dialling_tick(now);
         self.use_relays(now);
         self.check_topics(now);
-        if std::mem::take(&mut self.unsaved) {
-            self.save_peers();
-        }
     }
 
     /// Syncs the swarm's blocklist with `State::forgotten`: disconnects and blocks removed peers, and unblocks
@@ -470,22 +461,14 @@ impl Worker {
         self.swarm.behaviour_mut().identify.push(peers);
     }
 
-    fn peerstore_text(&self) -> Option<String> {
-        self.peerstore.as_ref()?;
-        let state = self.shared.state();
-        Some(peerstore::format(&state.book, &self.shared.own, &state.domains.peerstore_lines()))
-    }
-
-    /// Writes the peerstore file. If an earlier write is still running, a later tick writes the file instead.
     fn save_peers(&mut self) {
-        if self.unsaved || self.saving.as_ref().is_some_and(|saving| !saving.is_finished()) {
-            self.unsaved = true;
-            return;
-        }
-        if let Some((path, text)) = self.peerstore.clone().zip(self.peerstore_text()) {
-            self.saving = Some(tokio::task::spawn_blocking(move || save(&path, &text)));
-        }
+        self.peerstore.request(None);
     }
+}
+
+fn peerstore_text(shared: &Shared) -> String {
+    let state = shared.state();
+    peerstore::format(&state.book, &shared.own, &state.domains.peerstore_lines())
 }
 
 /// Returns whether a ping failed by timing out, either while opening the stream or while waiting for the reply.
@@ -496,16 +479,5 @@ fn is_silence(failure: &ping::Failure) -> bool {
             .downcast_ref::<std::io::Error>()
             .is_some_and(|error| error.kind() == std::io::ErrorKind::TimedOut),
         ping::Failure::Unsupported => false,
-    }
-}
-
-fn save(path: &std::path::Path, text: &str) {
-    if let Err(error) = peerstore::write(path, text) {
-        tracing::warn!(
-            target: "swarm",
-            path = %path.display(),
-            %error,
-            "cannot write the peerstore file; recently learned peer addresses may be lost at the next restart"
-        );
     }
 }

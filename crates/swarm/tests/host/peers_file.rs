@@ -44,6 +44,22 @@ async fn addresses_given_by_a_caller_are_written_at_once() {
 }
 
 #[tokio::test]
+async fn saving_returns_when_every_known_address_is_in_the_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("peerstore");
+    let mut settings = config();
+    settings.peerstore_file = Some(path.clone());
+    let a = Host::start(settings).await;
+    let (b, c) = (Host::start(config()).await, Host::start(config()).await);
+    // The second address arrives while the first is being written.
+    let connect = async |other: &Host| a.swarm.connect(other.id(), vec![other.address()]).await.unwrap();
+    tokio::join!(connect(&b), connect(&c));
+    a.swarm.save_addresses().await;
+    let saved = fs::read_to_string(&path).unwrap();
+    assert!([b, c].iter().all(|other| saved.contains(&other.id().to_string())), "{saved}");
+}
+
+#[tokio::test]
 async fn configured_peers_are_dialled_and_written_first() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("peerstore");
