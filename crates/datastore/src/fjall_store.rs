@@ -6,6 +6,7 @@ mod engine_format;
 mod failure;
 mod fjall_snapshot;
 mod journal;
+mod latest_rows;
 mod layout;
 mod memory_budget;
 mod remains;
@@ -22,7 +23,7 @@ use crate::{EngineKind, OpenError, durable_file, engine_marker};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use commit_marker::CommitMarker;
 use engine::Engine;
-use fjall::{OwnedWriteBatch, PersistMode};
+use fjall::{OwnedWriteBatch, PersistMode, Slice};
 use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use remains::Remains;
@@ -61,9 +62,9 @@ struct Opened {
 }
 
 impl Opened {
-    fn new(engine: Engine) -> Self {
+    fn new(engine: Engine, last: CommitMarker) -> Self {
         let engine = Arc::new(engine);
-        Self { view: View::take(&engine), engine }
+        Self { view: View::take(&engine, last.number), engine }
     }
 
     /// Returns whether any reader still uses the database. Without readers, `engine` has two references: this struct's
@@ -117,7 +118,7 @@ impl FjallStore {
             budget,
             lock,
             writer: Mutex::new(synced(last)),
-            gate: Gate::new(folder, Opened::new(engine)),
+            gate: Gate::new(folder, Opened::new(engine, last)),
             failure,
             remains: Remains::default(),
         };
@@ -166,9 +167,9 @@ impl FjallStore {
         Ok(())
     }
 
-    /// Makes all commits so far visible to new snapshots. Holding `_writer` guarantees that no commit is in progress.
-    fn publish(&self, _writer: &MutexGuard<'_, CommitMarker>) {
-        self.gate.change(|opened| opened.view = View::take(&opened.engine));
+    /// Makes all commits so far visible to new snapshots. Holding `writer` guarantees that no commit is in progress.
+    fn publish(&self, writer: &MutexGuard<'_, CommitMarker>) {
+        self.gate.change(|opened| opened.view = View::take(&opened.engine, writer.number));
     }
 
     /// Replaces the shared `View` with a fresh one, so that fjall can delete files that only the old view references.
@@ -224,9 +225,14 @@ impl Datastore for FjallStore {
         prepared.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
         let deleted = rows.iter().filter(|row| row.space == Space::Indexes && row.value.is_none()).count();
         for row in rows {
-            match row.value {
-                Some(value) => prepared.insert(engine.space(row.space), row.key, value),
-                None => prepared.remove(engine.space(row.space), row.key),
+            let (key, value) = (Slice::from(row.key), row.value.map(Slice::from));
+            if row.space.is_read_soon() {
+                // If the commit fails, no view of this engine ever gets its number.
+                engine.latest.note(marker.number, key.clone(), value.clone());
+            }
+            match value {
+                Some(value) => prepared.insert(engine.space(row.space), key, value),
+                None => prepared.remove(engine.space(row.space), key),
             }
         }
         if let Err(error) = prepared.commit() {
@@ -266,7 +272,7 @@ impl Datastore for FjallStore {
         let opened = Engine::open(&database, self.budget, Arc::clone(&self.lock), true);
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&self.failure, error))?;
         *writer = synced(last);
-        self.gate.reopen(Opened::new(engine));
+        self.gate.reopen(Opened::new(engine, last));
         tracing::info!(store = %self.folder.display(), last_commit = last.number, "the store is writable again");
         Ok(())
     }

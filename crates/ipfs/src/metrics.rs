@@ -1,8 +1,10 @@
 //! Prometheus metrics of the connector, under the names that dashboards for Go IPFS Cluster use
 //! (reference/observability.md#metrics).
 
-use prometheus::{HistogramOpts, HistogramVec, IntCounter, IntCounterVec, Opts, Registry, core::Collector};
-use std::time::Duration;
+use prometheus::{
+    Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, Opts, Registry, core::Collector,
+};
+use std::{sync::OnceLock, time::Duration};
 
 /// The prefix of the metrics about HTTP requests.
 const CLIENT: &str = "ipfscluster_opencensus_io_http_client_";
@@ -48,6 +50,9 @@ pub struct KuboMetrics {
     pub(crate) blocks_added_size: IntCounter,
     completed: IntCounterVec,
     latency: HistogramVec,
+    /// The series of the two statuses that every pin meets, so that they are looked up only once.
+    succeeded: OnceLock<(IntCounter, Histogram)>,
+    refused: OnceLock<(IntCounter, Histogram)>,
 }
 
 impl KuboMetrics {
@@ -75,6 +80,8 @@ impl KuboMetrics {
                 HistogramOpts { common_opts: latency, buckets: MILLISECONDS.to_vec() },
                 &labels,
             )?,
+            succeeded: OnceLock::new(),
+            refused: OnceLock::new(),
         };
         let all: [Box<dyn Collector>; 8] = [
             Box::new(metrics.pin_add.clone()),
@@ -94,9 +101,17 @@ impl KuboMetrics {
 
     /// Records a request's HTTP status and its latency, `after`. `status` is `None` if no response arrived.
     pub(crate) fn answered(&self, status: Option<u16>, after: Duration) {
-        let status = status.map_or_else(|| "error".to_owned(), |status| status.to_string());
-        let labels = ["POST", status.as_str()];
-        self.completed.with_label_values(&labels).inc();
-        self.latency.with_label_values(&labels).observe(after.as_secs_f64() * 1000.0);
+        let look_up = || {
+            let status = status.map_or_else(|| "error".to_owned(), |status| status.to_string());
+            let labels = ["POST", status.as_str()];
+            (self.completed.with_label_values(&labels), self.latency.with_label_values(&labels))
+        };
+        let (completed, latency) = match status {
+            Some(200) => self.succeeded.get_or_init(look_up),
+            Some(500) => self.refused.get_or_init(look_up),
+            _ => &look_up(),
+        };
+        completed.inc();
+        latency.observe(after.as_secs_f64() * 1000.0);
     }
 }

@@ -45,6 +45,18 @@ pub fn untagged_pins(snapshot: &dyn Snapshot, keys: &[PinKey]) -> Result<Vec<Opt
 /// When the store fails.
 pub fn tracked_pins(snapshot: &dyn Snapshot, keys: Vec<PinKey>) -> Result<Vec<Tracked>, StoreError> {
     let pins = untagged_pins(snapshot, &keys)?;
+    with_states(snapshot, keys, pins)
+}
+
+/// Like [`tracked_pins`], for `pins` that the caller has already read.
+///
+/// # Errors
+/// When the store fails.
+pub fn with_states(
+    snapshot: &dyn Snapshot,
+    keys: Vec<PinKey>,
+    pins: impl IntoIterator<Item = Option<Pin>>,
+) -> Result<Vec<Tracked>, StoreError> {
     let rows = snapshot.get_many(Tree::Tracker, &Vec::from_iter(keys.iter().map(PinKey::as_bytes)))?;
     let all = keys.into_iter().zip(pins).zip(rows);
     Ok(all

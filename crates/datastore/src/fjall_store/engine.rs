@@ -4,6 +4,7 @@ use super::MemoryBudget;
 use super::commit_marker::CommitMarker;
 use super::failure::{BACKGROUND_FAILURE, translate};
 use super::journal;
+use super::latest_rows::LatestRows;
 use super::layout::Space;
 use super::table_check;
 use super::tuning;
@@ -36,6 +37,7 @@ const REST_DEADLINE: Duration = Duration::from_secs(60);
 /// The open fjall database in the store's `db` folder. Dropping the last reference stops fjall's background threads.
 pub(super) struct Engine {
     pub(super) database: Database,
+    pub(super) latest: LatestRows,
     spaces: Vec<Keyspace>,
     budget: MemoryBudget,
     folder: PathBuf,
@@ -60,7 +62,14 @@ impl Engine {
             let detail = "the engine panicked while it opened its files; the log has details".to_owned();
             Err(StoreError::Damaged { path: folder.to_owned(), detail })
         })?;
-        let engine = Self { database, spaces, budget, folder: folder.to_owned(), _lock: lock };
+        let engine = Self {
+            database,
+            latest: LatestRows::new(),
+            spaces,
+            budget,
+            folder: folder.to_owned(),
+            _lock: lock,
+        };
         let last = engine.last_commit()?;
         if let Some(logged) = logged
             && logged.number > last.number

@@ -22,13 +22,15 @@ pub(super) struct View {
     // Must be dropped before the engine; fields are dropped in order.
     snapshot: fjall::Snapshot,
     engine: Arc<Engine>,
+    /// Number of the last commit that the view shows.
+    commit: u64,
 }
 
 impl View {
     /// Takes a view of the current state. Must not be called during a commit, because fjall's background threads can
     /// make a partially applied commit visible.
-    pub(super) fn take(engine: &Arc<Engine>) -> Arc<Self> {
-        Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine) })
+    pub(super) fn take(engine: &Arc<Engine>, commit: u64) -> Arc<Self> {
+        Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine), commit })
     }
 
     fn range(
@@ -62,8 +64,13 @@ pub(super) struct FjallSnapshot(pub(super) Arc<View>);
 impl Snapshot for FjallSnapshot {
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let space = Space::of(tree);
-        let view = &self.0;
-        let value = view.snapshot.get(view.engine.space(space), stored_key(tree, key));
+        let (view, key) = (&self.0, stored_key(tree, key));
+        if space.is_read_soon()
+            && let Some(value) = view.engine.latest.get(view.commit, &key)
+        {
+            return Ok(Some(value));
+        }
+        let value = view.snapshot.get(view.engine.space(space), key);
         value
             .map(|value| value.map(|bytes| bytes.to_vec()))
             .map_err(|error| translate(error, "read", &view.engine.folder_of(space)))

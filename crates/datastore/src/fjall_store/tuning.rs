@@ -14,11 +14,13 @@ use std::sync::Arc;
 /// Returns the settings of a new keyspace. fjall stores them, so a keyspace keeps the settings that it was made with.
 pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptions {
     let memtable = budget.memtable(space);
+    // A search looks up a thousand pins and tracker rows that lie far apart, and decompresses a block for each.
+    let block_size = if matches!(space, Space::Pins | Space::Tracker) { 4 * 1024 } else { 8 * 1024 };
     let options = KeyspaceCreateOptions::default()
         // Disable fjall's automatic memtable rotation, which can deadlock. `Engine::hand_over_full_buffers` enforces
         // the size limit instead.
         .max_memtable_size(u64::MAX)
-        .data_block_size_policy(BlockSizePolicy::all(8 * 1024))
+        .data_block_size_policy(BlockSizePolicy::all(block_size))
         .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
         // Split the filter and the index of each table into small blocks, except on the first level, where they stay in
         // memory. With millions of pins they outgrow the cache, and each lookup would read them whole.

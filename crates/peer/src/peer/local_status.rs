@@ -131,17 +131,13 @@ impl Peer {
                 .map(|key| runtime.spawn(tracker.transition(TrackerInput::Recover { key: key.clone() })))
                 .collect();
             let running = in_flight.all();
-            let mut recovered = Vec::new();
-            for (key, transition) in keys.into_iter().zip(transitions) {
-                if runtime.block_on(transition).ok() != Some(TrackerOutcome::Applied) {
-                    continue;
-                }
-                let snapshot = store.snapshot()?;
-                if let Some(row) = read::tracker_row(&*snapshot, &key)? {
-                    let pin = read::untagged_pin(&*snapshot, &key)?;
-                    recovered.push(of_tracked(&template, read::Tracked { key, pin, row }, &running));
-                }
-            }
+            let applied = keys.into_iter().zip(transitions).filter_map(|(key, transition)| {
+                (runtime.block_on(transition).ok()? == TrackerOutcome::Applied).then_some(key)
+            });
+            let applied = applied.collect();
+            let tracked = read::tracked_pins(&*store.snapshot()?, applied)?;
+            let recovered: Vec<_> =
+                tracked.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect();
             limit = next_limit(&recovered);
             Ok(Some(recovered))
         })

@@ -99,14 +99,13 @@ impl Peer {
         statuses: StatusFilter,
         scope: Scope,
     ) -> Result<FoundStatuses, ApiError> {
-        let keys: Vec<PinKey> = found.pins.iter().map(Pin::key).collect();
         let passes =
             move |status: &GlobalPinStatus| status.peers.iter().any(|peer| statuses.matches(peer.status));
         let all: Vec<GlobalPinStatus> = match scope {
-            Scope::Local => self.local_rows(keys).await?.into_iter().map(alone).collect(),
+            Scope::Local => self.local_rows(found.pins).await?.into_iter().map(alone).collect(),
             Scope::Cluster => {
-                let statuses = keys.into_iter().map(|key| {
-                    let peer = self.clone();
+                let statuses = found.pins.into_iter().map(|pin| {
+                    let (peer, key) = (self.clone(), pin.key());
                     async move { peer.call_members(key, PinCall::Status).await }
                 });
                 stream::iter(statuses).buffered(STATUSES_AT_ONCE).try_collect().await?
@@ -116,11 +115,12 @@ impl Peer {
     }
 
     /// Reads this peer's stored states of the given pins.
-    async fn local_rows(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
+    async fn local_rows(&self, pins: Vec<Pin>) -> Result<Vec<LocalPinStatus>, ApiError> {
         let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
         self.read(move |store| {
             let running = in_flight.all();
-            let tracked = read::tracked_pins(&*store.snapshot()?, keys)?;
+            let keys = pins.iter().map(Pin::key).collect();
+            let tracked = read::with_states(&*store.snapshot()?, keys, pins.into_iter().map(Some))?;
             Ok(tracked.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect())
         })
         .await
