@@ -9,7 +9,7 @@ use cluster_daemon::{
         RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert, StateCrdtDot, StateExport,
         StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
     },
-    config::ConsensusKind,
+    config::{ConsensusKind, IpfsKind},
     init::InitOptions,
 };
 use std::path::PathBuf;
@@ -50,6 +50,9 @@ pub(crate) enum Verb {
     /// Export, import, back up or repair the pinset of a stopped peer
     #[command(subcommand)]
     State(StateVerb),
+    /// Move the content of a stopped peer between Kubo and the embedded node
+    #[command(subcommand)]
+    Ipfs(IpfsVerb),
     /// Print the version
     Version,
     #[command(flatten)]
@@ -65,6 +68,9 @@ pub(crate) struct InitArguments {
     /// badger3, leveldb) are accepted and mean fjall [default: fjall]
     #[arg(long, value_name = "name")]
     datastore: Option<String>,
+    /// What holds the content: kubo, a daemon that you run beside the peer, or embedded, an IPFS node inside it
+    #[arg(long, value_name = "name", default_value = "kubo")]
+    ipfs: IpfsKind,
     /// Format of the configuration file: toml, or json, which Go IPFS Cluster can read too [default: toml; json if
     /// called ipfs-cluster-service]
     #[arg(long, value_name = "name")]
@@ -215,6 +221,16 @@ pub(crate) enum StateVerb {
 }
 
 #[derive(Debug, Subcommand)]
+pub(crate) enum IpfsVerb {
+    /// Copy the content of this peer's pins, and change the configuration to use the copy. Kubo must run
+    Move {
+        /// kubo or embedded
+        #[arg(long, value_name = "name")]
+        to: IpfsKind,
+    },
+}
+
+#[derive(Debug, Subcommand)]
 pub(crate) enum RaftVerb {
     /// Make this peer the only member, when most members are LOST FOR GOOD; exports the pins first
     RecoverFromLostMajority {
@@ -247,7 +263,7 @@ impl InitArguments {
     /// Builds the `init` command. `default_format` applies when `--format` is absent; the caller derives it from
     /// `argv[0]`.
     pub(crate) fn command(self, base: PathBuf, default_format: &str) -> Command {
-        let Self { consensus, datastore, format, custom_secret, peers, force, randomports, source_url } =
+        let Self { consensus, datastore, ipfs, format, custom_secret, peers, force, randomports, source_url } =
             self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
         let random_ports = randomports;
@@ -255,6 +271,7 @@ impl InitArguments {
             base,
             consensus,
             datastore,
+            ipfs,
             format,
             peers,
             random_ports,

@@ -50,6 +50,12 @@ impl Connection {
         Ok(Self { stream: BufReader::new(stream) })
     }
 
+    /// Connects to the same address again.
+    pub(crate) fn reopen(&mut self) -> Result<()> {
+        *self = Self::open_to(self.stream.get_ref().peer_addr()?)?;
+        Ok(())
+    }
+
     /// Sets how long to wait for an answer.
     ///
     /// # Errors
@@ -74,7 +80,13 @@ impl Connection {
         self.send_as(method, path, &[], body)
     }
 
-    fn send_as(&mut self, method: &str, path: &str, headers: &[(&str, String)], body: &[u8]) -> Result<()> {
+    pub(crate) fn send_as(
+        &mut self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, String)],
+        body: &[u8],
+    ) -> Result<()> {
         let length = body.len();
         let mut head = format!("{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: {length}\r\n");
         for (name, value) in headers {

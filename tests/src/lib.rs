@@ -17,6 +17,7 @@ pub mod bench;
 pub mod calls;
 mod cids;
 pub mod cluster;
+pub mod content_peer;
 pub mod follower;
 pub mod guide;
 pub mod http;

@@ -2,6 +2,7 @@
 //! detects such bugs.
 
 mod cluster_workload;
+mod content;
 mod kills;
 mod load;
 mod peer;

@@ -1,18 +1,20 @@
 //! The HTTP servers of a peer.
 //!
 //! `server` has what all APIs share: listening, TLS, limits, users, CORS, logs. `rest` has the REST API, `pinsvc` the
-//! Pinning Service API, and `proxy` the IPFS proxy. They import `server`, never the other way round. To add an API,
-//! make a folder beside them and implement `HttpApi`.
+//! Pinning Service API, `proxy` the IPFS proxy, and `gateway` the gateway. They import `server`, never the other way
+//! round. To add an API, make a folder beside them and implement `HttpApi`.
 
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
+mod gateway;
 mod metrics_server;
 mod pinsvc;
 mod proxy;
 mod rest;
 mod server;
 
+pub use gateway::GatewayServer;
 pub use metrics_server::MetricsServer;
 pub use pinsvc::PinningServer;
 pub use proxy::{ProxyConfig, ProxyServer, StartProxyError};

@@ -9,6 +9,7 @@ mod arguments;
 mod browser_check;
 mod call;
 mod copied_headers;
+mod embedded;
 mod error;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
@@ -23,6 +24,7 @@ mod put;
 mod repo;
 mod service;
 mod socket_connector;
+mod upstream;
 
 use crate::{
     rest::add::Uploads,
@@ -52,6 +54,7 @@ use http::{HeaderValue, Method, StatusCode, header, request::Parts};
 use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
 use std::{sync::Arc, time::Duration};
+use upstream::Upstream;
 
 /// The `Server` header for intercepted calls. Scripts detect the proxy by matching `ipfs-cluster/ipfsproxy`.
 const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", env!("CARGO_PKG_VERSION"));
@@ -64,8 +67,8 @@ pub type ProxyServer = HttpServer<ProxyApi>;
 pub struct ProxyConfig {
     /// HTTP server settings. `headers` and `cors` are ignored in favour of the IPFS daemon's own settings.
     pub server: ServerConfig,
-    /// The address of the IPFS daemon's RPC.
-    pub node: Multiaddr,
+    /// The address of the IPFS daemon's RPC; `None` if the peer has an embedded node.
+    pub node: Option<Multiaddr>,
     /// Whether the daemon speaks HTTPS.
     pub node_https: bool,
     /// The `Authorization` header to send to the daemon. If the proxy requires authentication, this replaces the
@@ -106,10 +109,11 @@ impl HttpServer<ProxyApi> {
     /// When an address is not valid or in use, or the access log cannot be used.
     pub async fn bind(config: ProxyConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, StartProxyError> {
         let credentials = config.server.credentials.clone();
-        let mut daemon = IpfsDaemon::new(&config.node, config.node_https)?;
+        let mut daemon = config.node.map(|node| IpfsDaemon::new(&node, config.node_https)).transpose()?;
         if credentials.is_some() {
-            daemon = daemon.with_authorization(config.node_authorization);
+            daemon = daemon.map(|daemon| daemon.with_authorization(config.node_authorization));
         }
+        let daemon = daemon.map_or(Upstream::Embedded, |daemon| Upstream::Daemon(daemon.into()));
         let copied =
             CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
         let service = Service { cluster, daemon, peer: config.peer, uploads: Uploads::default() };

@@ -23,7 +23,7 @@ pub use crate::{
 };
 
 use crate::{
-    config::{Config, Environment, OpenApiError},
+    config::{Config, Environment, IpfsKind, OpenApiError},
     daemon::Bootstrap,
     init::InitOptions,
     state::BesideGo,
@@ -42,6 +42,13 @@ pub enum Command {
     Config(ConfigOptions),
     /// Read or change the stored state of a stopped peer.
     State(StateOptions),
+    /// Move the content of a stopped peer between Kubo and the embedded node.
+    MoveContent {
+        /// The folder that holds the peer's configuration, identity and state.
+        base: PathBuf,
+        /// What is to hold the content.
+        to: IpfsKind,
+    },
 }
 
 /// Options of the `daemon` command.
@@ -96,6 +103,9 @@ pub fn run(command: Command, environment: &Environment) -> Result<(), CommandErr
         Command::Daemon(options) => run_daemon(options, environment),
         Command::Config(options) => config::run(options, environment),
         Command::State(options) => state::run(options, environment),
+        Command::MoveContent { base, to } => {
+            Ok(crate::state::move_content(&Prepared::load(&base, environment)?, to, environment)?)
+        }
     }
 }
 

@@ -11,7 +11,8 @@
 //! | the value is for | copy it in | its struct, below `crates/` |
 //! |---|---|---|
 //! | network | `daemon/settings.rs` | `SwarmConfig`, `swarm/src/host/config.rs` |
-//! | IPFS daemon | `daemon/settings.rs` | `KuboConfig`, `ipfs/src/config.rs` |
+//! | IPFS daemon | `content.rs` | `KuboConfig`, `ipfs/src/config.rs` |
+//! | embedded node | `content.rs` | `NodeConfig`, `node/src/config.rs` |
 //! | peer, allocation | `daemon/settings.rs` | `PeerConfig`, `peer/src/peer.rs` |
 //! | informers | `daemon/settings.rs` | `InformersConfig`, `peer/src/informers.rs` |
 //! | tracker | `daemon/settings.rs` | `TrackerConfig`, `core/src/tracker/config.rs` |
@@ -33,7 +34,6 @@
 
 mod address;
 mod byte_size;
-mod change_consensus;
 mod cluster;
 mod consensus;
 mod convert;
@@ -41,10 +41,12 @@ mod credentials;
 mod datastore;
 mod declaration;
 mod document;
+mod embedded;
 mod environment;
 mod error;
 mod file;
 mod format;
+mod gateway;
 mod given_addresses;
 mod go_stores;
 mod http_api;
@@ -68,6 +70,7 @@ mod peer_id;
 mod proxy;
 mod random_ports;
 mod report;
+mod rewrite;
 mod secret_file;
 mod secret_text;
 mod sections;
@@ -82,15 +85,16 @@ mod walk;
 mod without_effect;
 
 pub use byte_size::ByteSize;
-pub use change_consensus::ChangeConsensusError;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PinOnlyOn, PubsubConfig, ResourceManagerConfig};
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig, TrustedPeers};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;
+pub use embedded::{EmbeddedConfig, IpfsKind};
 pub use environment::{Environment, NoHome, program_folder};
 pub use error::ConfigError;
 pub use file::ConfigFiles;
 pub use format::ConfigFormat;
+pub use gateway::GatewayConfig;
 pub use given_addresses::GivenAddresses;
 pub use http_api::{CorsConfig, HttpApiConfig, HttpLimits, TlsFiles};
 pub use informers::{DiskConfig, DiskMetric, InformersConfig, PinqueueConfig, TagsConfig};
@@ -100,6 +104,7 @@ pub use observations::{MetricsConfig, TracingConfig};
 pub use open_api::OpenApiError;
 pub use proxy::ProxyConfig;
 pub use report::Report;
+pub use rewrite::RewriteError;
 pub use secret_text::SecretText;
 pub use sections::Config;
 pub use source::{FetchError, SourceError, SourceUrl, SourceUrlError, Sourced};

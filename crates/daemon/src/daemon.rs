@@ -13,7 +13,10 @@ mod job_numbers;
 mod joining;
 mod listen;
 mod metrics_endpoint;
+mod node_numbers;
+mod node_upkeep;
 mod numbers;
+mod opened_content;
 mod raft_member;
 mod raft_numbers;
 mod running_peer;
@@ -26,7 +29,6 @@ pub use error::DaemonError;
 pub use joining::Bootstrap;
 pub use raft_member::Membership;
 pub use running_peer::RunningPeer;
-pub(crate) use settings::kubo as kubo_config;
 
 use crate::prepared::Prepared;
 use cluster_runtime::StopSignal;

@@ -2,6 +2,7 @@
 
 mod choices;
 mod error;
+mod kubo_hint;
 mod prompt;
 
 pub use error::InitError;
@@ -9,7 +10,7 @@ pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
 use crate::{
     config::{
-        Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment, SourceUrl,
+        Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment, IpfsKind, SourceUrl,
         TrustedPeers, source_text,
     },
     identity::Identity,
@@ -32,6 +33,8 @@ pub struct InitOptions {
     /// Name of the datastore (`--datastore`). Defaults to fjall. When writing a `service.json`, it defaults to pebble
     /// instead, so that Go IPFS Cluster can use the file too.
     pub datastore: Option<String>,
+    /// What holds the content (`--ipfs`).
+    pub ipfs: IpfsKind,
     /// Format of the configuration file (`--format`): `toml` or `json`.
     pub format: String,
     /// Peers to trust and to connect to, separated by commas (`--peers`).
@@ -87,6 +90,9 @@ pub fn init(
         false => Some(Identity::for_new_peer(environment)?),
     };
     if let Some(url) = &source {
+        if options.ipfs == IpfsKind::Embedded {
+            eprintln!("ignoring --ipfs: the configuration at {url} says what holds the content");
+        }
         if options.random_ports || options.custom_secret || !peers.is_empty() {
             eprintln!(
                 "ignoring command-line options for ports, secret and trusted peers: these settings come from the \
@@ -112,6 +118,9 @@ pub fn init(
     if source.is_some() {
         return Ok(None);
     }
+    if options.ipfs == IpfsKind::Kubo {
+        kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);
+    }
     Ok(Some((config, Identity::load(base, environment)?, lock)))
 }
 
@@ -122,8 +131,8 @@ fn configure(
     peers: &[Multiaddr],
     environment: &Environment,
 ) -> Result<Config, InitError> {
-    let mut config =
-        Config::initial_on(engine, consensus, &options.base, environment).map_err(InitError::Environment)?;
+    let mut config = Config::initial_with(engine, consensus, options.ipfs, &options.base, environment)
+        .map_err(InitError::Environment)?;
     if options.random_ports {
         config.randomize_ports(environment).map_err(InitError::Ports)?;
     }

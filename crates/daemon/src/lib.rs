@@ -3,6 +3,7 @@
 
 pub mod command;
 pub mod config;
+mod content;
 pub mod daemon;
 pub mod follow;
 #[cfg(any(test, feature = "fuzzing"))]

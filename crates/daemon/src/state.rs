@@ -15,6 +15,7 @@ mod export;
 mod go_store;
 mod import;
 mod make_way;
+mod move_content;
 mod old_states;
 mod online_export;
 mod online_export_error;
@@ -34,6 +35,8 @@ pub use command::{
 pub use error::StateError;
 pub use go_store::BesideGo;
 pub(crate) use make_way::make_way;
+pub use move_content::MoveError;
+pub(crate) use move_content::run as move_content;
 pub(crate) use online_export::run as export_from_running;
 pub use online_export_error::OnlineExportError;
 pub use opened::OpenedState;

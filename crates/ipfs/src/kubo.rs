@@ -1,5 +1,6 @@
 //! The connector to a Kubo daemon.
 
+mod block_get;
 mod block_put;
 mod describe;
 mod garbage;
@@ -18,11 +19,12 @@ use crate::{
     rpc::{Deadline, MAX_BODY, Rpc},
 };
 use block_put::Records;
+use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
     PinDepth,
     ports::{
-        BoxFuture, BoxStream, IpfsConnector, KeptBlocks,
+        BoxFuture, BoxStream, ContentBlocks, IpfsConnector, KeptBlocks,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
@@ -135,6 +137,27 @@ impl Kubo {
     }
 }
 
+impl ContentBlocks for Kubo {
+    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        Box::pin(self.holds_block(cid))
+    }
+
+    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+        Box::pin(self.read_block(cid))
+    }
+
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(async move {
+            let put = self.put(blocks).await;
+            if let Some(metrics) = &self.metrics {
+                metrics.blocks_put.inc();
+                metrics.blocks_put_errors.inc_by(u64::from(put.is_err()));
+            }
+            put
+        })
+    }
+}
+
 impl IpfsConnector for Kubo {
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>> {
         Box::pin(self.query_id())
@@ -170,17 +193,6 @@ impl IpfsConnector for Kubo {
 
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
         self.stream_garbage()
-    }
-
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
-        Box::pin(async move {
-            let put = self.put(blocks).await;
-            if let Some(metrics) = &self.metrics {
-                metrics.blocks_put.inc();
-                metrics.blocks_put_errors.inc_by(u64::from(put.is_err()));
-            }
-            put
-        })
     }
 
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {

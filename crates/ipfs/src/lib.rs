@@ -11,8 +11,10 @@ mod metrics;
 mod rpc;
 mod throttle;
 mod transport;
+mod trustless_gateway;
 
 pub use api_secret::{ApiSecret, NotAnApiSecret};
 pub use config::{KuboConfig, KuboConfigError};
 pub use kubo::Kubo;
 pub use metrics::KuboMetrics;
+pub use trustless_gateway::{BadGatewayUrl, GatewayUrl, TrustlessGateway};

@@ -64,7 +64,7 @@ impl BlockRelease {
                 late.push(stream);
             }
         }
-        self.keep_awaited(kept, &mut late).await?;
+        self.keep_awaited(&mut late).await?;
         for stream in late {
             kept.release(&stream).await?;
         }
@@ -87,7 +87,7 @@ impl BlockRelease {
     /// Removes from `late` (the block streams that timed out and are about to be released) any stream that a pending
     /// pin may still need, meaning that it ended within [`PIN_LIMIT`] of the pin's creation. A pin is ignored if the
     /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content.
-    async fn keep_awaited(&self, kept: &dyn KeptBlocks, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
+    async fn keep_awaited(&self, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
         let waiting: Vec<TrackedState> =
             TrackedState::ALL.into_iter().filter(|state| state.wants_pin()).collect();
         let mut cursor = TrackedCursor::of(&waiting, BTreeSet::new());
@@ -99,7 +99,9 @@ impl BlockRelease {
                 break;
             }
             for pin in page.into_iter().filter_map(|tracked| tracked.pin) {
-                if late.iter().any(|stream| may_need(&pin, stream.ended)) && kept.has_block(pin.cid).await? {
+                if late.iter().any(|stream| may_need(&pin, stream.ended))
+                    && self.ipfs.has_block(pin.cid).await?
+                {
                     late.retain(|stream| !may_need(&pin, stream.ended));
                 }
             }

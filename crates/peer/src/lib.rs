@@ -3,6 +3,7 @@
 //! metrics expire.
 
 mod block_release;
+mod content;
 mod expiry;
 mod gather;
 mod informers;
@@ -20,6 +21,7 @@ mod trust_watch;
 mod turns;
 
 pub use block_release::BlockRelease;
+pub use content::{ContentPeers, Sources, Supplied, copy_content};
 pub use expiry::Expiry;
 pub use informers::{
     DiskInformer, DiskMetric, Informers, InformersConfig, InformersParts, InformersWorker, PinqueueInformer,

@@ -4,6 +4,7 @@
 //! citation such as `(reference/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
 
 mod bitswap;
+mod content;
 mod counter;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]

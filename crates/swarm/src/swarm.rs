@@ -2,9 +2,10 @@
 
 use crate::{
     bitswap::Bitswap,
+    content::{ContentClient, ContentServer},
     host::{
-        self, Host, HostParts, InboundStreams, STREAM_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT, SwarmConfig,
-        SwarmError,
+        self, CONTENT_PROTOCOL, Host, HostParts, InboundStreams, STREAM_PROTOCOLS,
+        STREAM_PROTOCOLS_WITH_RAFT, SwarmConfig, SwarmError,
     },
     open_streams::BoxedStream,
     raft::{self, RaftClient, RaftServer},
@@ -13,7 +14,8 @@ use crate::{
 use cluster_core::{
     Metric, PeerId,
     ports::{
-        BlockSource, Blocks, Broadcast, Network, PeerCalls, RaftAnswers, RaftCalls, Rpc, SwarmListener,
+        BlockSource, Blocks, Broadcast, ContentBlocks, ContentExchange, Network, PeerCalls, RaftAnswers,
+        RaftCalls, Rpc, SwarmListener,
         swarm::{PeerEvent, Verdict},
     },
 };
@@ -49,6 +51,7 @@ pub struct Swarm {
     bitswap: Arc<Bitswap>,
     rpc: Arc<RpcClient>,
     calls: Arc<Calls>,
+    content: Arc<ContentServer>,
     raft: Raft,
     tasks: Tasks,
 }
@@ -84,6 +87,7 @@ impl Swarm {
             client: Arc::new(RaftClient::new(opener.clone(), local, tasks.stopping())),
             server: Arc::new(RaftServer::new(tasks.stopping())),
         };
+        let content = Arc::new(ContentServer::new(tasks.stopping()));
         let host = Host::start(
             config,
             HostParts {
@@ -95,6 +99,7 @@ impl Swarm {
                 inbound: Arc::new(Streams {
                     bitswap: bitswap.clone(),
                     calls: calls.clone(),
+                    content: content.clone(),
                     raft: raft.server.clone(),
                 }),
                 tasks: tasks.clone(),
@@ -110,12 +115,22 @@ impl Swarm {
         // Nothing else sets the opener, so this cannot fail.
         let _ = opener.set(host.clone());
         let rpc = Arc::new(RpcClient::new(opener, local));
-        Ok(Self { host, bitswap, rpc, calls, raft, tasks })
+        Ok(Self { host, bitswap, rpc, calls, content, raft, tasks })
     }
 
     /// Starts serving RPCs from other peers, with `local` as the handler.
     pub fn serve(&self, local: Arc<dyn PeerCalls>) {
         self.calls.serve(local);
+    }
+
+    /// Starts sending `blocks` to the peers that ask for them, if `may_read` allows it.
+    pub fn serve_content(&self, blocks: Arc<dyn ContentBlocks>, may_read: Trusted) {
+        self.content.serve(blocks, may_read);
+    }
+
+    /// Returns the trait object through which the rest of the peer gets content from other peers.
+    pub fn content(&self) -> Arc<dyn ContentExchange> {
+        Arc::new(ContentClient(Arc::new(self.host.clone())))
     }
 
     /// Returns the trait object through which the rest of the peer manages connections.
@@ -175,6 +190,7 @@ impl Swarm {
             ("blocks with an unknown kind of hash", blocks.blocks_foreign.get()),
             ("entries of block messages skipped", blocks.entries_skipped.get()),
             ("requests for blocks dropped", blocks.wants_dropped.get()),
+            ("requests for content refused", self.content.refused.get()),
             ("Raft requests of peers that are not members", raft.refused.get()),
             ("Raft streams with invalid data", raft.garbage.get()),
             ("Raft streams too slow", raft.slow.get()),
@@ -238,6 +254,7 @@ impl SwarmListener for EventDispatcher {
 struct Streams {
     bitswap: Arc<Bitswap>,
     calls: Arc<Calls>,
+    content: Arc<ContentServer>,
     raft: Arc<RaftServer>,
 }
 
@@ -249,6 +266,8 @@ impl InboundStreams for Streams {
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
         if rpc::PROTOCOLS.contains(&protocol) {
             self.calls.on_call(peer, protocol, stream);
+        } else if protocol == CONTENT_PROTOCOL {
+            self.content.on_stream(peer, stream);
         } else if let Some(lane) = raft::lane_of(&protocol) {
             self.raft.on_stream(peer, lane, stream);
         } else {

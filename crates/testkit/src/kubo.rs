@@ -43,20 +43,6 @@ impl KuboBinary {
         Self::build()
     }
 
-    /// As [`KuboBinary::find_or_build`], but uses an `ipfs` from `PATH`, if there is one, instead of building it.
-    ///
-    /// # Errors
-    /// As [`KuboBinary::find_or_build`].
-    pub fn find_anywhere(given: Option<&Path>) -> Result<Self> {
-        if given.is_none() && std::env::var_os("IPFS_BIN").is_none() {
-            let path = std::env::var_os("PATH").unwrap_or_default();
-            if let Some(found) = std::env::split_paths(&path).map(|p| p.join("ipfs")).find(|p| p.is_file()) {
-                return Ok(Self(found));
-            }
-        }
-        Self::find_or_build(given)
-    }
-
     fn build() -> Result<Self> {
         let folder = target_folder()?.join("kubo");
         fs::create_dir_all(&folder)?;
@@ -72,8 +58,8 @@ impl KuboBinary {
         }
         ensure!(
             Command::new("go").arg("version").stdout(Stdio::null()).status().is_ok_and(|s| s.success()),
-            "there is no IPFS daemon: install Kubo (https://docs.ipfs.tech/install/) so that `ipfs` is on the path, \
-             name it with --ipfs, or install Go so that the pinned version can be built"
+            "there is no IPFS daemon: install Kubo (https://docs.ipfs.tech/install/) and name it in IPFS_BIN, \
+             or install Go so that the pinned version can be built"
         );
         eprintln!(
             "building Kubo; this takes some minutes, but only once. Go prints each package as it builds it …"

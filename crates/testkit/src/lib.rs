@@ -1,6 +1,8 @@
 //! Shared test utilities: real peers and Kubo daemons on free loopback ports, mocks, simulators, simulated power cuts,
 //! and small or failing disks.
 
+pub mod connector_conformance;
+pub mod content;
 pub mod dice;
 #[cfg(target_os = "linux")]
 pub mod failing_disk;

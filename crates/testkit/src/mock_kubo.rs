@@ -128,7 +128,7 @@ impl MockKubo {
 
     /// Says whether a block was imported.
     pub fn has_block(&self, cid: &cid::Cid) -> bool {
-        self.shared.state().blocks.size(cid).is_some()
+        self.shared.state().blocks.get(cid).is_some()
     }
 
     /// Counts the pins of one kind.

@@ -78,6 +78,7 @@ impl Programs {
         let mut build = Command::new(cargo);
         build.arg("build").args(selection(is_test));
         build.args(["--bin", "cluster-service", "--bin", "cluster-ctl", "--bin", "cluster-follow"]);
+        build.args(is_test.then_some(["--bin", "quickstart"]).into_iter().flatten());
         build.arg("--target-dir").arg(target).current_dir(env!("CARGO_MANIFEST_DIR"));
         if folder.file_name() == Some(OsStr::new("release")) {
             build.arg("--release");

@@ -7,9 +7,19 @@ use cid::{Cid, CidGeneric, Version};
 use multihash::Multihash;
 
 /// The multicodec code for `dag-pb`.
-pub(crate) const DAG_PB: u64 = 0x70;
+pub const DAG_PB: u64 = 0x70;
 /// The multicodec code for `raw`.
-pub(crate) const RAW: u64 = 0x55;
+pub const RAW: u64 = 0x55;
+/// The multicodec code for `dag-cbor`.
+pub const DAG_CBOR: u64 = 0x71;
+/// The multicodec code for `dag-json`.
+pub const DAG_JSON: u64 = 0x0129;
+/// The multicodec code for `dag-jose`, whose blocks are dag-cbor.
+pub const DAG_JOSE: u64 = 0x85;
+/// The multicodec code for plain `cbor`, which has no links.
+pub const CBOR: u64 = 0x51;
+/// The multicodec code for plain `json`, which has no links.
+pub const JSON: u64 = 0x0200;
 
 /// The settings for new CIDs: version, hash function, and the maximum size of blocks to inline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,6 +115,20 @@ pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool>
     Some(digest.len() >= HashFunction::SHORTEST && hash.digest(data).as_ref().starts_with(digest))
 }
 
+/// Returns for each block whether its data [`matches`] its CID. Faster than checking them one by one.
+pub fn match_each<'a>(blocks: impl IntoIterator<Item = (&'a Cid, &'a [u8])>) -> Vec<bool> {
+    let blocks: Vec<_> = blocks.into_iter().collect();
+    let hash = HashFunction::SHA2_256;
+    let is_usual = |cid: &Cid| cid.hash().code() == hash.code() && cid.hash().size() == 32;
+    let usual: Vec<&[u8]> = blocks.iter().filter(|(cid, _)| is_usual(cid)).map(|(_, data)| *data).collect();
+    let mut digests = hash.digests(&usual).into_iter();
+    let check = |(cid, data): (&Cid, &[u8])| match is_usual(cid) {
+        true => digests.next().is_some_and(|digest| digest.as_ref() == cid.hash().digest()),
+        false => matches(cid, data) == Some(true),
+    };
+    blocks.into_iter().map(check).collect()
+}
+
 /// Converts to [`Cid`]. Returns `None` if the inlined data does not fit in that type.
 pub fn shorten(cid: &LongCid) -> Option<Cid> {
     let hash = cid.hash().resize().ok()?;
@@ -112,8 +136,8 @@ pub fn shorten(cid: &LongCid) -> Option<Cid> {
 }
 
 /// Converts to [`LongCid`], the wider type used for CIDs that may inline a block.
-pub fn lengthen(cid: &Cid) -> LongCid {
-    // `resize` cannot fail, because a `LongCid` has a larger multihash capacity than a `Cid`.
+pub fn lengthen<const S: usize>(cid: &CidGeneric<S>) -> LongCid {
+    // `resize` cannot fail, because no CID of ours has a larger multihash capacity than a `LongCid`.
     let hash = cid.hash().resize().unwrap_or_default();
     LongCid::new(cid.version(), cid.codec(), hash).unwrap_or_else(|_| LongCid::new_v1(cid.codec(), hash))
 }

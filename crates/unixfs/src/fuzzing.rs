@@ -3,8 +3,9 @@
 use crate::{
     Block, LongCid,
     car::CarReader,
-    cid_format::DAG_PB,
-    read::{FolderReader, Step, inspect},
+    cid_format::{DAG_CBOR, DAG_JSON, DAG_PB},
+    links::links,
+    read::{FolderReader, Resolver, Step, inspect},
 };
 
 /// A fuzz target: its name, and the function that reads the bytes.
@@ -37,12 +38,18 @@ fn read_car(bytes: &[u8], size: usize) -> (Vec<Block>, Result<(), String>) {
     (blocks, end)
 }
 
-/// Parses the bytes as a dag-pb node and tries to list it as a folder, stopping when the reader asks for a second
-/// block.
+/// Reads the bytes as a block in each codec: its links, a path through it, and its entries as a folder. Stops when a
+/// reader asks for a second block.
 pub fn node(bytes: &[u8]) {
     let Ok(hash) = multihash::Multihash::wrap(0x12, &[0; 32]) else { return };
     let cid = LongCid::new_v1(DAG_PB, hash);
     let _ = inspect(&cid, bytes);
+    for codec in [DAG_PB, DAG_CBOR, DAG_JSON] {
+        let cid = LongCid::new_v1(codec, hash);
+        let _ = links(&cid, bytes);
+        let mut path = Resolver::new(&cid, "a/0");
+        let _ = (path.step(), path.supply(bytes.to_vec().into()), path.step());
+    }
     let mut folder = FolderReader::new(&cid);
     if folder.supply(bytes.to_vec().into()).is_ok() {
         while let Ok(Step::Ready(_)) = folder.step() {}

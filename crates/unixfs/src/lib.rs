@@ -59,6 +59,7 @@ mod hash;
 mod import_error;
 mod layout;
 mod leaf;
+pub mod links;
 mod long_cid;
 mod node;
 mod options;

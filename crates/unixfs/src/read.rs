@@ -27,12 +27,14 @@ mod content;
 mod file;
 mod folder;
 mod path;
+mod resolver;
 mod shard;
 
 pub use content::{Content, Inspected, inspect};
 pub use file::FileReader;
 pub use folder::{FolderEntry, FolderReader};
 pub use path::PathReader;
+pub use resolver::Resolver;
 
 use crate::{
     LongCid, Malformed,

@@ -79,13 +79,13 @@ pub fn kill_often(program: &PeerProgram, options: &KillOptions) -> Result<KillSu
         program.init(folder.path())?;
         let plans = (0..CLIENTS).map(|client| {
             let part = summary.kills * CLIENTS + client;
-            Plan::new(options.seed, part)
+            Plan::new(options.seed, part, program.has_content())
         });
         let mut plans: Vec<Plan> = plans.collect();
         let mut state = State::new();
         for _ in 0..KILLS_PER_FOLDER.min(options.kills - summary.kills) {
             let mut dice = Dice::part(options.seed, summary.kills as u64);
-            let after = 1 + dice.below(MOST_BEFORE);
+            let after = 1 + dice.below(if program.has_content() { MOST_BEFORE / 8 } else { MOST_BEFORE });
             let (operations, end) = one_kill(program, folder.path(), &mut plans, after)?;
             summary.kills += 1;
             summary.operations += operations.len();

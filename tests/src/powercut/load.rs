@@ -1,5 +1,6 @@
 //! Sends random pins and unpins over many connections at once. A seed always gives the same requests.
 
+use super::content;
 use crate::{cids, http::Connection};
 use anyhow::{Context as _, Result};
 use cluster_testkit::{
@@ -29,11 +30,49 @@ pub(super) struct Plan {
     seed: u64,
     made: u64,
     own: Vec<String>,
+    /// Whether each pin is for content that the client has added.
+    has_content: bool,
 }
 
 impl Plan {
-    pub(super) fn new(seed: u64, client: usize) -> Self {
-        Self { dice: Dice::part(seed, client as u64), client, seed, made: 0, own: Vec::new() }
+    pub(super) fn new(seed: u64, client: usize, has_content: bool) -> Self {
+        Self { dice: Dice::part(seed, client as u64), client, seed, made: 0, own: Vec::new(), has_content }
+    }
+
+    /// Sends the next request. With content, it may first collect garbage, or add the file that the request pins.
+    fn send_next(&mut self, connection: &mut Connection, before: &mut impl FnMut(&Request)) -> Result<()> {
+        let mut send = |request: Request, connection: &mut Connection| {
+            before(&request);
+            let (method, path) = request.parts();
+            connection.send(method, &path)
+        };
+        if !self.has_content {
+            return send(self.next_request(), connection);
+        }
+        connection.reopen()?;
+        if self.dice.chance(10) {
+            content::collect_garbage(connection)?;
+        }
+        if self.dice.chance(40) && !self.own.is_empty() {
+            let cid = self.own.swap_remove(self.dice.index(self.own.len()));
+            return send(Request { cid, name: None }, connection);
+        }
+        let (cid, bytes) = content::new_file(&mut self.dice)?;
+        self.own.push(cid.clone());
+        // The name tells a reader of the recorded request which CID the upload has.
+        let request = Request { name: Some(format!("n{cid}")), cid };
+        if self.dice.chance(25) {
+            content::send_add(connection, "no-pin=true", &bytes)?;
+            let status = connection.read_status()?;
+            anyhow::ensure!(
+                connection.read_rest(status)?.status == 200,
+                "adding without a pin: status {status}"
+            );
+            connection.reopen()?;
+            return send(request, connection);
+        }
+        before(&request);
+        content::send_add(connection, &format!("name=n{}", request.cid), &bytes)
     }
 
     pub(super) fn next_request(&mut self) -> Request {
@@ -68,8 +107,7 @@ impl Request {
 
     /// Combines the request and its outcome into an [`Operation`], against which the pinset is later checked.
     pub(super) fn operation(&self, requested: u64, answer: Answer) -> Result<Operation> {
-        let digest = cids::parse(self.cid.as_bytes()).context("the CID is not a generated one")?;
-        let mut needles = vec![digest.to_vec()];
+        let mut needles = vec![self.cid.parse::<cluster_client::Cid>()?.hash().digest().to_vec()];
         needles.extend(self.name.as_ref().map(|name| name.clone().into_bytes()));
         let effect = self.name.clone().map_or(Effect::Remove, Effect::Put);
         let label = if self.name.is_some() { "pin" } else { "unpin" }.to_owned();
@@ -116,9 +154,11 @@ pub(super) fn work(port: u16, plan: &mut Plan, count: usize, clock: &Clock) -> D
         Err(error) => return (operations, Some(error)),
     };
     for _ in 0..count {
-        let request = plan.next_request();
-        let requested = clock.tick();
-        let outcome = exchange(&mut connection, &request, clock);
+        let mut begun = None;
+        let sent =
+            plan.send_next(&mut connection, &mut |request| begun = Some((request.clone(), clock.tick())));
+        let Some((request, requested)) = begun else { return (operations, sent.err()) };
+        let outcome = sent.and_then(|()| read_answer(&mut connection, &request, clock));
         let answer = *outcome.as_ref().unwrap_or(&Answer::Unknown);
         match request.operation(requested, answer) {
             Ok(operation) => operations.push(operation),
@@ -132,12 +172,18 @@ pub(super) fn work(port: u16, plan: &mut Plan, count: usize, clock: &Clock) -> D
 }
 
 /// Sends requests from all clients at once and waits for the answers. Each client uses one of the peers at these ports.
-pub(super) fn put_load(ports: &[u16], requests: usize, seed: u64, clock: &Clock) -> Result<()> {
+pub(super) fn put_load(
+    ports: &[u16],
+    requests: usize,
+    seed: u64,
+    has_content: bool,
+    clock: &Clock,
+) -> Result<()> {
     let each = requests.div_ceil(CLIENTS);
     let done: Vec<Done> = std::thread::scope(|scope| {
         let start = |client: usize| {
             let port = ports[client % ports.len()];
-            scope.spawn(move || work(port, &mut Plan::new(seed, client), each, clock))
+            scope.spawn(move || work(port, &mut Plan::new(seed, client, has_content), each, clock))
         };
         let threads: Vec<_> = (0..CLIENTS).map(start).collect();
         threads.into_iter().map(|thread| thread.join()).collect::<Result<_, _>>()
@@ -146,9 +192,8 @@ pub(super) fn put_load(ports: &[u16], requests: usize, seed: u64, clock: &Clock)
     done.into_iter().find_map(|(_, error)| error).map_or(Ok(()), Err).context("a request failed")
 }
 
-fn exchange(connection: &mut Connection, request: &Request, clock: &Clock) -> Result<Answer> {
+fn read_answer(connection: &mut Connection, request: &Request, clock: &Clock) -> Result<Answer> {
     let (method, path) = request.parts();
-    connection.send(method, &path)?;
     let status = connection.read_status()?;
     let answer = answer_of(status, clock.tick());
     if matches!(answer, Answer::Done(_)) {
@@ -176,7 +221,7 @@ mod tests {
     #[test]
     fn a_seed_always_gives_the_same_requests() {
         let requests = |seed| {
-            let mut plan = Plan::new(seed, 3);
+            let mut plan = Plan::new(seed, 3, false);
             (0..100).map(|_| plan.next_request()).collect::<Vec<_>>()
         };
         assert_eq!(requests(5), requests(5));

@@ -1,5 +1,6 @@
 //! Runs a peer on a folder, either to populate its store or to read its pins back after a kill or a power cut.
 
+use super::content;
 use crate::http::{Connection, Response};
 use anyhow::{Context as _, Result, bail, ensure};
 use cluster_testkit::{
@@ -17,6 +18,8 @@ use std::{
 /// How long a peer may take from its start to its first answer.
 const START_LIMIT: Duration = Duration::from_secs(60);
 
+const GATEWAY_VARIABLE: &str = "CLUSTER_GATEWAY_LISTENMULTIADDRESS";
+
 /// How the peer is configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Variant {
@@ -24,6 +27,8 @@ pub enum Variant {
     Default,
     /// With Merkle-CRDT batching enabled.
     Batching,
+    /// With an embedded IPFS node. The clients then add content, and collect garbage.
+    Embedded,
 }
 
 /// The engine of the peer's store.
@@ -62,11 +67,17 @@ impl PeerProgram {
         Ok(Self { program: Programs::service_to_test()?, variant, engine })
     }
 
+    /// Returns whether the clients add content.
+    pub(super) fn has_content(&self) -> bool {
+        self.variant == Variant::Embedded
+    }
+
     /// Returns a name for reports.
     pub fn name(&self) -> String {
         let variant = match self.variant {
             Variant::Default => "",
             Variant::Batching => " with batching",
+            Variant::Embedded => " with an embedded node",
         };
         format!("cluster-service on {}{variant}", self.engine.name())
     }
@@ -74,7 +85,11 @@ impl PeerProgram {
     /// Makes a new peer's folder.
     pub(super) fn init(&self, root: &Path) -> Result<()> {
         let [port] = free_ports()?;
-        let output = self.command(root, port)?.args(["init", "--datastore", self.engine.name()]).output()?;
+        let ipfs = if self.variant == Variant::Embedded { "embedded" } else { "kubo" };
+        let output = self
+            .command(root, port)?
+            .args(["init", "--datastore", self.engine.name(), "--ipfs", ipfs])
+            .output()?;
         ensure!(output.status.success(), "init failed: {}", String::from_utf8_lossy(&output.stderr));
         Ok(())
     }
@@ -87,6 +102,7 @@ impl PeerProgram {
         command.env("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", loopback(port));
         command.env("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", loopback(0));
         command.env("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", loopback(0));
+        command.env(GATEWAY_VARIABLE, loopback(0));
         command.env("CLUSTER_LISTENMULTIADDRESS", loopback(swarm));
         // A closed port: the test is about the pinset, not about Kubo.
         command.env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1");
@@ -108,12 +124,15 @@ impl PeerProgram {
 
     /// Starts a peer with the data folder `root` and waits until its API responds.
     pub(super) fn start(&self, root: &Path) -> Result<Peer> {
-        let [port] = free_ports()?;
+        let [port, gateway] = free_ports()?;
         let log = tempfile::NamedTempFile::new()?;
         let mut command = self.daemon(root, port)?;
-        command.stdout(Stdio::null()).stderr(File::create(log.path())?);
+        command
+            .env(GATEWAY_VARIABLE, loopback(gateway))
+            .stdout(Stdio::null())
+            .stderr(File::create(log.path())?);
         let child = command.spawn().context("cannot start cluster-service")?;
-        let mut peer = Peer { child, port, log };
+        let mut peer = Peer { child, port, gateway, log };
         let deadline = Instant::now() + START_LIMIT;
         while let Err(error) = peer.id() {
             if let Some(status) = peer.child.try_wait()? {
@@ -146,6 +165,9 @@ impl PeerProgram {
         }
         let mut peer = self.start(root)?;
         let state = peer.pins();
+        if let (Variant::Embedded, Ok(state)) = (self.variant, &state) {
+            content::check(peer.port, peer.gateway, state.keys()).with_context(|| peer.errors())?;
+        }
         peer.kill()?;
         if !check_first {
             self.check(root)?;
@@ -159,6 +181,7 @@ impl PeerProgram {
 pub(super) struct Peer {
     child: Child,
     port: u16,
+    gateway: u16,
     log: tempfile::NamedTempFile,
 }
 

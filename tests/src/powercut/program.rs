@@ -37,6 +37,9 @@ struct Arguments {
     /// Configure the peer with batching
     #[arg(long)]
     batching: bool,
+    /// Give the peer an embedded IPFS node: clients add content and collect garbage, and all pinned content is read back
+    #[arg(long, conflicts_with_all = ["batching", "raft"])]
+    embedded: bool,
     /// Cut the power of three peers with Raft at the same time, instead of that of one peer
     #[arg(long, conflicts_with_all = ["batching", "engine"])]
     raft: bool,
@@ -90,7 +93,11 @@ fn run(arguments: Arguments) -> Result<bool> {
     }
     let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
     let seed = arguments.seed.unwrap_or(now);
-    let variant = if arguments.batching { Variant::Batching } else { Variant::Default };
+    let variant = match (arguments.embedded, arguments.batching) {
+        (true, _) => Variant::Embedded,
+        (false, true) => Variant::Batching,
+        (false, false) => Variant::Default,
+    };
     let program = PeerProgram::find(variant, arguments.engine)?;
     println!("seed {seed}");
     let mut is_clean = true;

@@ -50,7 +50,13 @@ impl Workload for ServiceWorkload {
             return Ok(State::new());
         }
         let mut peer = self.program.start(root)?;
-        put_load(&[peer.port()], self.requests / 2, seed ^ 0x5eed, &Clock::default())?;
+        put_load(
+            &[peer.port()],
+            self.requests / 2,
+            seed ^ 0x5eed,
+            self.program.has_content(),
+            &Clock::default(),
+        )?;
         let state = peer.pins();
         peer.kill()?;
         state
@@ -72,7 +78,7 @@ impl Workload for ServiceWorkload {
             std::thread::sleep(Duration::from_millis(5));
         }
         let clock = Clock::default();
-        put_load(&[port], self.requests, seed, &clock)?;
+        put_load(&[port], self.requests, seed, self.program.has_content(), &clock)?;
         ensure!(clock.acknowledged() > self.requests / 2, "less than half of the requests succeeded");
         Ok(())
     }

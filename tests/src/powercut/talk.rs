@@ -45,7 +45,9 @@ fn hear(exchange: &mut Exchange, io: &StreamIo) {
     }
     exchange.heard.extend(&io.data);
     // Skip anything but HTTP pin and unpin requests, such as libp2p traffic between peers.
-    if ![b"POST /pins/".as_slice(), b"DELETE /pins"].iter().any(|start| is_beginning(&exchange.heard, start))
+    if ![b"POST /pins/".as_slice(), b"DELETE /pins", b"POST /add?"]
+        .iter()
+        .any(|start| is_beginning(&exchange.heard, start))
     {
         exchange.heard.clear();
         return;
@@ -64,7 +66,12 @@ fn is_beginning(heard: &[u8], start: &[u8]) -> bool {
 fn parse(head: &[u8]) -> Option<Request> {
     let head = std::str::from_utf8(head).ok()?;
     let mut words = head.lines().next()?.split(' ');
-    let (method, target) = (words.next()?, words.next()?.strip_prefix("/pins/")?);
+    let (method, target) = (words.next()?, words.next()?);
+    if let Some(query) = target.strip_prefix("/add?") {
+        let cid = query.split_once("&name=n")?.1;
+        return Some(Request { cid: cid.to_owned(), name: Some(format!("n{cid}")) });
+    }
+    let target = target.strip_prefix("/pins/")?;
     let (cid, name) = match target.split_once("?name=") {
         Some((cid, name)) => (cid, Some(name.to_owned())),
         None => (target, None),

@@ -22,14 +22,14 @@ const ROUNDS: usize = 5;
 /// The minimum acceptable speed, as a fraction of the baseline's speed.
 const REQUIRED: f64 = 0.9;
 
-const GIB: u64 = 1 << 30;
+pub(crate) const GIB: u64 = 1 << 30;
 
 /// The number of slow clients. Each sends `PIECE` bytes every 100 ms.
 const CLIENTS: usize = 500;
 const PIECE: usize = 1024;
 
 /// Creates random test data at `path`: a single file if `files` is 1, otherwise a folder with that many files.
-fn fill(path: &Path, files: usize, size: u64) {
+pub(crate) fn fill(path: &Path, files: usize, size: u64) {
     if files == 1 {
         return write_random(path, size).unwrap();
     }
@@ -37,11 +37,11 @@ fn fill(path: &Path, files: usize, size: u64) {
     (0..files).for_each(|number| write_random(&path.join(number.to_string()), size).unwrap());
 }
 
-fn remove(path: &Path) {
+pub(crate) fn remove(path: &Path) {
     if path.is_dir() { fs::remove_dir_all(path).unwrap() } else { fs::remove_file(path).unwrap() }
 }
 
-fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+pub(crate) fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     // Otherwise the disk would still be busy with the input file and the previous round.
     assert!(Command::new("sync").status().unwrap().success());
     let began = Instant::now();
@@ -56,10 +56,14 @@ fn compare(what: &str, ours: Duration, others: Duration) {
     assert!(ratio >= REQUIRED, "{what}: {ratio:.2}");
 }
 
-/// Returns the peak memory of a process in MiB.
 fn peak_memory(pid: u32) -> u64 {
+    memory(pid, "VmHWM:")
+}
+
+/// Returns one of Linux's figures for the memory of a process, in MiB.
+pub(crate) fn memory(pid: u32, figure: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    let line = status.lines().find_map(|line| line.strip_prefix(figure)).unwrap();
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() >> 10
 }
 

@@ -26,3 +26,8 @@ fn a_peer_with_batching_survives_kills() {
 fn a_peer_on_sled_survives_kills() {
     kill(Variant::Default, Engine::Sled);
 }
+
+#[test]
+fn a_peer_with_an_embedded_node_survives_kills() {
+    kill(Variant::Embedded, Engine::Fjall);
+}

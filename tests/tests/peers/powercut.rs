@@ -97,3 +97,10 @@ fn three_peers_with_raft_survive_a_common_power_cut() {
     assert_eq!((summary.cuts, summary.reopened, summary.lost), (4, 4, 0));
     assert_eq!(summary.proven + summary.weak, summary.acknowledged);
 }
+
+#[test]
+fn a_peer_with_an_embedded_node_loses_no_content() {
+    let workload = ServiceWorkload::new(PeerProgram::find(Variant::Embedded, Engine::Fjall).unwrap(), 96);
+    let Some(summary) = cut(&workload, 8, 1) else { return };
+    assert!(summary.is_clean() && summary.checked > 0, "{summary}");
+}

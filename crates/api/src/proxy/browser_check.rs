@@ -4,7 +4,7 @@
 //! origin. To apply the same policy to intercepted calls, the proxy first probes the daemon with a harmless request
 //! that carries the browser's headers.
 
-use super::{error::ProxyError, ipfs_daemon::IpfsDaemon};
+use super::{embedded::is_browser, error::ProxyError, upstream::Upstream};
 use crate::server::reply::Reply;
 use http::{
     HeaderMap, StatusCode,
@@ -24,7 +24,7 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 /// Checks whether the daemon accepts a browser's request headers. Returns the daemon's CORS headers if so, and an error
 /// response otherwise. Non-browser clients always pass.
-pub(super) async fn check(daemon: &IpfsDaemon, client: &HeaderMap) -> Result<HeaderMap, Box<Reply>> {
+pub(super) async fn check(daemon: &Upstream, client: &HeaderMap) -> Result<HeaderMap, Box<Reply>> {
     if !is_browser(client) {
         return Ok(HeaderMap::new());
     }
@@ -47,10 +47,4 @@ pub(super) async fn check(daemon: &IpfsDaemon, client: &HeaderMap) -> Result<Hea
         .into_iter()
         .filter_map(|name| Some((name.clone(), reply.headers().get(&name)?.clone())))
         .collect())
-}
-
-/// Returns whether a request appears to come from a browser, judging by the same headers as the IPFS daemon.
-fn is_browser(client: &HeaderMap) -> bool {
-    let agent = client.get(USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
-    client.contains_key(ORIGIN) || client.contains_key(REFERER) || agent.starts_with(b"Mozilla")
 }

@@ -1,6 +1,6 @@
 //! Headers copied from the IPFS daemon into responses to intercepted calls (`extract_headers_extra`).
 
-use super::ipfs_daemon::IpfsDaemon;
+use super::upstream::Upstream;
 use http::{HeaderMap, HeaderName, header::AUTHORIZATION, uri::PathAndQuery};
 use std::{
     sync::{Mutex, MutexGuard, PoisonError},
@@ -56,7 +56,7 @@ impl CopiedHeaders {
 
     /// Returns the IPFS daemon's headers to copy into the proxy's own responses, refreshing the cache if it has
     /// expired.
-    pub(super) async fn read(&self, daemon: &IpfsDaemon, client: &HeaderMap) -> HeaderMap {
+    pub(super) async fn read(&self, daemon: &Upstream, client: &HeaderMap) -> HeaderMap {
         if self.names.is_empty() {
             return HeaderMap::new();
         }

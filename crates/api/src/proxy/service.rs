@@ -1,6 +1,6 @@
 //! The state that the handlers share.
 
-use super::ipfs_daemon::IpfsDaemon;
+use super::upstream::Upstream;
 use crate::rest::add::Uploads;
 use cluster_core::{PeerId, ports::ClusterApi};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// the local peer's ID, and `uploads` limits concurrent uploads.
 pub(super) struct Service {
     pub(super) cluster: Arc<dyn ClusterApi>,
-    pub(super) daemon: IpfsDaemon,
+    pub(super) daemon: Upstream,
     pub(super) peer: PeerId,
     pub(super) uploads: Uploads,
 }

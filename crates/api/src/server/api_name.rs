@@ -9,6 +9,8 @@ pub enum ApiName {
     Pinning,
     /// The IPFS proxy.
     Proxy,
+    /// The gateway.
+    Gateway,
 }
 
 impl ApiName {
@@ -18,6 +20,7 @@ impl ApiName {
             Self::Rest => "restapi",
             Self::Pinning => "pinsvcapi",
             Self::Proxy => "ipfsproxy",
+            Self::Gateway => "gateway",
         }
     }
 
@@ -27,6 +30,7 @@ impl ApiName {
             Self::Rest => "api.restapi",
             Self::Pinning => "api.pinsvcapi",
             Self::Proxy => "api.ipfsproxy",
+            Self::Gateway => "api.gateway",
         }
     }
 
@@ -36,6 +40,7 @@ impl ApiName {
             Self::Rest => "api.restapi.http_listen_multiaddress",
             Self::Pinning => "api.pinsvcapi.http_listen_multiaddress",
             Self::Proxy => "api.ipfsproxy.listen_multiaddress",
+            Self::Gateway => "api.gateway.listen_multiaddress",
         }
     }
 
@@ -45,6 +50,7 @@ impl ApiName {
             Self::Rest => "api.restapi.http_log_file",
             Self::Pinning => "api.pinsvcapi.http_log_file",
             Self::Proxy => "api.ipfsproxy.log_file",
+            Self::Gateway => "api.gateway.log_file",
         }
     }
 
@@ -54,6 +60,8 @@ impl ApiName {
             Self::Rest => tracing::enabled!(target: "restapilog", tracing::Level::INFO),
             Self::Pinning => tracing::enabled!(target: "pinsvcapilog", tracing::Level::INFO),
             Self::Proxy => tracing::enabled!(target: "ipfsproxylog", tracing::Level::INFO),
+            // One web page makes dozens of requests, which would crowd out the rest of the log.
+            Self::Gateway => tracing::enabled!(target: "gateway", tracing::Level::DEBUG),
         }
     }
 
@@ -63,6 +71,7 @@ impl ApiName {
             Self::Rest => tracing::info!(target: "restapilog", "{line}"),
             Self::Pinning => tracing::info!(target: "pinsvcapilog", "{line}"),
             Self::Proxy => tracing::info!(target: "ipfsproxylog", "{line}"),
+            Self::Gateway => tracing::debug!(target: "gateway", "{line}"),
         }
     }
 }
@@ -75,6 +84,7 @@ macro_rules! log {
             $crate::server::api_name::ApiName::Rest => tracing::$level!(target: "restapi", $($event)+),
             $crate::server::api_name::ApiName::Pinning => tracing::$level!(target: "pinsvcapi", $($event)+),
             $crate::server::api_name::ApiName::Proxy => tracing::$level!(target: "ipfsproxy", $($event)+),
+            $crate::server::api_name::ApiName::Gateway => tracing::$level!(target: "gateway", $($event)+),
         }
     };
 }

@@ -40,7 +40,7 @@ async fn requests_and_answers_are_forwarded_unchanged() {
 async fn if_the_daemon_is_down_only_forwarded_calls_fail() {
     let proxy = TestProxy::with(VERSION, |config| {
         // Nothing listens on this port.
-        config.node = "/ip4/127.0.0.1/tcp/1".parse().unwrap();
+        config.node = "/ip4/127.0.0.1/tcp/1".parse().ok();
     })
     .await;
     is_error(&proxy.post("version").await, 502, "cannot reach the IPFS daemon at /ip4/127.0.0.1/tcp/1: ");
@@ -54,7 +54,7 @@ async fn a_daemon_may_listen_on_a_unix_socket() {
     let path = folder.path().join("api.sock");
     let listener = UnixListener::bind(&path).unwrap();
     let proxy = TestProxy::with(VERSION, |config| {
-        config.node = Multiaddr::empty().with(Protocol::Unix(path.to_str().unwrap().into()));
+        config.node = Some(Multiaddr::empty().with(Protocol::Unix(path.to_str().unwrap().into())));
     })
     .await;
     let answering = async {

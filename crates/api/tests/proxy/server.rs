@@ -36,7 +36,7 @@ impl TestProxy {
                 headers: Default::default(),
                 cors: CorsRules::default(),
             },
-            node: format!("/ip4/127.0.0.1/tcp/{}", daemon.address.port()).parse().unwrap(),
+            node: format!("/ip4/127.0.0.1/tcp/{}", daemon.address.port()).parse().ok(),
             node_https: false,
             node_authorization: Some("Bearer daemon".parse().unwrap()),
             copied_headers: Vec::new(),

@@ -1,10 +1,9 @@
 //! The interface to this peer's IPFS daemon (reference/behaviour.md#calls-to-ipfs).
 
-pub use super::ipfs_error::IpfsError;
+pub use super::{content::ContentBlock, ipfs_error::IpfsError};
 
-use super::{BoxFuture, BoxStream, kept_blocks::KeptBlocks};
+use super::{BoxFuture, BoxStream, ContentBlocks, kept_blocks::KeptBlocks};
 use crate::PinDepth;
-use bytes::Bytes;
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -86,15 +85,6 @@ pub struct PinRequest {
     pub update_from: Option<Cid>,
 }
 
-/// A content block to be stored on an IPFS daemon.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ContentBlock {
-    /// CID of the block.
-    pub cid: Cid,
-    /// Bytes of the block.
-    pub data: Bytes,
-}
-
 /// The result of garbage collection for one block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GcItem {
@@ -104,20 +94,20 @@ pub enum GcItem {
     Error(String),
 }
 
-/// The IPFS daemon of this peer.
+/// The IPFS daemon of this peer, or its embedded node.
 ///
 /// # Contract
 /// * Every call has its own deadline. A slow or dead daemon delays only the caller.
 /// * The number of connections is limited. A call may wait for one, within its deadline.
 /// * **Idempotence.** Pinning what is pinned succeeds, and so does unpinning what is not pinned.
 /// * **Cancel safety.** Dropping a future ends the request; the daemon may or may not have carried it out.
-pub trait IpfsConnector: Send + Sync + 'static {
+pub trait IpfsConnector: ContentBlocks {
     /// Returns the daemon's identity. Also serves as a liveness check.
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>>;
 
     /// Pins a CID, reporting progress from the start of the pin request until it completes or stalls. If the CID is
     /// already pinned, no pin request is sent: Kubo would remove the pin before re-adding it, exposing the content to
-    /// garbage collection.
+    /// garbage collection. The embedded node fetches nothing by itself, and fails with [`IpfsError::MissingBlock`].
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>>;
 
     /// Unpins a CID. If it is not pinned, that counts as success.
@@ -140,11 +130,6 @@ pub trait IpfsConnector: Send + Sync + 'static {
 
     /// Runs garbage collection on the daemon, streaming a result for each block.
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>>;
-
-    /// Stores blocks in batches of a few MiB, verifying each block against its CID and skipping identity CIDs. Times
-    /// out only if the daemon stops making progress. The blocks are protected from garbage collection until they are
-    /// released ([`IpfsConnector::kept_blocks`]).
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
 
     /// Returns a handle to the uploaded blocks that are protected from garbage collection while awaiting their pin, or
     /// `None` if this connector does not protect blocks.

@@ -1,6 +1,7 @@
 //! Errors of calls to the IPFS daemon.
 
 use crate::ErrorKind;
+use cid::Cid;
 use std::time::Duration;
 
 /// A failed call to the IPFS daemon. The messages appear in pin statuses, and some match Go IPFS Cluster's.
@@ -78,6 +79,41 @@ pub enum IpfsError {
         /// Why the record could not be written.
         cause: String,
     },
+    /// The embedded node needs a block that it does not store.
+    #[error("the block {0} is not stored on this peer")]
+    MissingBlock(Box<Cid>),
+    /// Nobody sent a block that a pin or path needs.
+    #[error(
+        "no peer of the cluster has the block {0}, and no gateway in ipfs_connector.embedded.gateways sent it; add \
+         the content, or name a gateway that has it"
+    )]
+    NobodyHas(Box<Cid>),
+    /// A block or path is not valid.
+    #[error("{cause}")]
+    BadContent {
+        /// What is wrong, and with which block.
+        cause: String,
+    },
+    /// The embedded node may not use more space.
+    #[error(
+        "no space for more content: {used} of {limit} bytes are used. Unpin content and run `cluster-ctl ipfs gc`, \
+         raise ipfs_connector.embedded.storage_max, or free space on the disk"
+    )]
+    NoSpace {
+        /// Bytes that the node uses.
+        used: u64,
+        /// Bytes that it may use.
+        limit: u64,
+    },
+    /// The files of the embedded node cannot be read or written.
+    #[error("the embedded IPFS node failed: {cause}")]
+    Storage {
+        /// What failed.
+        cause: String,
+    },
+    /// The embedded node cannot do this.
+    #[error("the embedded IPFS node cannot {0}; that needs Kubo")]
+    NeedsKubo(&'static str),
     /// Unpinning is switched off.
     #[error("ipfs unpinning is disallowed by configuration on this peer")]
     UnpinDisabled,
@@ -87,10 +123,13 @@ impl IpfsError {
     /// Classifies the error.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            Self::Api { .. } | Self::BadAnswer { .. } | Self::Record { .. } => ErrorKind::Internal,
+            Self::Api { .. } | Self::BadAnswer { .. } | Self::Record { .. } | Self::Storage { .. } => {
+                ErrorKind::Internal
+            }
+            Self::MissingBlock(_) | Self::NobodyHas(_) | Self::NoSpace { .. } => ErrorKind::Unavailable,
             Self::Http { .. } | Self::Unreachable { .. } => ErrorKind::Unavailable,
             Self::Timeout { .. } | Self::Stalled { .. } => ErrorKind::Timeout,
-            Self::NoBlocks => ErrorKind::Invalid,
+            Self::NoBlocks | Self::BadContent { .. } | Self::NeedsKubo(_) => ErrorKind::Invalid,
             Self::UnpinDisabled => ErrorKind::Forbidden,
         }
     }

@@ -23,7 +23,4 @@ pub trait KeptBlocks: Send + Sync + 'static {
 
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
-
-    /// Returns whether the daemon has a block, without fetching it.
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>>;
 }

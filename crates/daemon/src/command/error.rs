@@ -6,7 +6,7 @@ use crate::{
     identity::IdentityError,
     init::{InitError, PromptError},
     lock::LockError,
-    state::{OnlineExportError, StateError},
+    state::{MoveError, OnlineExportError, StateError},
 };
 
 /// Why a command failed. Each message starts with the step that failed.
@@ -68,6 +68,9 @@ pub enum CommandError {
         /// Why the command failed.
         error: StateError,
     },
+    /// `ipfs move` failed.
+    #[error("moving content: {0}")]
+    Move(#[from] MoveError),
     /// A `state crdt` command was run on a Raft peer. The message matches Go IPFS Cluster's.
     #[error(": crdt subcommands can only be run on peers initialized with crdt consensus")]
     NoCrdt,

@@ -22,6 +22,9 @@ use std::{
 /// pair.
 const CHOICES: [(&str, &str, &str); 2] = [("consensus", "crdt", "raft"), ("datastore", "fjall", "sled")];
 
+/// The sections that `init` writes only for a peer with an embedded node.
+const NODE_SECTIONS: [&str; 2] = ["ipfs_connector.embedded", "api.gateway"];
+
 /// The error message for a `service.toml` that configures one of Go IPFS Cluster's datastores.
 const FOR_GO: &str = "this datastore belongs to the Go implementation; use [datastore.fjall]";
 
@@ -41,13 +44,13 @@ pub(crate) struct Document {
 
 impl Document {
     /// Creates a document in which every key has its default. It contains all sections, except those for alternatives
-    /// to `engine` and `consensus`.
+    /// to `engine` and `consensus`, and those that [`Document::add_node`] adds.
     pub(crate) fn without_file(engine: EngineKind, consensus: ConsensusKind) -> Self {
         let store = if engine == EngineKind::Sled { "datastore.sled" } else { "datastore.fjall" };
         let is_there = |path: &&str| match path.split('.').next() {
             Some("datastore") => *path == store,
             Some("consensus") => *path == consensus.section(),
-            _ => true,
+            _ => !NODE_SECTIONS.contains(path),
         };
         let sections = table::SECTIONS.iter().map(|section| section.path).filter(is_there);
         Self::new(Layers::with_sections(sections), ConfigFormat::Toml)
@@ -118,17 +121,26 @@ impl Document {
         }
     }
 
-    /// Turns a published configuration into that of a follower (reference/cluster-follow.md#run). The sections `api`
-    /// and `observations` are dropped, since they configure the publisher's own APIs, metrics and traces. The follower
+    /// Turns a published configuration into that of a follower (reference/cluster-follow.md#run). The sections that
+    /// configure the publisher's own APIs, metrics, traces and embedded node are dropped. The follower
     /// has only a REST API with default settings, on a Unix socket.
     pub(crate) fn become_follower(&mut self, socket: &str) {
-        let is_own = |path: &str| !matches!(path.split('.').next(), Some("api" | "observations"));
+        let dropped = ["api", "observations", "ipfs_connector.embedded"];
+        let is_below = |path: &str, table: &str| {
+            path.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        let is_own = |path: &str| !dropped.iter().any(|table| is_below(path, table));
         self.layers.retain(is_own);
         self.mistakes.retain(|mistake| is_own(&mistake.key));
         self.warnings.retain(|mistake| is_own(&mistake.key));
         self.layers.add("api.restapi");
         let listen = vec![format!("/unix{socket}")];
         self.layers.set("api.restapi.http_listen_multiaddress".to_owned(), listen.into(), Origin::Default);
+    }
+
+    /// Adds the embedded node and the gateway, with their defaults.
+    pub(crate) fn add_node(&mut self) {
+        NODE_SECTIONS.into_iter().for_each(|section| self.layers.add(section));
     }
 
     /// Sets `trusted_peers` to `"*"` (everyone), the default for a new cluster.

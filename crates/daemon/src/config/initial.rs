@@ -1,8 +1,8 @@
 //! Builds configurations from the defaults and the environment, without reading a file.
 
 use super::{
-    consensus::ConsensusKind, document::Document, environment::Environment, error::ConfigError,
-    mistake::Mistake, sections::Config,
+    consensus::ConsensusKind, document::Document, embedded::IpfsKind, environment::Environment,
+    error::ConfigError, mistake::Mistake, sections::Config,
 };
 use cluster_datastore::EngineKind;
 use std::path::Path;
@@ -43,7 +43,21 @@ impl Config {
         base: &Path,
         environment: &Environment,
     ) -> Result<Self, ConfigError> {
+        Self::initial_with(engine, consensus, IpfsKind::Kubo, base, environment)
+    }
+
+    /// As [`Config::initial_on`]. A peer with an embedded node also gets a gateway.
+    pub(crate) fn initial_with(
+        engine: EngineKind,
+        consensus: ConsensusKind,
+        ipfs: IpfsKind,
+        base: &Path,
+        environment: &Environment,
+    ) -> Result<Self, ConfigError> {
         let mut document = Document::without_file(engine, consensus);
+        if ipfs == IpfsKind::Embedded {
+            document.add_node();
+        }
         document.trust_everyone();
         document.overlay(environment);
         document.check(base).map_err(of_environment)

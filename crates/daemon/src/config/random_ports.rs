@@ -9,8 +9,8 @@ use std::{
 };
 
 impl Config {
-    /// Assigns a distinct, currently free port to each TCP and UDP listener of the swarm, the REST API, the proxy and
-    /// the pinning service. Addresses set by environment variables are left unchanged.
+    /// Assigns a distinct, currently free port to each TCP and UDP listener of the swarm and of the APIs.
+    /// Addresses set by environment variables are left unchanged.
     ///
     /// # Errors
     /// The system has no free port for an address.
@@ -24,6 +24,10 @@ impl Config {
             ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", http_list(&mut self.restapi)),
             ("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", http_list(&mut self.pinsvcapi)),
             ("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", proxy),
+            (
+                "CLUSTER_GATEWAY_LISTENMULTIADDRESS",
+                self.gateway.as_mut().map(|gateway| &mut gateway.listen_multiaddress),
+            ),
         ];
         for (variable, list) in lists {
             if environment.get(variable).is_none() {

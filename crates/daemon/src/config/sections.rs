@@ -4,7 +4,9 @@ use super::{
     cluster::ClusterConfig,
     consensus::ConsensusConfig,
     datastore::DatastoreConfig,
+    embedded::EmbeddedConfig,
     format::ConfigFormat,
+    gateway::GatewayConfig,
     given_addresses::GivenAddresses,
     http_api::HttpApiConfig,
     informers::InformersConfig,
@@ -30,8 +32,12 @@ pub struct Config {
     pub pinsvcapi: Option<HttpApiConfig>,
     /// The IPFS proxy.
     pub ipfsproxy: Option<ProxyConfig>,
+    /// The gateway.
+    pub gateway: Option<GatewayConfig>,
     /// The connection to the IPFS daemon.
     pub ipfshttp: IpfsHttpConfig,
+    /// The embedded IPFS node. If this is set, the peer uses no IPFS daemon.
+    pub embedded: Option<EmbeddedConfig>,
     /// The pin tracker.
     pub tracker: TrackerConfig,
     /// The monitor, which watches for expired peer metrics.
@@ -68,9 +74,19 @@ impl HasKeys for Config {
         walk.optional_section("api.pinsvcapi", about, &mut self.pinsvcapi, HttpApiConfig::on_port(9097));
         let about = "The IPFS proxy: the API of an IPFS daemon, but pins go to the cluster. Without this section it is off.";
         walk.optional_section("api.ipfsproxy", about, &mut self.ipfsproxy, ProxyConfig::default());
+        let about =
+            "The gateway, which serves the cluster's content over HTTP. Without this section it is off.";
+        walk.optional_section("api.gateway", about, &mut self.gateway, GatewayConfig::default());
 
         let about = "The IPFS daemon that holds the content.";
         walk.section("ipfs_connector.ipfshttp", about, &mut self.ipfshttp);
+        let about = "The IPFS node inside the peer. With this section, it holds the content, and only pin_timeout, unpin_disable and informer_trigger_interval of ipfs_connector.ipfshttp apply.";
+        walk.optional_section(
+            "ipfs_connector.embedded",
+            about,
+            &mut self.embedded,
+            EmbeddedConfig::default(),
+        );
         let about = "The tracker, which makes the IPFS daemon hold this peer's share of the pinset.";
         walk.section("pin_tracker.stateless", about, &mut self.tracker);
         let about = "The monitor, which watches the metrics of all peers.";

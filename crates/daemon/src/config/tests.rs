@@ -104,7 +104,8 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
         "metric_type" => text("reposize"),
-        "memory_budget" => text("64MiB"),
+        "memory_budget" | "storage_max" => text("64MiB"),
+        "gateways" => list("https://gateway.example"),
         "peer_addresses" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
         "jaeger_agent_endpoint" => text("/ip4/10.0.0.1/udp/1"),
         // The minimum and maximum are validated together, so `companions` sets whichever is not under test.
@@ -170,11 +171,20 @@ fn every_variable_takes_effect() {
         |engine, consensus| Config::initial_on(engine, consensus, Path::new("/nowhere"), &nothing()).unwrap();
     let on_sled = on(EngineKind::Sled, ConsensusKind::Crdt);
     let with_raft = on(EngineKind::Fjall, ConsensusKind::Raft);
+    let with_node = Config::initial_with(
+        EngineKind::Fjall,
+        ConsensusKind::Crdt,
+        IpfsKind::Embedded,
+        Path::new("/nowhere"),
+        &nothing(),
+    )
+    .unwrap();
     for key in table::keys() {
         let (path, variable) = (&key.path, &key.variable);
         let initial = match path {
             _ if path.starts_with("datastore.sled") => &on_sled,
             _ if path.starts_with("consensus.raft") => &with_raft,
+            _ if path.starts_with("ipfs_connector.embedded") || path.starts_with("api.gateway") => &with_node,
             _ => &initial,
         };
         let file = initial.to_toml();

@@ -9,15 +9,16 @@ use super::{
     joining::Bootstrap,
     listen,
     numbers::PinsetNumbers,
+    opened_content::OpenedContent,
     raft_numbers::RaftNumbers,
     settings,
 };
 use crate::{prepared::Prepared, state::OpenedState};
-use cluster_api::{HttpMetrics, PinningServer, ProxyServer, RestServer};
+use cluster_api::{GatewayServer, HttpMetrics, PinningServer, ProxyServer, RestServer};
 use cluster_consensus::StoredBlocks;
 use cluster_core::{PeerId, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet};
-use cluster_ipfs::{Kubo, KuboMetrics};
-use cluster_peer::{Informers, IpfsWatch, MetricsBoard, Peer, PeerParts};
+use cluster_node::Node;
+use cluster_peer::{ContentPeers, Informers, IpfsWatch, MetricsBoard, Peer, PeerParts, Sources};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
 use cluster_swarm::{Swarm, SwarmParts, Trusted};
 use prometheus::Registry;
@@ -35,6 +36,8 @@ pub(super) struct Assembly {
     pub(super) opened: OpenedState,
     pub(super) swarm: Swarm,
     pub(super) ipfs: Arc<dyn IpfsConnector>,
+    pub(super) node: Option<Node>,
+    content_peers: ContentPeers,
     pub(super) watch: IpfsWatch,
     pub(super) in_flight: InFlight,
     pub(super) board: MetricsBoard,
@@ -56,6 +59,7 @@ pub(super) struct Servers {
     pub(super) rest: Option<RestServer>,
     pub(super) pinning: Option<PinningServer>,
     pub(super) proxy: Option<ProxyServer>,
+    pub(super) gateway: Option<GatewayServer>,
 }
 
 /// The handles and channels needed to start the peer's workers.
@@ -104,19 +108,21 @@ impl Assembly {
         let parts = SwarmParts {
             listener: Arc::new(events),
             blocks: Arc::new(StoredBlocks::new(opened.store.clone())),
-            trusted,
+            trusted: trusted.clone(),
             forgotten: trust.forgotten(),
             protected: trust.named(),
         };
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
         let numbers = Registry::new();
-        let kubo = Kubo::new(settings::kubo(config))?.with_metrics(KuboMetrics::register(&numbers)?);
-        let ipfs: Arc<dyn IpfsConnector> = Arc::new(kubo.keeping_blocks(prepared.base.join("kept-blocks")));
+        let content = OpenedContent::open(prepared, &numbers)?;
         let (store, requests) = (opened.store.clone(), in_flight.clone());
         PinsetNumbers::register(&numbers, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]
         numbers.register(Box::new(ProcessCollector::for_self()))?;
         let swarm = Swarm::start(settings::swarm(prepared), parts).await?;
+        let content_peers =
+            ContentPeers { network: swarm.network(), exchange: swarm.content(), metrics: board.clone() };
+        let ipfs = content.connect(prepared, &swarm, content_peers.clone(), trusted);
 
         let connected = opened_consensus.connect(&opened.store, &swarm, (&trust, &board)).await;
         let (consensus, writer, tracker_feed) = match connected {
@@ -153,6 +159,8 @@ impl Assembly {
             opened,
             swarm,
             ipfs,
+            node: content.node,
+            content_peers,
             watch,
             in_flight,
             board,
@@ -172,7 +180,7 @@ impl Assembly {
     pub(super) async fn bind(&self, prepared: &Prepared, tasks: &Tasks) -> Result<Servers, DaemonError> {
         let metrics = HttpMetrics::register(&self.numbers)?;
         let (config, base) = (&prepared.config, &prepared.base);
-        let mut servers = Servers { rest: None, pinning: None, proxy: None };
+        let mut servers = Servers { rest: None, pinning: None, proxy: None, gateway: None };
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
             let server = PinningServer::bind(settings, Arc::new(self.peer.clone())).await;
@@ -184,6 +192,15 @@ impl Assembly {
             let (settings, limits) = listen::proxy_config(proxy, prepared);
             let server = ProxyServer::bind(settings, Arc::new(self.peer.clone())).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
+        }
+        if let Some(gateway) = &config.gateway {
+            let (settings, limits) = listen::gateway_config(gateway, base);
+            // No gateways outside are asked: strangers must not make this peer fetch what they like.
+            let others = Arc::new(Sources::new(Some(self.content_peers.clone()), Vec::new()));
+            let server = GatewayServer::bind(settings, self.ipfs.clone(), others)
+                .await
+                .map_err(DaemonError::BindGateway)?;
+            servers.gateway = Some(server.with_limits(limits));
         }
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {

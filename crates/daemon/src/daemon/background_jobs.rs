@@ -5,6 +5,7 @@ use super::{
     assembly::{Assembly, WorkerParts},
     drops,
     joining::{self, Bootstrap},
+    node_upkeep::NodeUpkeep,
     raft_member, settings,
 };
 use crate::prepared::Prepared;
@@ -73,7 +74,9 @@ impl Assembly {
         let check_interval = config.monitor.check_interval;
         let (monitor, silent) = MonitorWorker::new(self.board.clone(), check_interval);
         jobs.repeat("monitor", check_interval, monitor);
-        if let Some(delay) = config.ipfshttp.connect_swarms_delay {
+        if let Some(node) = self.node.clone() {
+            jobs.repeat("node upkeep", at_once, NodeUpkeep { node, peer: self.peer.clone() });
+        } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsSwarms {
                 local: prepared.identity.id(),
                 ipfs: self.ipfs.clone(),

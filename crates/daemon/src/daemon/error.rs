@@ -3,7 +3,7 @@
 use crate::state::StateError;
 use cluster_api::{BindError, StartProxyError};
 use cluster_consensus::raft::StartRaftError;
-use cluster_core::ports::datastore::StoreError;
+use cluster_core::ports::{content::SourceError, datastore::StoreError, ipfs_connector::IpfsError};
 use cluster_ipfs::KuboConfigError;
 use cluster_swarm::SwarmError;
 use std::{path::PathBuf, time::Duration};
@@ -26,6 +26,15 @@ pub enum DaemonError {
     /// The IPFS daemon's address cannot be used.
     #[error("configuring the IPFS connector: {0}")]
     Ipfs(#[from] KuboConfigError),
+    /// The embedded node cannot be opened or closed.
+    #[error("opening or closing the content: {0}")]
+    Node(IpfsError),
+    /// No client for the configured gateways can be made.
+    #[error("preparing the requests to ipfs_connector.embedded.gateways: {0}")]
+    Gateways(SourceError),
+    /// The gateway cannot bind its port.
+    #[error("starting the gateway: {0}")]
+    BindGateway(BindError),
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),

@@ -2,7 +2,7 @@
 
 use super::DaemonError;
 use crate::{
-    config::{HttpApiConfig, HttpLimits, ProxyConfig, SecretText},
+    config::{GatewayConfig, HttpApiConfig, HttpLimits, ProxyConfig, SecretText},
     prepared::Prepared,
 };
 use cluster_api::{
@@ -79,7 +79,7 @@ pub(super) fn proxy_config(proxy: &ProxyConfig, prepared: &Prepared) -> (ProxySe
             headers: BTreeMap::new(),
             cors: CorsRules::default(),
         },
-        node: proxy.node_multiaddress.clone(),
+        node: prepared.config.embedded.is_none().then(|| proxy.node_multiaddress.clone()),
         node_https: proxy.node_https,
         node_authorization: secret.map(|(_, secret)| secret.header()),
         copied_headers: proxy.extract_headers_extra.clone(),
@@ -88,6 +88,30 @@ pub(super) fn proxy_config(proxy: &ProxyConfig, prepared: &Prepared) -> (ProxySe
         peer: prepared.identity.id(),
     };
     (settings, connection_limits(&proxy.limits))
+}
+
+/// Makes the settings and limits of the gateway. Strangers may use it, so no client can hold on to much for long.
+pub(super) fn gateway_config(gateway: &GatewayConfig, base: &Path) -> (ServerConfig, ConnectionLimits) {
+    let limit = Some(Duration::from_secs(30));
+    let settings = ServerConfig {
+        listen: gateway.listen_multiaddress.clone(),
+        tls: None,
+        read_header_timeout: limit,
+        max_header_bytes: 16 << 10,
+        credentials: None,
+        log_file: gateway.log_file.as_ref().map(|file| base.join(file)),
+        headers: BTreeMap::new(),
+        cors: CorsRules::default(),
+    };
+    (
+        settings,
+        ConnectionLimits {
+            read_timeout: limit,
+            write_timeout: limit,
+            idle_timeout: limit,
+            max_connections: 512,
+        },
+    )
 }
 
 fn credentials(users: Option<&BTreeMap<String, SecretText>>) -> Option<Credentials> {

@@ -11,7 +11,7 @@ use super::{
     traces::Traces,
 };
 use crate::prepared::Prepared;
-use cluster_api::{HttpApi, HttpServer};
+use cluster_api::{GatewayServer, HttpApi, HttpServer};
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use std::{sync::Arc, time::Duration};
@@ -53,7 +53,7 @@ impl RunningPeer {
             }
         };
         assembly.swarm.serve(Arc::new(assembly.peer.clone()));
-        let threads = assembly.start_workers(prepared, worker_parts, &tasks)?;
+        let mut threads = assembly.start_workers(prepared, worker_parts, &tasks)?;
         let config = &prepared.config;
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
         assembly.start_jobs(prepared, &tasks);
@@ -75,6 +75,7 @@ impl RunningPeer {
         serve("proxy", servers.proxy, &serving, |_, address| {
             tracing::info!(target: "ipfsproxy", "IPFS proxy: {address}");
         });
+        threads.extend(servers.gateway.map(|gateway| serve_gateway(gateway, &serving)).transpose()?);
         Ok(Self { assembly, tasks, serving, threads, traces })
     }
 
@@ -130,7 +131,7 @@ impl RunningPeer {
         }
         orderly &= tokio::time::timeout(STOP_LIMIT, assembly.swarm.stop()).await.is_ok();
         assembly.drops.log_all();
-        let store = assembly.opened.store.clone();
+        let (store, node) = (assembly.opened.store.clone(), assembly.node.clone());
         // The writer's thread ends when the last handle to the writer is dropped. Drop them all before waiting for it.
         let opened = assembly.into_state();
         drop((serving, tasks));
@@ -143,9 +144,23 @@ impl RunningPeer {
             Err(_) => orderly = false,
         }
         drop(opened);
+        match tokio::task::spawn_blocking(move || node.map_or(Ok(()), |node| node.close())).await {
+            Ok(result) => result.map_err(DaemonError::Node)?,
+            Err(_) => orderly = false,
+        }
         orderly &= tokio::task::spawn_blocking(|| drop(traces)).await.is_ok();
         if orderly { Ok(membership) } else { Err(DaemonError::Stop { limit: STOP_LIMIT }) }
     }
+}
+
+/// Serves the gateway on a thread of its own, so that no number of its requests delays the peer's other work.
+fn serve_gateway(server: GatewayServer, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
+    server.listening().for_each(|address| tracing::info!(target: "gateway", "Gateway (HTTP): {address}"));
+    let stop = serving.stopping().cancelled_owned();
+    let thread =
+        WorkerThread::start_with_io("gateway", || server.serve(stop)).map_err(DaemonError::Runtime)?;
+    serving.spawn("gateway", OnEnd::Stop, thread.ended().cancelled_owned());
+    Ok(thread)
 }
 
 /// Spawns a task that serves an API, if it is configured. Calls `log` with the scheme (`HTTP` or `HTTPS`) for each

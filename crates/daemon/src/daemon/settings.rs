@@ -6,13 +6,9 @@ use crate::{
 };
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_core::{Backoff, PeerId, tracker::TrackerConfig, trust::Trust};
-use cluster_ipfs::KuboConfig;
 use cluster_peer::{DiskInformer, InformersConfig, PeerConfig, PinqueueInformer, PlaceOn, TagsInformer};
 use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
-
-/// Limit on concurrent requests to the IPFS daemon. It is raised if `concurrent_pins` requires more.
-const IPFS_CONNECTIONS: usize = 64;
 
 /// Number of heartbeats that a Raft leader sends per `heartbeat_timeout`. Kept low, so that even a member on another
 /// continent can reply before the next heartbeat.
@@ -20,22 +16,6 @@ const HEARTBEATS: u32 = 3;
 
 /// Initial back-off before retrying a failed pin.
 const FIRST_RETRY: Duration = Duration::from_secs(5);
-
-pub(crate) fn kubo(config: &Config) -> KuboConfig {
-    let ipfs = &config.ipfshttp;
-    KuboConfig {
-        node: ipfs.node_multiaddress.clone(),
-        api_secret: ipfs.api_secret.as_ref().map(|(_, secret)| secret.clone()),
-        ipfs_request_timeout: ipfs.ipfs_request_timeout,
-        pin_timeout: ipfs.pin_timeout,
-        unpin_timeout: ipfs.unpin_timeout,
-        repogc_timeout: ipfs.repogc_timeout,
-        unpin_disable: ipfs.unpin_disable,
-        // Pin requests may use only half of the connections, so allow at least twice `concurrent_pins`.
-        max_connections: IPFS_CONNECTIONS.max(config.tracker.concurrent_pins.saturating_mul(2)),
-        concurrent_pins: config.tracker.concurrent_pins,
-    }
-}
 
 pub(super) fn engine(crdt: &CrdtConfig) -> EngineConfig {
     EngineConfig {

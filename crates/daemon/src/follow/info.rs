@@ -64,7 +64,7 @@ pub fn info(follower: &Follower, environment: &Environment) -> Result<Info, Foll
         }
         Err(error) => return Err(error),
     };
-    let ipfs = Kubo::new(daemon::kubo_config(&config))?;
+    let ipfs = Kubo::new(crate::content::kubo_config(&config))?;
     let runtime = daemon::runtime().map_err(FollowError::Runtime)?;
     let id = async { tokio::time::timeout(ANSWER_LIMIT, ipfs.id()).await };
     let ipfs_online = matches!(runtime.block_on(id), Ok(Ok(_)));

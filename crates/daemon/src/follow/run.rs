@@ -94,7 +94,7 @@ async fn load(follower: Follower, environment: Environment) -> Result<Config, Fo
 }
 
 async fn wait_for_ipfs(config: &Config) -> Result<(), FollowError> {
-    let ipfs = Kubo::new(daemon::kubo_config(config))?;
+    let ipfs = Kubo::new(crate::content::kubo_config(config))?;
     let node = config.ipfshttp.node_multiaddress.to_string();
     let deadline = Instant::now() + IPFS_LIMIT;
     let mut in_vain = 0;

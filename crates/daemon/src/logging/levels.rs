@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The components (`tracing` targets) affected by a bare level, as in `--loglevel debug`.
-const COMPONENTS: [&str; 27] = [
+const COMPONENTS: [&str; 29] = [
     "cluster",
     "restapi",
     "restapilog",
@@ -12,7 +12,9 @@ const COMPONENTS: [&str; 27] = [
     "pinsvcapilog",
     "ipfsproxy",
     "ipfsproxylog",
+    "gateway",
     "ipfshttp",
+    "node",
     "monitor",
     "dsstate",
     "raft",

@@ -11,7 +11,7 @@ use super::{
     progress::Progress,
 };
 use crate::{
-    config::{Config, ConsensusKind},
+    config::{Config, ConsensusKind, Environment},
     prepared::Prepared,
 };
 use cluster_consensus::raft::unapplied_changes;
@@ -20,7 +20,7 @@ use cluster_core::{
     pinset::{counters::Counters, read},
     ports::datastore::{Cursor, Snapshot, Tree},
 };
-use cluster_datastore::BuildPurpose;
+use cluster_datastore::{BuildPurpose, EngineKind};
 
 /// Number of pins to read from the store per page.
 const PAGE: usize = 256;
@@ -80,5 +80,9 @@ fn write_config(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateE
     if prepared.config.consensus.kind() == wanted {
         return Ok(());
     }
-    Config::change_consensus(&prepared.base, wanted).map_err(StateError::Configuration)
+    let initial = Config::initial_on(EngineKind::Fjall, wanted, &prepared.base, &Environment::default());
+    let initial = initial.map_err(|error| StateError::Configuration(error.into()))?;
+    let what = format!("the consensus to {}", wanted.name());
+    Config::rewrite(&prepared.base, &what, |config| config.consensus = initial.consensus)
+        .map_err(StateError::Configuration)
 }

@@ -1,7 +1,7 @@
 //! Errors of state commands.
 
 use super::{BackupError, OnlineExportError};
-use crate::config::ChangeConsensusError;
+use crate::config::RewriteError;
 use cluster_api_types::ConvertError;
 use cluster_consensus::raft::RecoverError;
 use cluster_core::{pin::ReplicationError, ports::datastore::StoreError};
@@ -65,7 +65,7 @@ pub enum StateError {
         "converted the state, but cannot update the configuration. Fix the following error, and run the command \
          again: {0}"
     )]
-    Configuration(#[source] ChangeConsensusError),
+    Configuration(#[source] RewriteError),
     /// A Raft-only command was run on a peer that does not use Raft.
     #[error(
         "cannot recover from a lost majority: the command is only for Raft, and this peer's consensus is not raft"

@@ -1,7 +1,7 @@
 //! Tests that uploaded blocks are protected from garbage collection and recorded on disk.
 
 use super::*;
-use cluster_core::ports::{KeptBlocks, ipfs_connector::ContentBlock, kept_blocks::KeptStream};
+use cluster_core::ports::{ContentBlocks, KeptBlocks, ipfs_connector::ContentBlock, kept_blocks::KeptStream};
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
 use futures_util::{StreamExt, stream};
 use sha2::{Digest, Sha256};
@@ -64,4 +64,11 @@ async fn a_batch_waits_for_a_garbage_collection_and_not_for_a_daemon_that_hangs(
         let error = kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
         assert!(matches!(error, IpfsError::Timeout { .. }), "{error}");
     }
+}
+
+#[tokio::test]
+async fn the_connector_keeps_the_contract_with_the_mock() {
+    let mock = cluster_testkit::mock_kubo::MockKubo::start().await.unwrap();
+    let kubo = cluster_ipfs::Kubo::new(cluster_ipfs::KuboConfig::new(mock.api().parse().unwrap())).unwrap();
+    cluster_testkit::connector_conformance::check(&kubo).await.unwrap();
 }

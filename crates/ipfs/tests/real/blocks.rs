@@ -3,7 +3,7 @@
 use super::*;
 use blake2::{Blake2b, digest::consts::U32};
 use cid::multihash::Multihash;
-use cluster_core::ports::ipfs_connector::ContentBlock;
+use cluster_core::ports::{ContentBlocks, ipfs_connector::ContentBlock};
 use futures_util::{StreamExt, stream};
 use sha2::{Digest, Sha256};
 

@@ -95,3 +95,11 @@ fn until_pinning(daemon: &Daemon) {
         assert!(std::time::Instant::now() < deadline, "the daemon got no pin");
     }
 }
+
+#[tokio::test]
+async fn the_connector_keeps_the_contract_with_kubo() {
+    let (daemon, folder) = (daemon(), tempfile::tempdir().unwrap());
+    let kubo = connector(&daemon, |_| ()).keeping_blocks(folder.path().to_owned());
+    cluster_testkit::connector_conformance::check(&kubo).await.unwrap();
+    cluster_testkit::connector_conformance::check_collection(&kubo).await.unwrap();
+}

@@ -149,21 +149,27 @@ impl KeptBlocks for Receiver {
         self.kept.lock().unwrap().retain(|kept| kept != stream);
         Box::pin(async { Ok(()) })
     }
+}
+
+impl cluster_core::ports::ContentBlocks for Receiver {
+    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+        unexpected()
+    }
 
     fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(async move { Ok(self.blocks.lock().unwrap().iter().any(|block| block.cid == cid)) })
-    }
-}
-
-impl IpfsConnector for Receiver {
-    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
-        Some(self)
     }
 
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(
             async move { self.take(blocks).await.map_err(|message| IpfsError::Record { cause: message }) },
         )
+    }
+}
+
+impl IpfsConnector for Receiver {
+    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
+        Some(self)
     }
 
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>> {

@@ -76,6 +76,20 @@ fn unexpected<T>() -> BoxFuture<'static, Result<T, IpfsError>> {
     panic!("only the space is queried")
 }
 
+impl cluster_core::ports::ContentBlocks for Daemon {
+    fn has_block(&self, _: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        unexpected()
+    }
+
+    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+        unexpected()
+    }
+
+    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        unexpected()
+    }
+}
+
 impl IpfsConnector for Daemon {
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {
         let answer = self.answer.lock().unwrap().clone();
@@ -118,10 +132,6 @@ impl IpfsConnector for Daemon {
     }
 
     fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, IpfsError>> {
-        unexpected()
-    }
-
-    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
         unexpected()
     }
 

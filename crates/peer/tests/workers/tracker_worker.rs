@@ -158,16 +158,26 @@ impl Datastore for Flaky {
 /// A fake IPFS daemon that only supports pinning. Each pin waits for a permit from the semaphore.
 struct Gate(Arc<Semaphore>);
 
+impl cluster_core::ports::ContentBlocks for Gate {
+    fn has_block(&self, _: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        unreachable!()
+    }
+
+    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+        unreachable!()
+    }
+
+    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        unreachable!()
+    }
+}
+
 impl IpfsConnector for Gate {
     fn swarm_connect(&self, _: Multiaddr) -> BoxFuture<'_, Result<(), IpfsError>> {
         unreachable!()
     }
 
     fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, IpfsError>> {
-        unreachable!()
-    }
-
-    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
         unreachable!()
     }
 

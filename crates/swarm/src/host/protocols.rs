@@ -18,12 +18,16 @@ pub const RAFT_LOG_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft
 /// The protocol for transferring Raft snapshots.
 pub const RAFT_SNAPSHOT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/snapshot/1.0.0");
 
-/// All our stream protocols: first Raft's, then [`OWN_RPC_PROTOCOL`], then those that Go peers speak too
+/// The protocol for blocks of content.
+pub(crate) const CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/1.0.0");
+
+/// All our stream protocols: first Raft's, then the two others of our own, then those that Go peers speak too
 /// (reference/wire-protocol.md#protocols).
 pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     RAFT_CONTROL_PROTOCOL,
     RAFT_LOG_PROTOCOL,
     RAFT_SNAPSHOT_PROTOCOL,
+    CONTENT_PROTOCOL,
     OWN_RPC_PROTOCOL,
     RPC_PROTOCOL,
     StreamProtocol::new(bitswap::IDS[0]),

@@ -207,9 +207,9 @@ struct Streams {
 }
 
 impl InboundStreams for Streams {
-    /// Returns the protocols that a Go peer speaks. Skips `STREAM_PROTOCOLS[0]`, which is specific to ipfs-cluster-rs.
+    /// Returns the protocols that a Go peer speaks. Skips the first two, which are specific to ipfs-cluster-rs.
     fn protocols(&self) -> &'static [StreamProtocol] {
-        &STREAM_PROTOCOLS[1..]
+        &STREAM_PROTOCOLS[2..]
     }
 
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {

@@ -17,7 +17,7 @@ const PEER_ID: &str = "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X";
 
 /// A chunk of a response body. `next` is the CID after which a pin listing resumes, or `None` for the last chunk.
 pub(crate) struct Piece {
-    pub(crate) text: String,
+    pub(crate) bytes: Vec<u8>,
     pub(crate) next: Option<Box<str>>,
 }
 
@@ -84,10 +84,8 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
             }
         }
         Endpoint::PinLsAll => return Ok(list(call, None, state)),
-        Endpoint::BlockStat => match cid(arg)?.parse().ok().and_then(|cid| state.blocks.size(&cid)) {
-            Some(size) => format!("{{\"Key\":\"{arg}\",\"Size\":{size}}}\n"),
-            None => return Err("block was not found locally (offline)".to_owned()),
-        },
+        Endpoint::BlockStat => format!("{{\"Key\":\"{arg}\",\"Size\":{}}}\n", block(arg, state)?.len()),
+        Endpoint::BlockGet => return Ok(Piece { bytes: block(arg, state)?.to_vec(), next: None }),
         Endpoint::DagImport => import(&call.body, state)?,
         Endpoint::BlockPut => put_block(&call.body, state)?,
         Endpoint::Resolve => match state.paths.get(arg) {
@@ -107,7 +105,7 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
         Endpoint::RepoGc => state.garbage.clone(),
         Endpoint::Other => return Err(format!("the mock does not know {arg}")),
     };
-    Ok(Piece { text, next: None })
+    Ok(Piece { bytes: text.into(), next: None })
 }
 
 /// Returns the next chunk of a `pin/ls` response.
@@ -118,7 +116,12 @@ pub(crate) fn list(call: &Call, after: Option<&str>, state: &State) -> Piece {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{{\"Cid\":\"{cid}\",\"Type\":\"{}\"}}", is.as_str());
     }
-    Piece { text, next }
+    Piece { bytes: text.into(), next }
+}
+
+fn block<'a>(arg: &str, state: &'a State) -> Result<&'a [u8], String> {
+    let stored = cid(arg)?.parse().ok().and_then(|cid| state.blocks.get(&cid));
+    stored.ok_or_else(|| "block was not found locally (offline)".to_owned())
 }
 
 /// Checks a CID argument as Kubo does, with or without `/ipfs/` before it.

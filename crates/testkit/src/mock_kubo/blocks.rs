@@ -3,16 +3,16 @@
 use cid::Cid;
 use std::collections::HashMap;
 
-/// Block sizes, keyed by multihash. Like Kubo, the mock ignores the CID's codec.
+/// Blocks, keyed by multihash. Like Kubo, the mock ignores the CID's codec.
 #[derive(Debug, Default)]
-pub(crate) struct Blocks(HashMap<Vec<u8>, usize>);
+pub(crate) struct Blocks(HashMap<Vec<u8>, Vec<u8>>);
 
 impl Blocks {
-    pub(crate) fn insert(&mut self, cid: &Cid, size: usize) {
-        self.0.insert(cid.hash().to_bytes(), size);
+    pub(crate) fn insert(&mut self, cid: &Cid, data: &[u8]) {
+        self.0.insert(cid.hash().to_bytes(), data.to_vec());
     }
 
-    pub(crate) fn size(&self, cid: &Cid) -> Option<usize> {
-        self.0.get(&cid.hash().to_bytes()).copied()
+    pub(crate) fn get(&self, cid: &Cid) -> Option<&[u8]> {
+        self.0.get(&cid.hash().to_bytes()).map(Vec::as_slice)
     }
 }

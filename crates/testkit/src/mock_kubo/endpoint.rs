@@ -19,6 +19,8 @@ pub enum Endpoint {
     PinLsAll,
     /// `block/stat`.
     BlockStat,
+    /// `block/get`.
+    BlockGet,
     /// `block/put` of a dag-cbor block, with `pin=true`.
     BlockPut,
     /// `dag/import`, with `pin-roots=false`.
@@ -53,6 +55,7 @@ impl Endpoint {
             "pin/ls" if has_arg => Self::PinLs,
             "pin/ls" => Self::PinLsAll,
             "block/stat" => Self::BlockStat,
+            "block/get" => Self::BlockGet,
             "block/put" => Self::BlockPut,
             "dag/import" => Self::DagImport,
             "resolve" => Self::Resolve,

@@ -86,11 +86,11 @@ impl Flow {
             None => perform(&self.call, &mut self.shared.state()),
         };
         match said {
-            Ok(Piece { text: said, next: Some(next) }) if says_all => {
+            Ok(Piece { bytes: said, next: Some(next) }) if says_all => {
                 self.at = At::Listing(next);
                 text(said)
             }
-            Ok(Piece { text: said, .. }) => {
+            Ok(Piece { bytes: said, .. }) => {
                 self.at = At::Last;
                 match self.end {
                     End::Proper => text(said),
@@ -98,7 +98,10 @@ impl Flow {
                     End::HalfObject => text(said[..said.len().saturating_sub(6)].to_owned()),
                     _ => {
                         // Send only the first half of the response, cut at a line boundary.
-                        let half = said[..said.len() / 2].rfind('\n').map_or(0, |at| at + 1);
+                        let half = said[..said.len() / 2]
+                            .iter()
+                            .rposition(|byte| *byte == b'\n')
+                            .map_or(0, |at| at + 1);
                         text(said[..half].to_owned())
                     }
                 }
@@ -130,7 +133,7 @@ impl Flow {
     }
 }
 
-fn text(text: String) -> Piecewise {
+fn text(text: impl Into<Bytes>) -> Piecewise {
     Some(Ok(Frame::data(text.into())))
 }
 

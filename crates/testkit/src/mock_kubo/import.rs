@@ -18,7 +18,7 @@ pub(crate) fn import(form: &[u8], state: &mut State) -> Result<String, String> {
     let (mut count, mut bytes) = (0, 0);
     while let Some(block) = car.next_block().map_err(|error| format!("import failed: {error}"))? {
         (count, bytes) = (count + 1, bytes + block.data.len());
-        state.blocks.insert(&block.cid, block.data.len());
+        state.blocks.insert(&block.cid, &block.data);
     }
     car.finish().map_err(|error| format!("import failed: {error}"))?;
     Ok(format!("{{\"Stats\":{{\"BlockCount\":{count},\"BlockBytesCount\":{bytes}}}}}\n"))
@@ -29,7 +29,7 @@ pub(crate) fn put_block(form: &[u8], state: &mut State) -> Result<String, String
     let data = file_of(form)?;
     let cid =
         Cid::new_v1(0x71, Multihash::wrap(0x12, &Sha256::digest(data)).map_err(|error| error.to_string())?);
-    state.blocks.insert(&cid, data.len());
+    state.blocks.insert(&cid, data);
     state.pins.insert(&cid.to_string(), PinnedAs::Recursive);
     Ok(format!("{{\"Key\":\"{cid}\",\"Size\":{}}}\n", data.len()))
 }

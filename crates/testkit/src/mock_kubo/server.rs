@@ -76,7 +76,7 @@ async fn answer(call: Call, script: Script, open: OpenCall, shared: Arc<Shared>)
         match end {
             End::Proper if call.endpoint != Endpoint::PinLsAll => {
                 return match perform(&call, &mut shared.state()) {
-                    Ok(piece) => plain(StatusCode::OK, piece.text),
+                    Ok(piece) => plain(StatusCode::OK, piece.bytes),
                     Err(message) => refuse(&message),
                 };
             }

@@ -1,7 +1,7 @@
 //! Generates the list of configuration keys in `docs/reference/configuration.md` from the `keys!` declarations.
 
 use super::{effective, nothing};
-use crate::config::{Config, ConsensusKind, kind::Kind, table};
+use crate::config::{Config, ConsensusKind, IpfsKind, kind::Kind, table};
 use cluster_datastore::EngineKind;
 use serde_json::Value;
 use std::{fmt::Write, fs, path::Path};
@@ -46,12 +46,14 @@ fn shown(value: &Value) -> String {
 }
 
 fn list() -> String {
-    let on = |engine, consensus| {
-        Config::initial_on(engine, consensus, Path::new("/nowhere"), &nothing())
+    let on = |engine, consensus, ipfs| {
+        Config::initial_with(engine, consensus, ipfs, Path::new("/nowhere"), &nothing())
             .expect("the defaults are good")
     };
-    let (usual, other) =
-        (on(EngineKind::Fjall, ConsensusKind::Crdt), on(EngineKind::Sled, ConsensusKind::Raft));
+    let (usual, other) = (
+        on(EngineKind::Fjall, ConsensusKind::Crdt, IpfsKind::Kubo),
+        on(EngineKind::Sled, ConsensusKind::Raft, IpfsKind::Embedded),
+    );
     let mut text = HEADING.to_owned();
     for section in table::SECTIONS.iter() {
         let config = if effective(&usual, section.path).is_null() { &other } else { &usual };

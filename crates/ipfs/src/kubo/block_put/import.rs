@@ -7,7 +7,6 @@ use crate::{
     lanes::Lane,
     rpc::{Deadline, MAX_BODY},
 };
-use cid::Cid;
 use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_unixfs::Block;
 use std::{
@@ -19,9 +18,6 @@ use std::{
     time::Duration,
 };
 use tokio::time::timeout;
-
-/// How long the daemon may take to say whether it has a block.
-const HAS_BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
 const PIN_GUARD: &str = "block/put?allow-big-block=true&cid-codec=dag-cbor&mhtype=sha2-256&pin=true";
 const IMPORT: &str = "dag/import?allow-big-block=true&pin-roots=false&stats=true";
@@ -98,21 +94,6 @@ impl Kubo {
             Ok(())
         } else {
             Err(answer.bad(format!("it stored {stored} of {count} blocks")))
-        }
-    }
-
-    /// Returns whether the daemon has a block, without fetching it.
-    pub(in crate::kubo) async fn holds_block(&self, cid: Cid) -> Result<bool, IpfsError> {
-        let path = format!("block/stat?arg={cid}&offline=true");
-        let deadline = Deadline::within(self.request_timeout.min(HAS_BLOCK_DEADLINE));
-        let answered = match self.rpc.open(&path, deadline).await {
-            Ok(answer) => answer.whole(deadline, MAX_BODY).await.map(drop),
-            Err(error) => Err(error),
-        };
-        match answered {
-            Ok(()) => Ok(true),
-            Err(IpfsError::Api { .. }) => Ok(false),
-            Err(error) => Err(error),
         }
     }
 }

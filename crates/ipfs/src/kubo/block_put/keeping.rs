@@ -1,7 +1,6 @@
 //! Removes the temporary pins that protect uploaded blocks from garbage collection.
 
 use crate::kubo::Kubo;
-use cid::Cid;
 use cluster_core::ports::{
     BoxFuture,
     ipfs_connector::IpfsError,
@@ -26,9 +25,5 @@ impl KeptBlocks for Kubo {
             }
             records.remove(&stream.id).await
         })
-    }
-
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
-        Box::pin(self.holds_block(cid))
     }
 }

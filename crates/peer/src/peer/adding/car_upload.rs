@@ -4,7 +4,7 @@ use super::{
     malformed::malformed,
     upload::{Pieces, Upload},
 };
-use cluster_core::ports::{add_api::AddPiece, cluster_api::ApiError};
+use cluster_core::ports::{add_api::AddPiece, cluster_api::ApiError, content::MAX_BLOCK};
 use cluster_unixfs::{
     Block, LongCid,
     car::CarReader,
@@ -12,9 +12,6 @@ use cluster_unixfs::{
     read::{Content, inspect},
 };
 use futures_util::StreamExt;
-
-/// Maximum block size. Every peer, including Go peers, accepts a block of this size over RPC.
-const MAX_BLOCK: usize = 4 << 20;
 
 /// A CAR file that is being read.
 struct Car {

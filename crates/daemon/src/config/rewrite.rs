@@ -1,19 +1,18 @@
-//! Switches a configuration file from CRDT to Raft consensus, or the other way round.
+//! Changes the configuration file for a command that switches the consensus or moves the content.
 
 use super::{
-    consensus::ConsensusKind, environment::Environment, error::ConfigError, format::ConfigFormat,
-    go_stores::GO_STORES, sections::Config,
+    environment::Environment, error::ConfigError, format::ConfigFormat, go_stores::GO_STORES,
+    sections::Config,
 };
-use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, replace_file};
 use std::{
     io,
     path::{Path, PathBuf},
 };
 
-/// An error while switching the consensus in a configuration file.
+/// An error while changing a configuration file.
 #[derive(Debug, thiserror::Error)]
-pub enum ChangeConsensusError {
+pub enum RewriteError {
     /// The existing configuration cannot be loaded.
     #[error(transparent)]
     Config(#[from] ConfigError),
@@ -28,18 +27,21 @@ pub enum ChangeConsensusError {
 }
 
 impl Config {
-    /// Replaces the consensus section of the configuration file with the section that `init` would write for `wanted`.
-    /// All other settings keep their values, but their order and comments are regenerated. The previous file is kept
-    /// with the suffix `.old`.
+    /// Applies `change` to the configuration file, and logs it as `what`. All other settings keep their values, but their
+    /// order and comments are regenerated. The previous file is kept with the suffix `.old`.
     ///
     /// # Errors
     /// The file cannot be read or written; then it is unchanged.
-    pub(crate) fn change_consensus(base: &Path, wanted: ConsensusKind) -> Result<(), ChangeConsensusError> {
+    pub(crate) fn rewrite(
+        base: &Path,
+        what: &str,
+        change: impl FnOnce(&mut Self),
+    ) -> Result<(), RewriteError> {
         let (path, format) = Self::file(base)?;
         let (text, nothing) = (Self::read(&path)?, Environment::default());
         let loaded = Self::from_layers(&text, &path, format, &nothing)?;
-        let initial = Self::initial_on(EngineKind::Fjall, wanted, base, &nothing)?;
-        let config = Self { consensus: initial.consensus, ..loaded.config };
+        let mut config = loaded.config;
+        change(&mut config);
         let new = match format {
             ConfigFormat::Toml => config.to_toml(),
             ConfigFormat::Json => {
@@ -50,7 +52,7 @@ impl Config {
         };
         let write = |path: PathBuf, text: &str| {
             replace_file(&path, PRIVATE, text.as_bytes())
-                .map_err(|source| ChangeConsensusError::Write { path, source })
+                .map_err(|source| RewriteError::Write { path, source })
         };
         let mut old = path.clone().into_os_string();
         old.push(".old");
@@ -59,8 +61,8 @@ impl Config {
         write(path.clone(), &new)?;
         tracing::info!(
             target: "config",
-            "changed the consensus in {} to {}; the previous configuration is kept in {}",
-            path.display(), wanted.name(), old.display()
+            "changed {what} in {}; the previous configuration is kept in {}",
+            path.display(), old.display()
         );
         Ok(())
     }

@@ -1,0 +1,198 @@
+//! Follows a request's path, and answers with what is at its end.
+
+use super::{
+    blocks::Blocks,
+    car,
+    error::GatewayError,
+    file,
+    headers::{is_cached, set, set_file_name},
+    listing,
+    request::{DOCUMENTS, Format, GatewayRequest, RAW_TYPE},
+};
+use crate::server::reply::{Reply, empty};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_unixfs::{
+    LongCid,
+    cid_format::{CBOR, DAG_CBOR, DAG_JSON, DAG_PB, JSON, RAW},
+    read::{Content, ReadError, Resolver, Step, inspect},
+};
+use http::{StatusCode, header};
+
+/// What a CID names never changes, so it may be cached for as long as caches allow.
+const IMMUTABLE: &str = "public, max-age=29030400, immutable";
+
+/// A folder's page may change with a release.
+const FOR_A_WEEK: &str = "public, max-age=604800, stale-while-revalidate=2678400";
+
+/// The end of a path.
+pub(super) struct Target {
+    pub(super) cid: LongCid,
+    pub(super) block: Bytes,
+    /// The blocks that were read on the way. A client needs them to verify the path.
+    pub(super) proof: Vec<Cid>,
+    /// The root, and the block that each name led to.
+    roots: Vec<LongCid>,
+    ends_inside: bool,
+}
+
+pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> Result<Reply, GatewayError> {
+    let target = follow(&mut blocks, request.root, &request.names.join(&b'/')).await?;
+    let roots: Vec<String> = target.roots.iter().map(ToString::to_string).collect();
+    let mut reply = match request.format {
+        Format::Raw => {
+            let name = request.file_name.clone().unwrap_or_else(|| format!("{}.bin", target.cid));
+            block(request, target, ("raw", RAW_TYPE), Some(name))?
+        }
+        Format::Car(options) => car::answer(request, options, target, blocks)?,
+        Format::Usual | Format::Document(_) if target.ends_inside => {
+            return Err(GatewayError::NeedsKubo("send a part of a document"));
+        }
+        // Clients often accept JSON in general, so that does not rule out a file.
+        Format::Usual | Format::Document(JSON | CBOR) if matches!(target.cid.codec(), DAG_PB | RAW) => {
+            Box::pin(unixfs(request, target, blocks)).await?
+        }
+        Format::Usual => document(request, target.cid.codec(), target)?,
+        Format::Document(codec) => document(request, codec, target)?,
+    };
+    if !reply.status().is_redirection() || reply.status() == StatusCode::NOT_MODIFIED {
+        set(&mut reply, "x-ipfs-path", request.head.uri.path());
+        set(&mut reply, "x-ipfs-roots", roots.join(","));
+        set(&mut reply, header::VARY, "Accept");
+        reply.headers_mut().entry(header::CACHE_CONTROL).or_insert(http::HeaderValue::from_static(IMMUTABLE));
+    }
+    if let Some(location) = request.url_with_format() {
+        set(&mut reply, header::CONTENT_LOCATION, location);
+    }
+    Ok(reply)
+}
+
+async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
+    let (mut resolver, mut cid, mut roots, mut proof) =
+        (Resolver::new(&root, path), root, vec![root], Vec::new());
+    loop {
+        match resolver.step()? {
+            Step::Need(needed) => {
+                resolver.supply(blocks.get(needed).await?).map_err(|error| match error {
+                    // A path through a raw block leads nowhere, like one through any other file.
+                    ReadError::Format(cid) => ReadError::NotAFolder(cid),
+                    other => other,
+                })?;
+                proof.push(needed);
+            }
+            Step::Ready(next) => {
+                cid = next;
+                roots.push(next);
+            }
+            Step::End => {
+                return Ok(Target {
+                    block: blocks.get_any(&cid).await?,
+                    cid,
+                    proof,
+                    roots,
+                    ends_inside: resolver.ends_inside(),
+                });
+            }
+        }
+    }
+}
+
+/// Answers with status 304 if the client has the response with `etag`, and otherwise with `fresh`.
+pub(super) fn unless_cached<F>(
+    request: &GatewayRequest<'_>,
+    etag: &str,
+    fresh: F,
+) -> Result<Reply, GatewayError>
+where
+    F: FnOnce() -> Result<Reply, GatewayError>,
+{
+    let mut reply =
+        if is_cached(&request.head.headers, etag) { empty(StatusCode::NOT_MODIFIED) } else { fresh()? };
+    set(&mut reply, header::ETAG, etag);
+    Ok(reply)
+}
+
+async fn unixfs(
+    request: &GatewayRequest<'_>,
+    mut target: Target,
+    mut blocks: Blocks,
+) -> Result<Reply, GatewayError> {
+    let etag = format!("\"{}\"", target.cid);
+    if is_cached(&request.head.headers, &etag) {
+        return unless_cached(request, &etag, || Ok(Reply::default()));
+    }
+    let mut name = request.names.last().map(|name| String::from_utf8_lossy(name).into_owned());
+    let mut content = inspect(&target.cid, &target.block)?.content;
+    if content == Content::Folder && !request.head.uri.path().ends_with('/') {
+        // Relative links in the folder's page need the slash.
+        let query = request.head.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let mut reply = empty(StatusCode::MOVED_PERMANENTLY);
+        set(&mut reply, header::LOCATION, format!("{}/{query}", request.url_of(usize::MAX)));
+        return Ok(reply);
+    }
+    if content == Content::Folder {
+        match follow(&mut blocks, target.cid, b"index.html").await {
+            Ok(index) => {
+                if let Ok(file @ Content::File(_)) =
+                    inspect(&index.cid, &index.block).map(|index| index.content)
+                {
+                    (target, content, name) = (index, file, Some("index.html".to_owned()));
+                }
+            }
+            Err(GatewayError::Read(ReadError::NoEntry { .. })) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let name = request.file_name.clone().or(name);
+    let mut reply = match content {
+        Content::File(size) => {
+            file::of_dag(request, &etag, &target.cid, size, name.as_deref(), blocks).await?
+        }
+        Content::Symlink(text) => file::of_bytes(request, &etag, text.into(), "inode/symlink")?,
+        Content::Folder => {
+            let etag = format!("\"DirIndex-{}_CID-{}\"", listing::VERSION, target.cid);
+            let mut reply =
+                unless_cached(request, &etag, || Ok(listing::page(request, &target.cid, blocks)))?;
+            set(&mut reply, header::CACHE_CONTROL, FOR_A_WEEK);
+            return Ok(reply);
+        }
+    };
+    set(&mut reply, header::ETAG, etag);
+    if request.file_name.is_some() || request.is_download {
+        set_file_name(&mut reply, request.is_download, &name.unwrap_or_else(|| target.cid.to_string()));
+    }
+    Ok(reply)
+}
+
+/// Sends a block that is a document in `codec`. A dag-json block is also JSON, and a dag-cbor block also CBOR.
+fn document(request: &GatewayRequest<'_>, codec: u64, target: Target) -> Result<Reply, GatewayError> {
+    let is_in_codec = codec == target.cid.codec()
+        || matches!((codec, target.cid.codec()), (JSON, DAG_JSON) | (CBOR, DAG_CBOR));
+    let known = DOCUMENTS.iter().find(|(known, ..)| *known == codec).filter(|_| is_in_codec);
+    let (_, format, media_type) = known.ok_or(GatewayError::OtherCodec)?;
+    let is_text = matches!(codec, JSON | DAG_JSON);
+    let name = request
+        .file_name
+        .clone()
+        .unwrap_or_else(|| format!("{}.{}", target.cid, if is_text { "json" } else { "cbor" }));
+    let mut reply = block(request, target, (format, media_type), None)?;
+    set_file_name(&mut reply, request.is_download || !is_text, &name);
+    Ok(reply)
+}
+
+/// Sends the target's block as it is, as a download if it has a `name`.
+fn block(
+    request: &GatewayRequest<'_>,
+    target: Target,
+    (format, media_type): (&str, &str),
+    name: Option<String>,
+) -> Result<Reply, GatewayError> {
+    let etag = format!("\"{}.{format}\"", target.cid);
+    let mut reply =
+        unless_cached(request, &etag, || file::of_bytes(request, &etag, target.block, media_type))?;
+    set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
+    if let Some(name) = name {
+        set_file_name(&mut reply, true, &name);
+    }
+    Ok(reply)
+}

@@ -1,0 +1,175 @@
+//! Sends blocks as a CAR file, in the order of a depth-first walk, so that a client can verify each as it arrives.
+
+use super::{
+    answer::{Target, unless_cached},
+    blocks::Blocks,
+    error::GatewayError,
+    headers::{set, set_file_name},
+    request::{CAR_TYPE, CarOptions, GatewayRequest, Scope},
+};
+use crate::server::reply::Reply;
+use axum::body::Body;
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_unixfs::{
+    Block, car, cid_format,
+    links::links,
+    read::{Content, FileReader, FolderReader, Step, inspect},
+};
+use futures_util::{StreamExt, stream};
+use http::header;
+use std::{
+    collections::HashSet,
+    hash::{BuildHasher, RandomState},
+};
+
+/// A response remembers this many of the blocks that it has sent, in about 17 MiB. Later ones may be sent twice.
+const REMEMBERED: usize = 900_000;
+
+/// Small blocks are sent together, in pieces of about this many bytes.
+const PIECE: usize = 64 * 1024;
+
+pub(super) fn answer(
+    request: &GatewayRequest<'_>,
+    options: CarOptions,
+    target: Target,
+    blocks: Blocks,
+) -> Result<Reply, GatewayError> {
+    let CarOptions { scope, bytes: (first, last), repeats } = options;
+    let (dups, cid) = (if repeats { "y" } else { "n" }, target.cid);
+    let etag = format!("W/\"{cid}.car.{scope:?}.{first}.{last}.{dups}\"");
+    let mut reply = unless_cached(request, &etag, || {
+        let header =
+            car::car_header(&[cid]).map_err(|error| IpfsError::BadContent { cause: error.to_string() })?;
+        let walk = Walk::new(target, options, blocks)?;
+        let pieces = stream::try_unfold(walk, async |mut walk| {
+            Ok::<_, GatewayError>(walk.next_piece().await?.map(|piece| (piece, walk)))
+        });
+        Ok(Reply::new(Body::from_stream(stream::iter([Ok(header.into())]).chain(pieces))))
+    })?;
+    set(&mut reply, header::CONTENT_TYPE, format!("{CAR_TYPE}; version=1; order=dfs; dups={dups}"));
+    set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
+    set(&mut reply, header::ACCEPT_RANGES, "none");
+    let name = request.file_name.clone().unwrap_or_else(|| match request.names.last() {
+        Some(last) => format!("{}_{}.car", request.root, String::from_utf8_lossy(last)),
+        None => format!("{cid}.car"),
+    });
+    set_file_name(&mut reply, true, &name);
+    Ok(reply)
+}
+
+struct Walk {
+    blocks: Blocks,
+    /// The blocks of the path and its target, the next one last.
+    path: Vec<Cid>,
+    below: Below,
+    /// `None` if blocks are repeated.
+    sent: Option<Sent>,
+    /// A failure that is reported once the blocks before it are sent.
+    failure: Option<GatewayError>,
+}
+
+/// The blocks below the target that are still to be sent.
+enum Below {
+    /// These with all that they link to, the next one last.
+    All(Vec<Cid>),
+    File(Box<FileReader>),
+    Folder(FolderReader),
+}
+
+/// A set of CIDs, kept as hashes of 128 bits with keys that no client knows.
+#[derive(Default)]
+struct Sent {
+    keys: [RandomState; 2],
+    hashes: HashSet<[u64; 2]>,
+}
+
+impl Sent {
+    fn is_new(&mut self, cid: &Cid) -> bool {
+        let hash = self.keys.each_ref().map(|key| key.hash_one(cid));
+        if self.hashes.len() < REMEMBERED { self.hashes.insert(hash) } else { !self.hashes.contains(&hash) }
+    }
+}
+
+impl Walk {
+    fn new(target: Target, options: CarOptions, blocks: Blocks) -> Result<Self, GatewayError> {
+        let Target { cid, block, proof: mut path, .. } = target;
+        let short = cid_format::shorten(&cid);
+        let content = inspect(&cid, &block).map(|inspected| inspected.content);
+        let mut below = match (options.scope, content) {
+            (Scope::All, _) => Below::All(links(&cid, &block)?.into_iter().rev().collect()),
+            (Scope::Entity, Ok(Content::File(size))) => {
+                Below::File(Box::new(FileReader::new(&cid, options.bytes_of(size))))
+            }
+            (Scope::Entity, Ok(Content::Folder)) => Below::Folder(FolderReader::new(&cid)),
+            _ => Below::All(Vec::new()),
+        };
+        if let Some(stored) = short.filter(|cid| cid_format::inlined(cid).is_none()) {
+            path.extend((path.last() != Some(&stored)).then_some(stored));
+            match &mut below {
+                Below::All(_) => {}
+                Below::File(reader) => reader.supply(block)?,
+                Below::Folder(reader) => reader.supply(block)?,
+            }
+        }
+        path.reverse();
+        Ok(Self { blocks, path, below, sent: (!options.repeats).then(Sent::default), failure: None })
+    }
+
+    async fn next_piece(&mut self) -> Result<Option<Bytes>, GatewayError> {
+        let mut piece = Vec::new();
+        while piece.len() < PIECE && self.failure.is_none() {
+            match self.next_block().await {
+                Ok(Some(block)) => {
+                    piece.extend(car::before_block(&block));
+                    piece.extend_from_slice(&block.data);
+                }
+                Ok(None) => break,
+                Err(error) => self.failure = Some(error),
+            }
+        }
+        if piece.is_empty() { self.failure.take().map_or(Ok(None), Err) } else { Ok(Some(piece.into())) }
+    }
+
+    async fn next_block(&mut self) -> Result<Option<Block>, GatewayError> {
+        loop {
+            // A few blocks can stand for a huge file, whose repeated blocks are skipped without waiting for anything.
+            tokio::task::consume_budget().await;
+            let on_path = self.path.pop();
+            let next = match (on_path, &mut self.below) {
+                (Some(cid), _) => Step::Need(cid),
+                (None, Below::All(open)) => open.pop().map_or(Step::End, Step::Need),
+                (None, Below::File(reader)) => without_item(reader.step()?),
+                (None, Below::Folder(reader)) => without_item(reader.step()?),
+            };
+            let cid = match next {
+                Step::Need(cid) => cid,
+                Step::Ready(()) => continue,
+                Step::End => return Ok(None),
+            };
+            let is_new = self.sent.as_mut().is_none_or(|sent| sent.is_new(&cid));
+            if !is_new && matches!(self.below, Below::All(_)) {
+                continue;
+            }
+            let data = self.blocks.get(cid).await?;
+            match &mut self.below {
+                _ if on_path.is_some() => {}
+                Below::All(open) => open.extend(links(&cid, &data)?.into_iter().rev()),
+                Below::File(reader) => reader.supply(data.clone())?,
+                Below::Folder(reader) => reader.supply(data.clone())?,
+            }
+            if is_new {
+                return Ok(Some(Block { cid, data }));
+            }
+        }
+    }
+}
+
+fn without_item<T>(step: Step<T>) -> Step<()> {
+    match step {
+        Step::Need(cid) => Step::Need(cid),
+        Step::Ready(_) => Step::Ready(()),
+        Step::End => Step::End,
+    }
+}

@@ -1,0 +1,57 @@
+//! Headers that several kinds of response have.
+
+use crate::server::reply::Reply;
+use http::{
+    HeaderMap, HeaderValue,
+    header::{self, IntoHeaderName},
+};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_encode};
+
+/// All characters but those that never have a meaning in a URL.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// Sets a header, unless the value has characters that a header cannot have.
+pub(super) fn set(reply: &mut Reply, name: impl IntoHeaderName, value: impl AsRef<[u8]>) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_ref()) {
+        reply.headers_mut().insert(name, value);
+    }
+}
+
+/// Lets every web page read the response. The gateway has no users, so a page learns nothing that its author could not
+/// ask for.
+pub(super) fn allow_all_origins(headers: &mut HeaderMap) {
+    let exposed =
+        "Content-Length, Content-Range, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output";
+    for (name, value) in [
+        (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
+        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, OPTIONS"),
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, "Content-Type, Range, User-Agent, X-Requested-With"),
+        (header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed),
+    ] {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+}
+
+/// Names the file in which a browser saves the response: in ASCII for old browsers, and exactly for the others.
+pub(super) fn set_file_name(reply: &mut Reply, is_download: bool, name: &str) {
+    let kind = if is_download { "attachment" } else { "inline" };
+    let ascii = name.replace(|letter: char| !letter.is_ascii(), "_");
+    let (ascii, exact) = (encoded(ascii.as_bytes()), encoded(name.as_bytes()));
+    set(
+        reply,
+        header::CONTENT_DISPOSITION,
+        format!("{kind}; filename=\"{ascii}\"; filename*=UTF-8''{exact}"),
+    );
+}
+
+/// Returns whether the header `If-None-Match` lists `etag`. Weak and strong tags count alike.
+pub(super) fn is_cached(request: &HeaderMap, etag: &str) -> bool {
+    let lists = request.get_all(header::IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
+    let mut listed = lists.flat_map(|list| list.split(',')).map(|tag| tag.trim().trim_start_matches("W/"));
+    listed.any(|tag| tag == "*" || tag == etag.trim_start_matches("W/"))
+}
+
+/// Encodes a name for a URL. The result is also safe in HTML.
+pub(super) fn encoded(name: &[u8]) -> PercentEncode<'_> {
+    percent_encode(name, RESERVED)
+}

@@ -1,0 +1,208 @@
+//! Reads what a request asks for: a path, and the form of the response.
+
+use super::{error::GatewayError, headers::encoded};
+use cluster_unixfs::{
+    LongCid,
+    cid_format::{CBOR, DAG_CBOR, DAG_JSON, JSON},
+};
+use http::{HeaderName, header, request::Parts};
+use percent_encoding::percent_decode_str;
+use std::{collections::HashMap, fmt::Write, ops::Range};
+
+pub(super) const RAW_TYPE: &str = "application/vnd.ipld.raw";
+pub(super) const CAR_TYPE: &str = "application/vnd.ipld.car";
+
+/// The codecs whose blocks are documents: the code, the name in `format=`, and the media type.
+pub(super) const DOCUMENTS: [(u64, &str, &str); 4] = [
+    (DAG_JSON, "dag-json", "application/vnd.ipld.dag-json"),
+    (DAG_CBOR, "dag-cbor", "application/vnd.ipld.dag-cbor"),
+    (JSON, "json", "application/json"),
+    (CBOR, "cbor", "application/cbor"),
+];
+
+pub(super) struct GatewayRequest<'a> {
+    pub(super) head: &'a Parts,
+    pub(super) root: LongCid,
+    /// The names below the root, without `.` and `..`.
+    pub(super) names: Vec<Vec<u8>>,
+    pub(super) format: Format,
+    /// The name of the format, if it was chosen by the header `Accept` rather than in the query.
+    negotiated: Option<&'static str>,
+    pub(super) file_name: Option<String>,
+    pub(super) is_download: bool,
+    /// Whether only this peer's own blocks may be used.
+    pub(super) only_if_cached: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Format {
+    /// What a browser expects: a file, a folder's page, or a document as it is.
+    Usual,
+    Raw,
+    Car(CarOptions),
+    /// A document in this codec.
+    Document(u64),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct CarOptions {
+    pub(super) scope: Scope,
+    /// The first and the last byte of a file that are wanted. Negative numbers count from the end.
+    pub(super) bytes: (i64, i64),
+    /// Whether a block is sent each time that it occurs.
+    pub(super) repeats: bool,
+}
+
+/// How much of the DAG at the end of the path a CAR has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Block,
+    /// The blocks needed to read the file, or to list the folder.
+    Entity,
+    All,
+}
+
+type Query = HashMap<String, String>;
+
+impl<'a> GatewayRequest<'a> {
+    pub(super) fn read(head: &'a Parts) -> Result<Self, GatewayError> {
+        let mut names = Vec::new();
+        for name in head.uri.path().split('/').map(|name| percent_decode_str(name).collect::<Vec<u8>>()) {
+            match name.as_slice() {
+                b"" | b"." => {}
+                b".." => drop(names.pop()),
+                _ => names.push(name),
+            }
+        }
+        let root = match names.as_slice() {
+            [first, root, ..] if first == b"ipfs" => String::from_utf8_lossy(root),
+            [first, _, ..] if first == b"ipns" => return Err(GatewayError::NeedsKubo("resolve IPNS names")),
+            _ => return Err(GatewayError::NoContentPath),
+        };
+        let root = root.parse().map_err(|_| invalid("CID", &root))?;
+        names.drain(..2);
+        if names.is_empty() && !head.uri.path().ends_with('/') && head.headers.contains_key("service-worker")
+        {
+            return Err(GatewayError::ServiceWorker);
+        }
+        let pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
+        let mut query: Query = pairs.into_owned().filter(|(_, value)| !value.is_empty()).collect();
+        let accept = text(head, header::ACCEPT);
+        let negotiated = accepted(accept).filter(|_| !query.contains_key("format"));
+        let format = match query.get("format").map(String::as_str).or(negotiated) {
+            None => Format::Usual,
+            Some("raw") => Format::Raw,
+            Some("car") => Format::Car(CarOptions::read(&query, accept)?),
+            Some("tar") => return Err(GatewayError::NeedsKubo("make TAR archives")),
+            Some(other) => {
+                let document = DOCUMENTS.iter().find(|(_, name, _)| *name == other);
+                Format::Document(document.ok_or_else(|| invalid("format", other))?.0)
+            }
+        };
+        let is_download = query.get("download").is_some_and(|value| value == "true");
+        let only_if_cached = text(head, header::CACHE_CONTROL).contains("only-if-cached");
+        Ok(Self {
+            head,
+            root,
+            names,
+            format,
+            negotiated,
+            file_name: query.remove("filename"),
+            is_download,
+            only_if_cached,
+        })
+    }
+
+    pub(super) fn header(&self, name: HeaderName) -> &str {
+        text(self.head, name)
+    }
+
+    /// If the header `Accept` chose the format, returns a URL that gives the same response without that header.
+    pub(super) fn url_with_format(&self) -> Option<String> {
+        let (format, uri) = (self.negotiated?, &self.head.uri);
+        let given = uri.query().unwrap_or_default();
+        let mut query = form_urlencoded::Serializer::for_suffix(given.to_owned(), 0);
+        for name in ["dups", "order", "version"] {
+            let key = format!("car-{name}");
+            let value = car_parameter(self.header(header::ACCEPT), name);
+            query.extend_pairs(
+                value.filter(|_| format == "car" && !given.contains(&key)).map(|value| (key, value)),
+            );
+        }
+        Some(format!("{}?{}", uri.path(), query.append_pair("format", format).finish()))
+    }
+
+    /// Returns the URL's path up to and including the first `names` names.
+    pub(super) fn url_of(&self, names: usize) -> String {
+        self.names.iter().take(names).fold(format!("/ipfs/{}", self.root), |mut url, name| {
+            // Writing to a string cannot fail.
+            _ = write!(url, "/{}", encoded(name));
+            url
+        })
+    }
+}
+
+fn text(head: &Parts, name: HeaderName) -> &str {
+    head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+/// Returns the name of the first format that `accept` lists.
+fn accepted(accept: &str) -> Option<&'static str> {
+    let known = DOCUMENTS.map(|(_, name, media_type)| (name, media_type));
+    let known = known.iter().chain(&[("raw", RAW_TYPE), ("car", CAR_TYPE), ("tar", "application/x-tar")]);
+    let mut listed = accept.split(',').filter_map(|entry| entry.split(';').next()).map(str::trim);
+    listed
+        .find_map(|listed| known.clone().find(|(_, media_type)| *media_type == listed).map(|(name, _)| *name))
+}
+
+/// Returns a parameter that `accept` has for CAR files.
+fn car_parameter<'a>(accept: &'a str, name: &str) -> Option<&'a str> {
+    let entry = accept.split(',').find(|entry| entry.trim().starts_with(CAR_TYPE))?;
+    entry.split(';').find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
+}
+
+fn invalid(what: &'static str, found: &str) -> GatewayError {
+    GatewayError::Invalid { what, found: found.to_owned() }
+}
+
+impl CarOptions {
+    fn read(query: &Query, accept: &str) -> Result<Self, GatewayError> {
+        let option = |name: &str| {
+            query.get(&format!("car-{name}")).map(String::as_str).or(car_parameter(accept, name))
+        };
+        for (name, what, allowed) in [
+            ("version", "CAR version", &["1"][..]),
+            ("order", "CAR order", &["dfs", "unk"]),
+            ("dups", "value of dups", &["y", "n"]),
+        ] {
+            if let Some(found) = option(name).filter(|found| !allowed.contains(found)) {
+                return Err(invalid(what, found));
+            }
+        }
+        let bytes = query
+            .get("entity-bytes")
+            .map(|text| byte_range(text).ok_or_else(|| invalid("entity-bytes", text)))
+            .transpose()?;
+        let scope = match query.get("dag-scope").map(String::as_str) {
+            Some("block") => Scope::Block,
+            Some("entity") => Scope::Entity,
+            None if bytes.is_some() => Scope::Entity,
+            None | Some("all") => Scope::All,
+            Some(other) => return Err(invalid("dag-scope", other)),
+        };
+        Ok(Self { scope, bytes: bytes.unwrap_or((0, -1)), repeats: option("dups") == Some("y") })
+    }
+
+    /// Returns the wanted part of a file of `size` bytes.
+    pub(super) fn bytes_of(&self, size: u64) -> Range<u64> {
+        let place = |at: i64| if at < 0 { size.saturating_sub(at.unsigned_abs()) } else { at.unsigned_abs() };
+        place(self.bytes.0)..place(self.bytes.1).saturating_add(1)
+    }
+}
+
+fn byte_range(text: &str) -> Option<(i64, i64)> {
+    let (first, last) = text.split_once(':')?;
+    let (first, last): (i64, i64) =
+        (first.parse().ok()?, if last == "*" { i64::MAX } else { last.parse().ok()? });
+    (first <= last || (first >= 0 && last < 0)).then_some((first, last))
+}

@@ -1,0 +1,37 @@
+//! Stands in for the IPFS daemon on a peer with an embedded node (reference/ipfs-proxy.md#with-an-embedded-node).
+
+use super::error;
+use crate::server::reply::{Reply, object};
+use http::{HeaderMap, StatusCode, header};
+use std::collections::BTreeMap;
+
+/// The release of Kubo whose API the proxy follows. Kubo's command line asks for it before every other call.
+const VERSION: &str = concat!("0.43.0-ipfs-cluster-", env!("CARGO_PKG_VERSION"));
+
+const REFUSAL: &str = "this peer has an embedded IPFS node, so its proxy answers only add, pin add, pin rm, pin update, pin ls, \
+                       repo stat, repo gc and version. Read content through the gateway, and import a CAR file with \
+                       `cluster-ctl add --format car`. Other calls and options need Kubo";
+
+/// Answers a call that the cluster does not handle.
+pub(super) fn answer(path: &str, headers: &HeaderMap) -> Reply {
+    // Like Kubo by default: otherwise any web page could change the pinset through this machine's browser.
+    if is_browser(headers) {
+        return error::answer(
+            StatusCode::FORBIDDEN,
+            "web pages may not use the proxy of a peer with an embedded IPFS node",
+        );
+    }
+    match path {
+        "/api/v0/version" => object(StatusCode::OK, &BTreeMap::from([("Version", VERSION)])),
+        // Kubo's clients show the message only with this status.
+        _ => error::answer(StatusCode::INTERNAL_SERVER_ERROR, REFUSAL),
+    }
+}
+
+/// Returns whether a request appears to come from a browser, judging by the same headers as the IPFS daemon.
+pub(super) fn is_browser(client: &HeaderMap) -> bool {
+    let agent = client.get(header::USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
+    client.contains_key(header::ORIGIN)
+        || client.contains_key(header::REFERER)
+        || agent.starts_with(b"Mozilla")
+}

@@ -1,0 +1,57 @@
+//! The interfaces to blocks of content: those that this peer stores, and those that others can send it
+//! (reference/embedded-node.md).
+
+use super::{BoxFuture, BoxStream, ipfs_error::IpfsError};
+use bytes::Bytes;
+use cid::Cid;
+use libp2p_identity::PeerId;
+use std::fmt::Display;
+
+/// The largest block that peers store or send, in bytes.
+pub const MAX_BLOCK: usize = 4 << 20;
+
+/// A block of content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContentBlock {
+    /// CID of the block.
+    pub cid: Cid,
+    /// Bytes of the block.
+    pub data: Bytes,
+}
+
+/// The blocks that this peer's IPFS daemon or embedded node stores.
+///
+/// # Contract
+/// * A block is known by its multihash alone. The CID's version and codec do not matter.
+/// * A block with an identity CID is always there, and is never stored.
+/// * No call asks any network for a block.
+/// * **Cancel safety.** Dropping the future of `put_blocks` may leave some of the blocks stored.
+pub trait ContentBlocks: Send + Sync + 'static {
+    /// Returns whether a block is stored.
+    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>>;
+
+    /// Reads a block; `None` if it is not stored.
+    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
+
+    /// Verifies blocks against their CIDs and stores them. When this succeeds, all are on disk. They are protected from
+    /// garbage collection until they are [released](super::KeptBlocks). An empty stream is an error.
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
+}
+
+/// Somebody who may have blocks that this peer lacks: another peer, or a gateway. Displays its name.
+pub trait ContentSource: Display + Send + Sync + 'static {
+    /// Asks for blocks, and answers for the first few, in order: `None` if the source lacks that block. It answers for
+    /// at least one, and stops once the blocks fill about [`MAX_BLOCK`] bytes. The blocks are not verified.
+    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>>;
+}
+
+/// Why a [`ContentSource`] gave no answer.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct SourceError(pub String);
+
+/// Gets blocks of content from other peers, over the private swarm.
+pub trait ContentExchange: Send + Sync + 'static {
+    /// Returns `peer` as a source of blocks.
+    fn source(&self, peer: PeerId) -> Box<dyn ContentSource>;
+}

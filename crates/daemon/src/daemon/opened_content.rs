@@ -1,0 +1,55 @@
+//! A running peer's Kubo or embedded node, and its ties to the other peers.
+
+use super::{DaemonError, node_numbers};
+use crate::{content, prepared::Prepared};
+use cluster_core::ports::{ContentSource, IpfsConnector};
+use cluster_ipfs::{KuboMetrics, TrustlessGateway};
+use cluster_node::Node;
+use cluster_peer::{ContentPeers, Supplied};
+use cluster_swarm::{Swarm, Trusted};
+use prometheus::Registry;
+use std::sync::Arc;
+
+pub(super) struct OpenedContent {
+    own: Arc<dyn IpfsConnector>,
+    pub(super) node: Option<Node>,
+    gateways: Vec<Arc<dyn ContentSource>>,
+}
+
+impl OpenedContent {
+    pub(super) fn open(prepared: &Prepared, numbers: &Registry) -> Result<Self, DaemonError> {
+        let Some(embedded) = &prepared.config.embedded else {
+            let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(numbers)?);
+            return Ok(Self { own: Arc::new(kubo), node: None, gateways: Vec::new() });
+        };
+        let mut gateways: Vec<Arc<dyn ContentSource>> = Vec::new();
+        for url in &embedded.gateways {
+            gateways.push(Arc::new(TrustlessGateway::new(url.clone()).map_err(DaemonError::Gateways)?));
+        }
+        let node = content::node(prepared, embedded).map_err(DaemonError::Node)?;
+        node_numbers::register(numbers, &node)?;
+        Ok(Self { own: Arc::new(node.clone()), node: Some(node), gateways })
+    }
+
+    /// Serves the content to other peers, and returns a connector whose pins get content from them.
+    pub(super) fn connect(
+        &self,
+        prepared: &Prepared,
+        swarm: &Swarm,
+        peers: ContentPeers,
+        trusted: Trusted,
+    ) -> Arc<dyn IpfsConnector> {
+        // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
+        let has_secret = prepared.config.cluster.secret.is_some();
+        swarm.serve_content(self.own.clone(), Arc::new(move |peer| has_secret || trusted(peer)));
+        Arc::new(match self.node {
+            Some(_) => Supplied::node(
+                self.own.clone(),
+                peers,
+                self.gateways.clone(),
+                prepared.config.ipfshttp.pin_timeout,
+            ),
+            None => Supplied::kubo(self.own.clone(), peers),
+        })
+    }
+}

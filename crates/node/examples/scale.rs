@@ -1,0 +1,160 @@
+//! Measures the node with many blocks, and its packs beside fjall's separated values (`cargo node-scale`).
+#![allow(clippy::print_stdout)]
+
+use anyhow::{Context as _, Result, bail, ensure};
+use cluster_core::{
+    PeerId,
+    ports::{ContentBlocks, Datastore, IpfsConnector},
+};
+use cluster_datastore::{DEFAULT_MEMORY_BUDGET, FjallStore, OpenError};
+use cluster_node::{Node, NodeConfig};
+use cluster_testkit::content::FileBlocks;
+use fjall::{Database, KeyspaceCreateOptions, KvSeparationOptions, PersistMode};
+use futures_util::TryStreamExt;
+use std::{fs, os::unix::fs::MetadataExt, path::Path, sync::Arc, time::Instant};
+
+const MIB: u64 = 1 << 20;
+
+/// The allocator of `cluster-service`, so that the figures for memory are those of a peer.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
+    rustix::thread::disable_transparent_huge_pages(true)?;
+    let folder = tempfile::tempdir()?;
+    match std::env::args().nth(1).as_deref() {
+        Some("engines") => engines(folder.path()).await,
+        Some(blocks) => many(folder.path(), blocks.parse()?).await,
+        None => bail!("name a number of blocks, or `engines`"),
+    }
+}
+
+fn open(folder: &Path) -> Result<Node> {
+    let (id, folder) = (PeerId::random(), folder.to_owned());
+    let config = NodeConfig { id, folder, storage_max: None, verify_interval: None, unpin_disable: false };
+    let index = |folder: &Path| {
+        Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open(folder, DEFAULT_MEMORY_BUDGET)?))
+    };
+    Ok(Node::open(config, index)?)
+}
+
+async fn collect(node: &Node) -> Result<u64> {
+    Ok(node.collect_garbage().try_fold(0, async |count, _| Ok(count + 1)).await?)
+}
+
+/// Stores files of 10,000 small chunks, opens the node again, unpins a tenth of the files, and collects them.
+async fn many(folder: &Path, blocks: u64) -> Result<()> {
+    let file = |seed| FileBlocks::random(seed, 10_000, 64);
+    let (mut node, began, mut roots) = (open(folder)?, Instant::now(), Vec::new());
+    while node.figures().blocks < blocks {
+        let file = file(roots.len() as u64 * 0x1234_5678_9abc)?;
+        file.add(&node).await?;
+        roots.push(file.root);
+    }
+    println!(
+        "stored and pinned {:?} in {:.1?}; peak memory {} MiB",
+        node.figures(),
+        began.elapsed(),
+        peak_memory()?
+    );
+    for how in ["without closing", "after closing"] {
+        drop(node);
+        let began = Instant::now();
+        node = open(folder)?;
+        ensure!(node.has_block(roots[0]).await?, "a root is lost");
+        println!("opened {how}, and looked up a block, in {:.2?}", began.elapsed());
+        node.close()?;
+    }
+    drop(node);
+    let node = open(folder)?;
+    for root in roots.iter().step_by(10) {
+        node.unpin(*root).await?;
+    }
+    let began = Instant::now();
+    let removed = collect(&node).await?;
+    println!(
+        "collected {removed} blocks in {:.1?}; peak memory of the whole run {} MiB",
+        began.elapsed(),
+        peak_memory()?
+    );
+    let kept = file(0x1234_5678_9abc)?;
+    ensure!(kept.count_in(&node).await? == kept.blocks.len(), "a pinned block is lost");
+    Ok(())
+}
+
+/// Stores 2 GiB as files of 16 MiB, each synced, and removes every other file. The node also verifies each block.
+async fn engines(folder: &Path) -> Result<()> {
+    let files =
+        (0..128).map(|seed| FileBlocks::random(seed << 40, 64, 256 << 10)).collect::<Result<Vec<_>>>()?;
+    let (packs, blobs) = (folder.join("packs"), folder.join("blobs"));
+
+    let (node, mut report) = (open(&packs)?, reporter(&packs)?);
+    for file in &files {
+        file.add(&node).await?;
+    }
+    report("packs: stored")?;
+    for file in files.iter().step_by(2) {
+        node.unpin(file.root).await?;
+    }
+    collect(&node).await?;
+    report("packs: half removed")?;
+
+    let (database, mut report) = (Database::builder(&blobs).open()?, reporter(&blobs)?);
+    let options =
+        || KeyspaceCreateOptions::default().with_kv_separation(Some(KvSeparationOptions::default()));
+    let space = database.keyspace("blocks", options)?;
+    for file in &files {
+        file.blocks
+            .iter()
+            .try_for_each(|block| space.insert(block.cid.hash().to_bytes(), &block.data[..]))?;
+        database.persist(PersistMode::SyncData)?;
+    }
+    space.rotate_memtable_and_wait()?;
+    report("fjall: stored")?;
+    files
+        .iter()
+        .step_by(2)
+        .flat_map(|file| &file.blocks)
+        .try_for_each(|block| space.remove(block.cid.hash().to_bytes()))?;
+    space.rotate_memtable_and_wait()?;
+    report("fjall: half removed")?;
+    for _ in 0..2 {
+        space.major_compact()?;
+        report("fjall: after a major compaction")?;
+    }
+    Ok(())
+}
+
+/// Returns a function that prints the time and the bytes written since its last call, and the size of `folder`.
+fn reporter(folder: &Path) -> Result<impl FnMut(&str) -> Result<()>> {
+    let mut last = (Instant::now(), number_in("io", "wchar:")?);
+    Ok(move |what: &str| {
+        let (began, written) = std::mem::replace(&mut last, (Instant::now(), number_in("io", "wchar:")?));
+        println!(
+            "{what}: {:.1?}, {} MiB written, {} MiB on disk",
+            last.0 - began,
+            (last.1 - written) / MIB,
+            size(folder) / MIB
+        );
+        Ok(())
+    })
+}
+
+fn size(path: &Path) -> u64 {
+    let inside = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| size(&entry.path()));
+    inside.sum::<u64>() + fs::metadata(path).map_or(0, |metadata| metadata.blocks() * 512)
+}
+
+fn peak_memory() -> Result<u64> {
+    Ok(number_in("status", "VmHWM:")? >> 10)
+}
+
+fn number_in(file: &str, name: &str) -> Result<u64> {
+    let text = fs::read_to_string(Path::new("/proc/self").join(file))?;
+    Ok(text
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.split_whitespace().next())
+        .context("no such line")?
+        .parse()?)
+}

@@ -1,0 +1,19 @@
+//! Settings of the embedded node.
+
+use cluster_core::PeerId;
+use std::{path::PathBuf, time::Duration};
+
+/// Settings of the embedded node (reference/configuration.md#ipfs_connectorembedded).
+#[derive(Debug, Clone)]
+pub struct NodeConfig {
+    /// The ID that the node reports: that of its peer. Other peers recognise an embedded node by this.
+    pub id: PeerId,
+    /// The folder of the node's files.
+    pub folder: PathBuf,
+    /// How many bytes the folder may take. With `None`, only the disk limits it.
+    pub storage_max: Option<u64>,
+    /// Within this time, every block is read and checked once. With `None`, blocks are checked only when they are used.
+    pub verify_interval: Option<Duration>,
+    /// Whether every unpin fails.
+    pub unpin_disable: bool,
+}

@@ -1,0 +1,207 @@
+//! The node's implementation of the ports. It moves all work to threads that may block.
+
+mod upload;
+
+use crate::{
+    NodeConfig, NodeFigures,
+    store::{BlockStore, Cancel, Result, failed},
+};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    Multiaddr, PeerId, PinDepth,
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
+        ipfs_connector::{
+            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
+            RepoStat,
+        },
+        kept_blocks::KeptStream,
+    },
+};
+use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
+use std::sync::Arc;
+use tokio::sync::{Mutex, Semaphore, mpsc};
+
+/// How many threads may read for the node at once, and how many may write. The pinset's readers share the pool of
+/// threads, so a slow content disk must not occupy all of it.
+const THREADS: usize = 8;
+
+/// The embedded IPFS node. Clones are handles of the same node.
+#[derive(Clone)]
+pub struct Node {
+    store: Arc<BlockStore>,
+    readers: Arc<Semaphore>,
+    writers: Arc<Semaphore>,
+    /// Held by a collection or a round of upkeep. Only one of them runs at a time.
+    upkeep: Arc<Mutex<()>>,
+}
+
+impl std::fmt::Debug for Node {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Node").field("config", &self.store.config).finish_non_exhaustive()
+    }
+}
+
+impl Node {
+    /// Opens the node, or creates it. `open_index` opens or creates a store in the folder that it is given. Blocks.
+    ///
+    /// # Errors
+    /// When the disk fails, or the folder has content without an index, or a newer release wrote it.
+    pub fn open<E: std::error::Error + 'static>(
+        config: NodeConfig,
+        open_index: impl FnOnce(&std::path::Path) -> std::result::Result<Arc<dyn Datastore>, E>,
+    ) -> Result<Self> {
+        let store = Arc::new(BlockStore::open(config, open_index)?);
+        let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
+        Ok(Self { store, readers, writers, upkeep: Arc::default() })
+    }
+
+    /// Returns how much the node stores. Does not block.
+    pub fn figures(&self) -> NodeFigures {
+        self.store.figures()
+    }
+
+    /// Does what is due: checks the next blocks, and collects garbage if space is short. Returns the pins that were
+    /// found to lack a block. These count as unpinned until they are pinned again. Call this about once a second.
+    ///
+    /// # Errors
+    /// When the disk fails, or a collection is not safe.
+    pub async fn upkeep(&self) -> Result<Vec<Cid>> {
+        let turn = self.upkeep.clone().lock_owned().await;
+        self.run(turn, BlockStore::upkeep).await
+    }
+
+    /// Closes the node's files, so that they open quickly. Blocks.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn close(&self) -> Result<()> {
+        self.store.close()
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.run(self.readers.clone().acquire_owned().await, |store, _| work(store)).await
+    }
+
+    async fn write<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&BlockStore) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.run(self.writers.clone().acquire_owned().await, |store, _| work(store)).await
+    }
+
+    /// Runs `work` on another thread, which holds `turn` meanwhile. Dropping the future sets the work's [`Cancel`].
+    async fn run<T: Send + 'static>(
+        &self,
+        turn: impl Send + 'static,
+        work: impl FnOnce(&BlockStore, &Cancel) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let (store, cancel) = (self.store.clone(), Cancel::default());
+        let _cancels = cancel.on_drop();
+        let done = cluster_runtime::blocking(move || {
+            let _turn = turn;
+            work(&store, &cancel)
+        });
+        done.await.map_err(failed)?
+    }
+}
+
+impl ContentBlocks for Node {
+    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool>> {
+        Box::pin(self.read(move |store| store.has(&cid)))
+    }
+
+    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>>> {
+        Box::pin(self.read(move |store| store.get(&cid)))
+    }
+
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.upload(blocks))
+    }
+}
+
+impl KeptBlocks for Node {
+    fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>>> {
+        Box::pin(self.read(BlockStore::ended_uploads))
+    }
+
+    fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<()>> {
+        let id = stream.id.parse();
+        Box::pin(self.write(move |store| store.release(id.map_err(failed)?)))
+    }
+}
+
+impl IpfsConnector for Node {
+    fn id(&self) -> BoxFuture<'_, Result<IpfsId>> {
+        Box::pin(future::ok(IpfsId { id: self.store.config.id, addresses: Vec::new() }))
+    }
+
+    fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<()>> {
+        // The tracker limits how many pins run at once.
+        Box::pin(self.run((), move |store, cancel| store.pin(request.cid, request.depth, &*progress, cancel)))
+    }
+
+    fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.write(move |store| store.unpin(&cid)))
+    }
+
+    fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus>> {
+        let of_this_depth = move |status: IpfsPinStatus| match status.satisfies(depth) {
+            true => status,
+            false => IpfsPinStatus::Unpinned,
+        };
+        Box::pin(self.read(move |store| store.pin_status(&cid).map(of_this_depth)))
+    }
+
+    fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin>> {
+        let pages = stream::try_unfold(None, move |after| async move {
+            let page = self.read(move |store| store.pins_after(after)).await?;
+            Ok(page.last().map(|pin| Some(pin.cid)).map(|after| (page, after)))
+        });
+        let listed = move |pin: crate::store::NodePin| {
+            (!pin.is_broken && pin.status == kind).then_some(Ok(IpfsPin { cid: pin.cid, status: kind }))
+        };
+        Box::pin(pages.map_ok(move |page| stream::iter(page.into_iter().filter_map(listed))).try_flatten())
+    }
+
+    fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid>> {
+        Box::pin(self.read(move |store| store.resolve(&path)))
+    }
+
+    fn swarm_connect(&self, _: Multiaddr) -> BoxFuture<'_, Result<()>> {
+        Box::pin(future::err(IpfsError::NeedsKubo("connect to IPFS daemons")))
+    }
+
+    fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>>> {
+        Box::pin(future::ok(Vec::new()))
+    }
+
+    fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem>> {
+        let (sender, mut removed) = mpsc::channel(1);
+        let collection = async move {
+            let turn = self.upkeep.clone().lock_owned().await;
+            // Sending fails only after the stream was dropped, which also cancels the collection.
+            self.run(turn, move |store, cancel| store.collect(&|cids| _ = sender.blocking_send(cids), cancel))
+                .await
+        };
+        let removed = stream::poll_fn(move |context| removed.poll_recv(context));
+        let failure = collection.into_stream().filter_map(|ended| future::ready(ended.err().map(Err)));
+        Box::pin(stream::select(removed.flat_map(stream::iter).map(|cid| Ok(GcItem::Removed(cid))), failure))
+    }
+
+    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
+        Some(self)
+    }
+
+    fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat>> {
+        Box::pin(self.read(BlockStore::repo_stat))
+    }
+
+    fn config_value(&self, _: String) -> BoxFuture<'_, Result<Option<String>>> {
+        Box::pin(future::ok(None))
+    }
+}

@@ -1,0 +1,55 @@
+//! Stores a stream of blocks in batches.
+
+use super::Node;
+use crate::store::Result;
+use cluster_core::ports::{
+    BoxStream,
+    ipfs_connector::{ContentBlock, IpfsError},
+};
+use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
+use std::{sync::Arc, time::Duration};
+
+/// A batch is stored once it has this many bytes. Each batch costs one sync of the disk.
+const BATCH_BYTES: usize = 4 << 20;
+
+/// A batch is also stored once it has this many blocks.
+const BATCH_BLOCKS: usize = 4096;
+
+/// A batch is also stored after this time, so that what a slow sender has sent survives an interruption.
+const BATCH_TIME: Duration = Duration::from_millis(500);
+
+/// One batch is verified while another is written.
+const AT_ONCE: usize = 2;
+
+impl Node {
+    pub(super) async fn upload(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<()> {
+        let upload = Arc::new(self.store.begin_upload());
+        let (mut blocks, mut last) = (blocks.fuse(), None);
+        let mut storing = FuturesUnordered::new();
+        while !blocks.is_done() {
+            let (mut batch, mut bytes) = (Vec::new(), 0);
+            let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
+            while bytes < BATCH_BYTES && batch.len() < BATCH_BLOCKS {
+                tokio::select! {
+                    block = blocks.next() => {
+                        let Some(block) = block else { break };
+                        (last, bytes) = (Some(block.cid), bytes + block.data.len());
+                        batch.push(block);
+                    }
+                    Some(stored) = storing.next() => stored?,
+                    () = &mut time_is_up, if !batch.is_empty() => break,
+                }
+            }
+            if !batch.is_empty() {
+                let upload = upload.clone();
+                storing.push(self.write(move |store| store.put(&upload, &batch)));
+            }
+            if storing.len() >= AT_ONCE {
+                storing.try_next().await?;
+            }
+        }
+        storing.try_collect::<()>().await?;
+        let last = last.ok_or(IpfsError::NoBlocks)?;
+        self.write(move |store| store.end_upload(&upload, &last)).await
+    }
+}

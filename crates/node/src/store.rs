@@ -1,0 +1,215 @@
+//! The node's files: *packs*, to which blocks are appended, and an *index*, which says where each block is. Every method
+//! may block on the disk.
+//!
+//! Three rules make a crash harmless:
+//! * A pack is synced before the index points into it.
+//! * The index is synced before a pack that it pointed into is deleted.
+//! * What the index does not know of is dropped at the next start.
+
+mod cancel;
+mod collect;
+mod compact;
+mod marks;
+mod pack_file;
+mod packs;
+mod pins;
+mod put;
+mod resolve;
+mod rows;
+mod space;
+mod upkeep;
+mod uploads;
+mod walk;
+
+pub(crate) use cancel::Cancel;
+pub(crate) use rows::NodePin;
+pub use space::NodeFigures;
+
+use crate::NodeConfig;
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    ErrorChain,
+    ports::{
+        Datastore,
+        datastore::{Batch, Cursor, Durability, MAX_PAGE, Row, StoreError, Tree},
+        ipfs_connector::IpfsError,
+    },
+};
+use cluster_unixfs::cid_format;
+use collect::Collection;
+use packs::Packs;
+use rows::{DAMAGE, FORMAT, LOCATIONS, LOST_LEAVES, Location, META};
+use space::Space;
+use std::{
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+use upkeep::Due;
+use uploads::Uploads;
+
+/// The number of the format of the node's files (reference/embedded-node.md#files).
+const FORMAT_NUMBER: u8 = 1;
+
+pub(crate) type Result<T> = std::result::Result<T, IpfsError>;
+
+pub(crate) struct BlockStore {
+    pub(crate) config: NodeConfig,
+    index: Arc<dyn Datastore>,
+    /// The folder of the packs.
+    folder: PathBuf,
+    /// Held by whoever writes to a pack or to the index.
+    packs: Mutex<Packs>,
+    space: Arc<Space>,
+    /// The roots of the pins that are being made. Also held by whoever changes a pin.
+    pinning: Mutex<Vec<Cid>>,
+    uploads: Uploads,
+    /// The collection that is running, if any.
+    collection: Mutex<Option<Arc<Collection>>>,
+    due: Due,
+}
+
+impl BlockStore {
+    pub(crate) fn open<E: std::error::Error + 'static>(
+        config: NodeConfig,
+        open_index: impl FnOnce(&Path) -> std::result::Result<Arc<dyn Datastore>, E>,
+    ) -> Result<Self> {
+        let folder = config.folder.join("packs");
+        cluster_runtime::make_private_folder(&folder).map_err(|error| file_failed(&folder, &error))?;
+        let index = open_index(&config.folder.join("index"))
+            .map_err(|error| unusable(&config, &ErrorChain(&error)))?;
+        let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).map_err(index_failed)?;
+        match format.as_deref() {
+            Some([FORMAT_NUMBER]) => {}
+            Some(_) => {
+                let cause =
+                    format!("a newer release wrote {}: install that release", config.folder.display());
+                return Err(IpfsError::Storage { cause });
+            }
+            None if pack_file::list(&folder)?.is_empty() => {
+                let mut batch = Batch::new();
+                batch.put(META, FORMAT, [FORMAT_NUMBER]);
+                index.commit(batch, Durability::Flushed).map_err(index_failed)?;
+            }
+            // Going on would delete all packs, because the index knows none of them.
+            None => return Err(unusable(&config, &"it is missing or empty")),
+        }
+        let space = Arc::new(Space::new(&config, &*index)?);
+        let packs = Packs::open(&folder, &*index, space.clone())?;
+        let (uploads, due) = (Uploads::open(&*index)?, Due::open(&*index, packs.cut_short()?)?);
+        let (packs, pinning, collection) = (Mutex::new(packs), Mutex::default(), Mutex::default());
+        Ok(Self { config, index, folder, packs, space, pinning, uploads, collection, due })
+    }
+
+    pub(crate) fn close(&self) -> Result<()> {
+        let _packs = lock(&self.packs);
+        self.index.close().map_err(index_failed)
+    }
+
+    pub(crate) fn has(&self, cid: &Cid) -> Result<bool> {
+        Ok(cid_format::inlined(cid).is_some() || self.locate(&rows::key_of(cid))?.is_some())
+    }
+
+    pub(crate) fn get(&self, cid: &Cid) -> Result<Option<Bytes>> {
+        if let Some(inlined) = cid_format::inlined(cid) {
+            return Ok(Some(Bytes::copy_from_slice(inlined)));
+        }
+        let key = rows::key_of(cid);
+        self.locate(&key)?.map_or(Ok(None), |location| self.read(&key, location))
+    }
+
+    fn locate(&self, key: &[u8]) -> Result<Option<Location>> {
+        self.row(LOCATIONS, key)?.map(|row| Location::decode(&row)).transpose()
+    }
+
+    /// Reads the block that was at `location` a moment ago. A damaged block is dropped, and then counts as missing.
+    fn read(&self, key: &[u8], mut location: Location) -> Result<Option<Bytes>> {
+        loop {
+            if let Some(block) = pack_file::read(&self.folder, key, location)? {
+                return Ok(Some(block));
+            }
+            let mut packs = self.packs()?;
+            match self.locate(key)? {
+                Some(now) if now == location => {
+                    tracing::error!(
+                        target: "node", cid = %rows::cid_of(key)?, file = %pack_file::path(&self.folder, location.pack).display(),
+                        "a stored block is damaged; if a pin needs it, it is fetched again. Check the disk"
+                    );
+                    let mut batch = Batch::new();
+                    batch.put(META, DAMAGE, []);
+                    if location.is_leaf {
+                        batch.put(LOST_LEAVES, key, []);
+                    }
+                    packs.remove(key, location, &mut batch);
+                    packs.commit(&*self.index, batch, Durability::Lazy)?;
+                    self.space.count_damage();
+                    self.due.on_damage();
+                    return Ok(None);
+                }
+                // A collection has moved or removed it.
+                Some(now) => location = now,
+                None => return Ok(None),
+            }
+        }
+    }
+
+    /// Locks the packs. After a failed write, first reloads their state from the index.
+    fn packs(&self) -> Result<MutexGuard<'_, Packs>> {
+        let mut packs = lock(&self.packs);
+        packs.recover(&*self.index)?;
+        Ok(packs)
+    }
+
+    /// Commits rows other than those of packs and locations. This goes through the packs too, because any failed write
+    /// may undo their last commits.
+    fn commit(&self, batch: Batch, durability: Durability) -> Result<()> {
+        self.packs()?.commit(&*self.index, batch, durability)
+    }
+
+    fn row(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>> {
+        self.index.snapshot().and_then(|view| view.get(tree, key)).map_err(index_failed)
+    }
+}
+
+/// Reads the rows of `cursor`, `page` at a time. No snapshot is held between two pages.
+fn pages(index: &dyn Datastore, mut cursor: Cursor, page: usize) -> impl Iterator<Item = Result<Vec<Row>>> {
+    std::iter::from_fn(move || {
+        (!cursor.is_done()).then(|| cursor.next_page(index, page).map_err(index_failed))
+    })
+}
+
+/// Reads all rows of `cursor`. Use it only where these are few.
+fn all_rows(index: &dyn Datastore, cursor: Cursor) -> Result<Vec<Row>> {
+    Ok(pages(index, cursor, MAX_PAGE).collect::<Result<Vec<_>>>()?.concat())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(crate) fn failed(error: impl std::error::Error + 'static) -> IpfsError {
+    IpfsError::Storage { cause: ErrorChain(&error).to_string() }
+}
+
+fn file_failed(path: &Path, error: &std::io::Error) -> IpfsError {
+    IpfsError::Storage { cause: format!("{}: {error}", path.display()) }
+}
+
+fn index_failed(error: StoreError) -> IpfsError {
+    match error {
+        // The error's own advice is for the pinset's store.
+        StoreError::Damaged { path, detail } => {
+            IpfsError::Storage { cause: format!("its index is damaged at {} ({detail})", path.display()) }
+        }
+        other => failed(other),
+    }
+}
+
+fn unusable(config: &NodeConfig, why: &dyn std::fmt::Display) -> IpfsError {
+    let cause = format!(
+        "cannot open the index in {folder} ({why}). No content was deleted. If the index is lost, restore {folder} from \
+         a backup, or move it away: the peer then fetches its content from the other peers",
+        folder = config.folder.display()
+    );
+    IpfsError::Storage { cause }
+}

@@ -1,0 +1,84 @@
+//! The bytes of a pack: one record after the other, each with a header, a multihash and a block
+//! (reference/embedded-node.md#files).
+
+use super::{Result, file_failed, rows::Location};
+use bytes::Bytes;
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, BufReader, Read},
+    os::unix::fs::FileExt,
+    path::{Path, PathBuf},
+};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// Length of the multihash (1 byte), length of the block (4 bytes), checksum of both (8 bytes).
+const HEADER: usize = 13;
+
+const SUFFIX: &str = ".pack";
+
+pub(super) fn path(folder: &Path, pack: u64) -> PathBuf {
+    folder.join(format!("{pack:08}{SUFFIX}"))
+}
+
+/// Returns the number and the length of each pack in `folder`.
+pub(super) fn list(folder: &Path) -> Result<BTreeMap<u64, u64>> {
+    let list = || {
+        let mut packs = BTreeMap::new();
+        for entry in fs::read_dir(folder)? {
+            let entry = entry?;
+            if let Some(number) =
+                entry.file_name().to_str().and_then(|name| name.strip_suffix(SUFFIX)?.parse().ok())
+            {
+                packs.insert(number, fs::metadata(entry.path())?.len());
+            }
+        }
+        Ok(packs)
+    };
+    list().map_err(|error| file_failed(folder, &error))
+}
+
+/// Returns the length of the record of a block of `length` bytes.
+pub(super) fn record_length(key: &[u8], length: u64) -> u64 {
+    (HEADER + key.len()) as u64 + length
+}
+
+/// Returns the part of a record that comes before the block.
+pub(super) fn head(key: &[u8], block: &[u8]) -> Vec<u8> {
+    let checksum = xxh3_64_with_seed(block, xxh3_64(key));
+    [&[key.len() as u8][..], &(block.len() as u32).to_le_bytes(), &checksum.to_le_bytes(), key].concat()
+}
+
+/// Reads a block; `None` if the pack is gone, or does not hold the block intact at `location`.
+pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Option<Bytes>> {
+    let path = path(folder, location.pack);
+    let mut record = vec![0; record_length(key, location.length) as usize];
+    match File::open(&path).and_then(|file| file.read_exact_at(&mut record, location.offset)) {
+        Ok(()) => {
+            let (stored_head, block) = record.split_at(HEADER + key.len());
+            let is_intact = stored_head == head(key, block);
+            Ok(is_intact.then(|| Bytes::from(record).slice(HEADER + key.len()..)))
+        }
+        Err(error) if is_damage(&error) => Ok(None),
+        Err(error) => Err(file_failed(&path, &error)),
+    }
+}
+
+/// Tells lost data from failures that will pass, such as too many open files.
+fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
+        || error.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error())
+}
+
+/// Reads the multihashes of the records, as far as the pack can be read. After a damaged header they are nonsense.
+pub(super) fn keys(folder: &Path, pack: u64) -> impl Iterator<Item = Vec<u8>> {
+    let mut file = File::open(path(folder, pack)).ok().map(BufReader::new);
+    std::iter::from_fn(move || {
+        let (file, mut header) = (file.as_mut()?, [0; HEADER]);
+        file.read_exact(&mut header).ok()?;
+        let mut key = vec![0; header[0].into()];
+        file.read_exact(&mut key).ok()?;
+        file.seek_relative(u32::from_le_bytes(*header[1..].first_chunk()?).into()).ok()?;
+        Some(key)
+    })
+}

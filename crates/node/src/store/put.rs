@@ -1,0 +1,60 @@
+//! Stores one batch of an upload.
+
+use super::{BlockStore, Result, pack_file, rows, uploads::Upload};
+use cluster_core::ports::{
+    content::{ContentBlock, MAX_BLOCK},
+    datastore::Durability,
+    ipfs_connector::IpfsError,
+};
+use cluster_unixfs::cid_format;
+use std::collections::HashSet;
+
+impl BlockStore {
+    /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
+    pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<()> {
+        verify(blocks)?;
+        let mut seen = HashSet::new();
+        let stored = blocks
+            .iter()
+            .filter(|block| cid_format::inlined(&block.cid).is_none() && seen.insert(*block.cid.hash()));
+        let keyed: Vec<_> = stored.map(|block| (rows::key_of(&block.cid), &block.data)).collect();
+        let mut records = Vec::with_capacity(keyed.len());
+        for (key, data) in &keyed {
+            // Reading a stored copy drops it if it is damaged. So adding content again repairs it.
+            if let Some(location) = self.locate(key)? {
+                self.read(key, location)?;
+            }
+            records.push((key, pack_file::head(key, data), data));
+        }
+
+        let mut packs = self.packs()?;
+        let mut new = Vec::with_capacity(records.len());
+        for record in records {
+            if self.locate_and_keep(record.0)?.is_none() {
+                new.push(record);
+            }
+        }
+        let bytes = new.iter().map(|(_, head, data)| (head.len() + data.len()) as u64).sum();
+        self.space.check_room(&*self.index, new.len(), bytes)?;
+        let mut batch = upload.rows_of_batch(keyed.iter().map(|(key, _)| key.as_slice()));
+        for (key, head, data) in new {
+            packs.append(key, &head, data, &mut batch)?;
+        }
+        packs.commit(&*self.index, batch, Durability::Lazy)
+    }
+}
+
+fn verify(blocks: &[ContentBlock]) -> Result<()> {
+    let matches = cid_format::match_each(blocks.iter().map(|block| (&block.cid, &block.data[..])));
+    for (ContentBlock { cid, data }, matches) in blocks.iter().zip(matches) {
+        let cause = match matches {
+            false => format!(
+                "the data of the block {cid} does not match its CID, or its hash function is not allowed"
+            ),
+            true if data.len() > MAX_BLOCK => format!("the block {cid} has more than {MAX_BLOCK} bytes"),
+            true => continue,
+        };
+        return Err(IpfsError::BadContent { cause });
+    }
+    Ok(())
+}

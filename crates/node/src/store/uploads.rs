@@ -1,0 +1,179 @@
+//! Protects the blocks of an upload from collections, also across restarts, until a pin holds them or they are released.
+
+use super::{
+    BlockStore, Result, all_rows, index_failed, lock,
+    marks::Marks,
+    pages,
+    rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
+};
+use cid::Cid;
+use cluster_core::{
+    UnixMillis,
+    pinset::RowWriter,
+    ports::{
+        Datastore,
+        datastore::{Batch, Cursor, Durability},
+        ipfs_connector::IpfsError,
+        kept_blocks::KeptStream,
+    },
+};
+use std::{
+    collections::HashSet,
+    ops::Bound::Unbounded,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
+
+/// Rows of [`UPLOADED`] are long, so only a few are read at a time.
+const PAGE: usize = 16;
+
+/// Numbers the uploads, and knows which are running.
+pub(super) struct Uploads {
+    next_number: AtomicU64,
+    running: Arc<Mutex<HashSet<u64>>>,
+}
+
+/// A running upload. It counts as ended once this is dropped.
+pub(crate) struct Upload {
+    number: u64,
+    batches: AtomicU64,
+    running: Arc<Mutex<HashSet<u64>>>,
+}
+
+impl Uploads {
+    pub(super) fn open(index: &dyn Datastore) -> Result<Self> {
+        let last = index.snapshot().and_then(|view| view.page_back(UPLOADS, Unbounded, Unbounded, 1));
+        let last = last.map_err(index_failed)?.first().map_or(Ok(0), |(key, _)| rows::number_in(key))?;
+        Ok(Self { next_number: AtomicU64::new(last + 1), running: Arc::default() })
+    }
+}
+
+impl Upload {
+    /// Returns the rows that protect the blocks with `keys`.
+    pub(super) fn rows_of_batch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> Batch {
+        let mut batch = self.own_row(&[]);
+        let key = [self.number, self.batches.fetch_add(1, Relaxed)].map(u64::to_be_bytes).concat();
+        batch.put(UPLOADED, key, keys.fold(RowWriter::new(VERSION), RowWriter::bytes).finish());
+        batch
+    }
+
+    fn own_row(&self, root: &[u8]) -> Batch {
+        let mut batch = Batch::new();
+        batch.put(
+            UPLOADS,
+            self.number.to_be_bytes(),
+            RowWriter::new(VERSION).int(cluster_runtime::now().0).bytes(root).finish(),
+        );
+        batch
+    }
+}
+
+impl Drop for Upload {
+    fn drop(&mut self) {
+        lock(&self.running).remove(&self.number);
+    }
+}
+
+impl BlockStore {
+    pub(crate) fn begin_upload(&self) -> Upload {
+        let number = self.uploads.next_number.fetch_add(1, Relaxed);
+        lock(&self.uploads.running).insert(number);
+        Upload { number, batches: AtomicU64::default(), running: self.uploads.running.clone() }
+    }
+
+    /// Makes the upload durable, and notes its last block, which is usually the root of its content.
+    pub(crate) fn end_upload(&self, upload: &Upload, last: &Cid) -> Result<()> {
+        let root = rows::key_of(last);
+        let mut batch = upload.own_row(&root);
+        batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
+        self.commit(batch, Durability::Flushed)?;
+        // If another write has failed meanwhile, the index was reopened, and may have lost batches that were not synced.
+        let mut batches = 0;
+        for page in pages(&*self.index, batches_of(upload.number), PAGE) {
+            batches += page?.len() as u64;
+        }
+        match batches == upload.batches.load(Relaxed) {
+            true => Ok(()),
+            false => Err(IpfsError::Storage {
+                cause: "a failed write to its index lost part of the upload".to_owned(),
+            }),
+        }
+    }
+
+    /// Lists the ended uploads that no pin holds. Their roots are left out: an upload may have several, and the caller
+    /// would release it once the last is pinned.
+    pub(crate) fn ended_uploads(&self) -> Result<Vec<KeptStream>> {
+        let mut ended = Vec::new();
+        for (key, row) in all_rows(&*self.index, Cursor::all(UPLOADS))? {
+            let number = rows::number_in(&key)?;
+            if !lock(&self.uploads.running).contains(&number) {
+                let time = rows::decode(&row, |row| row.int())?;
+                ended.push(KeptStream { id: number.to_string(), ended: UnixMillis(time), last: None });
+            }
+        }
+        Ok(ended)
+    }
+
+    pub(crate) fn release(&self, upload: u64) -> Result<()> {
+        let mut batch = Batch::new();
+        self.add_release(upload, &mut batch)?;
+        self.commit(batch, Durability::Lazy)?;
+        self.due.on_garbage();
+        Ok(())
+    }
+
+    /// Returns the ended uploads whose last block is `root`.
+    pub(super) fn uploads_of(&self, root: &Cid) -> Result<Vec<u64>> {
+        let root = rows::key_of(root);
+        let found = all_rows(&*self.index, Cursor::prefix(UPLOADS_BY_ROOT, &root))?;
+        found.iter().map(|(key, _)| rows::number_in(&key[root.len()..])).collect()
+    }
+
+    /// Adds the release of `upload` to `batch`, if all its blocks are among `pinned`.
+    pub(super) fn add_release_if_pinned(&self, upload: u64, pinned: &Marks, batch: &mut Batch) -> Result<()> {
+        let mut is_pinned = true;
+        self.visit_uploaded(batches_of(upload), |key| {
+            is_pinned = is_pinned && self.locate(key)?.is_none_or(|location| pinned.has(location));
+            Ok(())
+        })?;
+        if is_pinned { self.add_release(upload, batch) } else { Ok(()) }
+    }
+
+    fn add_release(&self, upload: u64, batch: &mut Batch) -> Result<()> {
+        let Some(row) = self.row(UPLOADS, &upload.to_be_bytes())? else { return Ok(()) };
+        let root = rows::decode(&row, |row| row.int().and_then(|_| row.bytes()))?;
+        batch.delete(UPLOADS, upload.to_be_bytes());
+        batch.delete(UPLOADS_BY_ROOT, root_key(root, upload));
+        for page in pages(&*self.index, batches_of(upload), PAGE) {
+            page?.into_iter().for_each(|(key, _)| batch.delete(UPLOADED, key));
+        }
+        Ok(())
+    }
+
+    /// Calls `visit` with the key of each block in the rows of [`UPLOADED`] that `batches` covers.
+    pub(super) fn visit_uploaded(
+        &self,
+        batches: Cursor,
+        mut visit: impl FnMut(&[u8]) -> Result<()>,
+    ) -> Result<()> {
+        for page in pages(&*self.index, batches, PAGE) {
+            for (_, row) in page? {
+                let keys = rows::decode(&row, |row| {
+                    std::iter::from_fn(|| (!row.is_empty()).then(|| row.bytes())).collect::<Option<Vec<_>>>()
+                })?;
+                keys.into_iter().try_for_each(&mut visit)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn batches_of(upload: u64) -> Cursor {
+    Cursor::prefix(UPLOADED, &upload.to_be_bytes())
+}
+
+fn root_key(root: &[u8], upload: u64) -> Vec<u8> {
+    [root, &upload.to_be_bytes()].concat()
+}

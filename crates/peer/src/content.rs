@@ -1,0 +1,14 @@
+//! Gets the blocks of a pin from other peers and from gateways (reference/embedded-node.md#how-peers-exchange-content).
+//!
+//! Kubo daemons exchange content among themselves. An embedded node cannot, so a peer does it for the node, and also for
+//! its Kubo if the content is on a node. `supplied` decides when, `missing` finds out which blocks are missing, and
+//! `sources` asks for them.
+
+mod copying;
+mod missing;
+mod sources;
+mod supplied;
+
+pub use copying::copy_content;
+pub use sources::{ContentPeers, Sources};
+pub use supplied::Supplied;

@@ -1,0 +1,187 @@
+//! Asks peers and gateways for blocks, one after the other, and verifies what they send.
+
+use crate::MetricsBoard;
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    PeerId,
+    ports::{
+        BoxFuture, ContentExchange, ContentSource, Network,
+        content::{ContentBlock, MAX_BLOCK, SourceError},
+    },
+};
+use cluster_unixfs::cid_format;
+use rand::seq::SliceRandom;
+use std::{
+    collections::{HashMap, HashSet},
+    fmt,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+use tokio::sync::Semaphore;
+
+/// How many searches for blocks run at once. Each holds a few MiB. Further ones wait.
+const AT_ONCE: usize = 16;
+
+/// A source that has failed is asked last for this long, and its failures are not logged again meanwhile.
+const REST: Duration = Duration::from_secs(60);
+
+/// The connected peers that can send content.
+#[derive(Clone)]
+pub struct ContentPeers {
+    /// Knows who is connected.
+    pub network: Arc<dyn Network>,
+    /// Sends the requests.
+    pub exchange: Arc<dyn ContentExchange>,
+    /// Knows which peers have an embedded node.
+    pub metrics: MetricsBoard,
+}
+
+impl ContentPeers {
+    fn connected(&self, only_nodes: bool) -> impl Iterator<Item = PeerId> {
+        let has_node =
+            |peer: &PeerId| self.metrics.ping_value(peer).is_some_and(|ping| ping.ipfs_id == Some(*peer));
+        let known = self.network.known_peers().into_iter().map(|known| known.id);
+        known.filter(move |peer| {
+            self.network.runs_this_suite(peer) == Some(true) && (!only_nodes || has_node(peer))
+        })
+    }
+}
+
+/// Where a peer looks for blocks that it lacks.
+pub struct Sources {
+    peers: Option<ContentPeers>,
+    /// Whether peers with Kubo are left out.
+    only_nodes: bool,
+    /// Asked in this order, for blocks that no peer has.
+    outside: Vec<Arc<dyn ContentSource>>,
+    turns: Semaphore,
+    /// When sources failed, by name.
+    failed: Mutex<HashMap<String, Instant>>,
+}
+
+/// The names of the sources that lacked blocks of one DAG. They are asked last for its other blocks.
+#[derive(Default)]
+pub(super) struct Lacking(Mutex<HashSet<String>>);
+
+/// The result of a search.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) blocks: Vec<ContentBlock>,
+    /// Not all sources were asked for these, because enough bytes had arrived.
+    pub(super) postponed: Vec<Cid>,
+    /// No source sent these.
+    pub(super) missing: Vec<Cid>,
+}
+
+impl Sources {
+    /// Looks on all `peers`, and then `outside`.
+    pub fn new(peers: Option<ContentPeers>, outside: Vec<Arc<dyn ContentSource>>) -> Self {
+        Self { peers, only_nodes: false, outside, turns: Semaphore::new(AT_ONCE), failed: Mutex::default() }
+    }
+
+    pub(super) fn of_nodes(peers: ContentPeers) -> Self {
+        Self { only_nodes: true, ..Self::new(Some(peers), Vec::new()) }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.outside.is_empty()
+            && self.peers.iter().all(|peers| peers.connected(self.only_nodes).next().is_none())
+    }
+
+    pub(super) async fn search(&self, cids: Vec<Cid>, lacking: &Lacking) -> Found {
+        let _turn = self.turns.acquire().await;
+        let (mut found, mut bytes) = (Found { missing: cids, ..Found::default() }, 0);
+        for (name, source) in self.in_order(lacking) {
+            if bytes >= MAX_BLOCK {
+                found.postponed.append(&mut found.missing);
+            }
+            if found.missing.is_empty() {
+                break;
+            }
+            let answers = match verified(&*source, &found.missing).await {
+                Ok(answers) => answers,
+                Err(error) => {
+                    self.note_failure(name, &error);
+                    continue;
+                }
+            };
+            found.postponed.extend(found.missing.drain(answers.len()..));
+            for (cid, answer) in std::mem::take(&mut found.missing).into_iter().zip(answers) {
+                bytes += answer.as_ref().map_or(0, Bytes::len);
+                match answer {
+                    Some(data) => found.blocks.push(ContentBlock { cid, data }),
+                    None => found.missing.push(cid),
+                }
+            }
+            _ = if found.missing.is_empty() {
+                lock(&lacking.0).remove(&name)
+            } else {
+                lock(&lacking.0).insert(name)
+            };
+        }
+        found
+    }
+
+    /// Lists the sources with their names. Peers that are equally likely to answer come in random order, so that the
+    /// searches for one DAG are spread over all who have it.
+    fn in_order(&self, lacking: &Lacking) -> Vec<(String, Arc<dyn ContentSource>)> {
+        let named = |source: Arc<dyn ContentSource>| (source.to_string(), source);
+        let peers = self
+            .peers
+            .iter()
+            .flat_map(|peers| peers.connected(self.only_nodes).map(|peer| peers.exchange.source(peer)));
+        let mut all: Vec<_> = peers.map(Arc::from).map(named).collect();
+        all.shuffle(&mut rand::rng());
+        let (mut failed, lacking) = (lock(&self.failed), lock(&lacking.0));
+        failed.retain(|_, at| at.elapsed() < REST);
+        all.sort_by_key(|(name, _)| lacking.contains(name));
+        all.extend(self.outside.iter().cloned().map(named));
+        all.sort_by_key(|(name, _)| failed.contains_key(name));
+        all
+    }
+
+    fn note_failure(&self, source: String, error: &SourceError) {
+        lock(&self.failed).entry(source).or_insert_with_key(|source| {
+            tracing::warn!(target: "node", %source, %error, "cannot get content from a peer or gateway; asking the others first");
+            Instant::now()
+        });
+    }
+}
+
+/// Asks one source. If one of its blocks is wrong, none is used.
+async fn verified(source: &dyn ContentSource, cids: &[Cid]) -> Result<Vec<Option<Bytes>>, SourceError> {
+    let mut answers = source.fetch(cids).await?;
+    answers.truncate(cids.len());
+    let sent: Vec<_> =
+        cids.iter().zip(&answers).filter_map(|(cid, data)| Some((*cid, data.clone()?))).collect();
+    let wrong = cluster_runtime::blocking(move || {
+        let matches = cid_format::match_each(sent.iter().map(|(cid, data)| (cid, &data[..])));
+        sent.iter().zip(matches).find_map(|((cid, _), matches)| (!matches).then_some(*cid))
+    });
+    match wrong.await.map_err(|error| SourceError(error.to_string()))? {
+        Some(cid) => Err(SourceError(format!("it sent data that does not match the CID {cid}"))),
+        None if answers.is_empty() => Err(SourceError("it answered for no block".to_owned())),
+        None => Ok(answers),
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl fmt::Display for Sources {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the other peers")
+    }
+}
+
+/// All sources together are a source too. It answers for one block at a time, which it has verified.
+impl ContentSource for Sources {
+    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+        Box::pin(async move {
+            let mut found = self.search(cids.iter().take(1).copied().collect(), &Lacking::default()).await;
+            Ok(vec![found.blocks.pop().map(|block| block.data)])
+        })
+    }
+}

@@ -1,0 +1,252 @@
+//! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
+
+use super::{
+    missing::Missing,
+    sources::{ContentPeers, Lacking, Sources},
+};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    Backoff, Multiaddr, PeerId, PinDepth,
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks, ContentSource, IpfsConnector, KeptBlocks,
+        ipfs_connector::{
+            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
+            ProgressSink, RepoStat,
+        },
+    },
+};
+use futures_util::{StreamExt, stream};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+use tokio::time::{Instant, sleep};
+
+/// The pauses between searches for a block that nobody has. Often another peer is about to have it.
+const SEARCHES: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
+
+/// How long Kubo must make no progress with a pin before the nodes are searched for what it lacks.
+const STALLS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_secs(30) };
+
+/// Wraps a connector, so that its pins get their blocks from the other peers.
+pub struct Supplied {
+    inner: Arc<dyn IpfsConnector>,
+    sources: Arc<Sources>,
+    kind: Kind,
+}
+
+enum Kind {
+    Kubo,
+    /// An embedded node, and how long its pins may make no progress.
+    Node(Duration),
+}
+
+impl Supplied {
+    /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
+    pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
+        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind: Kind::Kubo }
+    }
+
+    /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
+    pub fn node(
+        inner: Arc<dyn IpfsConnector>,
+        peers: ContentPeers,
+        gateways: Vec<Arc<dyn ContentSource>>,
+        pin_timeout: Duration,
+    ) -> Self {
+        Self { inner, sources: Arc::new(Sources::new(Some(peers), gateways)), kind: Kind::Node(pin_timeout) }
+    }
+
+    async fn missing(&self, request: &PinRequest) -> Option<BoxStream<'static, ContentBlock>> {
+        Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone()).fetch().await
+    }
+
+    async fn pin_on_node(
+        &self,
+        request: PinRequest,
+        progress: Progress,
+        limit: Duration,
+    ) -> Result<(), IpfsError> {
+        progress.report(PinProgress::default());
+        loop {
+            let cid = match self.inner.pin(request.clone(), progress.sink()).await {
+                Err(IpfsError::MissingBlock(cid)) => *cid,
+                ended => return ended,
+            };
+            match self.missing(&request).await {
+                Some(blocks) => self.inner.put_blocks(progress.counting(blocks)).await?,
+                None => self.await_block(cid, limit).await?,
+            }
+        }
+    }
+
+    /// Searches for one block again and again, until it is stored.
+    async fn await_block(&self, cid: Cid, limit: Duration) -> Result<(), IpfsError> {
+        let began = Instant::now();
+        for searches in 1.. {
+            if self.inner.has_block(cid).await? {
+                break;
+            }
+            let found = self.sources.search(vec![cid], &Lacking::default()).await;
+            if !found.blocks.is_empty() {
+                return self.inner.put_blocks(stream::iter(found.blocks).boxed()).await;
+            }
+            let left = limit.checked_sub(began.elapsed()).ok_or_else(|| IpfsError::NobodyHas(cid.into()))?;
+            sleep(SEARCHES.after(searches).min(left)).await;
+        }
+        Ok(())
+    }
+
+    async fn pin_on_kubo(&self, request: PinRequest, progress: Progress) -> Result<(), IpfsError> {
+        loop {
+            // Kubo's own attempt is dropped once a node sends something: it would not notice the new blocks.
+            let blocks = tokio::select! {
+                biased;
+                ended = self.inner.pin(request.clone(), progress.sink()) => return ended,
+                blocks = self.when_kubo_is_stuck(&request, &progress) => blocks,
+            };
+            self.inner.put_blocks(progress.counting(blocks)).await?;
+        }
+    }
+
+    /// Waits until Kubo lacks the root or stalls, and a node has a block that Kubo lacks.
+    async fn when_kubo_is_stuck(
+        &self,
+        request: &PinRequest,
+        progress: &Progress,
+    ) -> BoxStream<'static, ContentBlock> {
+        let (mut pause, mut stalls, mut reports) = (SEARCHES.first, 0, progress.reports());
+        loop {
+            sleep(pause).await;
+            // Asking for a missing root is cheap. A walk reads everything that Kubo has of the DAG, so it waits for a stall.
+            let has_stalled =
+                pause >= STALLS.first && std::mem::replace(&mut reports, progress.reports()) == reports;
+            let has_nodes = !self.sources.is_empty();
+            let lacks_root = has_nodes && matches!(self.inner.has_block(request.cid).await, Ok(false));
+            if (lacks_root || (has_nodes && has_stalled))
+                && let Some(blocks) = Box::pin(self.missing(request)).await
+            {
+                return blocks;
+            }
+            stalls += u32::from(has_stalled);
+            pause = if lacks_root { SEARCHES.longer(pause) } else { STALLS.after(stalls) };
+        }
+    }
+
+    async fn resolve_on_node(&self, path: String, limit: Duration) -> Result<Cid, IpfsError> {
+        loop {
+            match self.inner.resolve(path.clone()).await {
+                Err(IpfsError::MissingBlock(cid)) => self.await_block(*cid, limit).await?,
+                ended => return ended,
+            }
+        }
+    }
+}
+
+/// Combines what several attempts report into numbers that never decrease.
+#[derive(Clone)]
+struct Progress(Arc<(ProgressSink, Mutex<(PinProgress, u64)>)>);
+
+impl Progress {
+    fn report(&self, now: PinProgress) {
+        let (sink, state) = &*self.0;
+        let (highest, reports) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
+        *highest = PinProgress {
+            blocks: highest.blocks.max(now.blocks),
+            bytes: highest.bytes.max(now.bytes),
+            ..now
+        };
+        *reports += 1;
+        sink(*highest);
+    }
+
+    fn reports(&self) -> u64 {
+        self.0.1.lock().unwrap_or_else(PoisonError::into_inner).1
+    }
+
+    fn sink(&self) -> ProgressSink {
+        let progress = self.clone();
+        Arc::new(move |now| progress.report(now))
+    }
+
+    /// Reports `blocks` as they pass. The last one is not counted: it repeats the root.
+    fn counting(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxStream<'static, ContentBlock> {
+        let (progress, mut count, mut bytes) = (self.clone(), 0, 0);
+        Box::pin(blocks.inspect(move |block| {
+            progress.report(PinProgress { blocks: count, bytes: Some(bytes), ..PinProgress::default() });
+            (count, bytes) = (count + 1, bytes + block.data.len() as u64);
+        }))
+    }
+}
+
+impl ContentBlocks for Supplied {
+    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        self.inner.has_block(cid)
+    }
+
+    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+        self.inner.get_block(cid)
+    }
+
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.put_blocks(blocks)
+    }
+}
+
+impl IpfsConnector for Supplied {
+    fn pin(&self, request: PinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
+        let progress = Progress(Arc::new((sink, Mutex::default())));
+        match self.kind {
+            Kind::Kubo => Box::pin(self.pin_on_kubo(request, progress)),
+            Kind::Node(limit) => Box::pin(self.pin_on_node(request, progress, limit)),
+        }
+    }
+
+    fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
+        match self.kind {
+            Kind::Kubo => self.inner.resolve(path),
+            Kind::Node(limit) => Box::pin(self.resolve_on_node(path, limit)),
+        }
+    }
+
+    fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>> {
+        self.inner.id()
+    }
+
+    fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.unpin(cid)
+    }
+
+    fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>> {
+        self.inner.pin_status(cid, depth)
+    }
+
+    fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
+        self.inner.pin_ls(kind)
+    }
+
+    fn swarm_connect(&self, address: Multiaddr) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.inner.swarm_connect(address)
+    }
+
+    fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, IpfsError>> {
+        self.inner.swarm_peers()
+    }
+
+    fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
+        self.inner.collect_garbage()
+    }
+
+    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
+        self.inner.kept_blocks()
+    }
+
+    fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {
+        self.inner.repo_stat()
+    }
+
+    fn config_value(&self, name: String) -> BoxFuture<'_, Result<Option<String>, IpfsError>> {
+        self.inner.config_value(name)
+    }
+}

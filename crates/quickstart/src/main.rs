@@ -1,0 +1,160 @@
+//! `cargo quickstart`: shows in one command what a cluster does. It starts three real peers, adds a folder through one, and
+//! opens it in the gateway of another. Then it kills a peer, which catches up after its restart.
+
+mod http;
+mod kubo;
+mod options;
+mod peer;
+mod process;
+
+use options::Options;
+use peer::{Peer, Setup};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::{Command, ExitCode},
+    time::{Duration, Instant},
+};
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// The root of the repository.
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+/// How long the cluster may take for one step.
+const STEP_LIMIT: Duration = Duration::from_secs(120);
+
+/// Number of pins that are made while one peer is down.
+const MISSED: usize = 500;
+
+fn main() -> ExitCode {
+    match Options::parse(std::env::args().skip(1)).and_then(|options| options.as_ref().map_or(Ok(()), show)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("\nquickstart failed: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn show(options: &Options) -> Result<()> {
+    let setup = Setup::new(options.programs.clone().map_or_else(build, Ok)?, options)?;
+    match &options.ipfs {
+        None => println!("» starting three peers, each with an IPFS node inside"),
+        Some(ipfs) => println!("» starting three peers, each with a Kubo of its own ({})", ipfs.display()),
+    }
+    let mut peers: Vec<Peer<'_>> = Vec::new();
+    for number in 0..3 {
+        peers.push(Peer::start(&setup, number, peers.first())?);
+    }
+    until("all peers see each other", || Ok(peers.iter().all(|peer| peer.members() == 3)))?;
+    print!("{}", peers[0].ctl(&["peers", "ls"])?);
+
+    println!("» adding the folder docs through peer-0");
+    let docs = Path::new(ROOT).join("docs");
+    let folder =
+        peers[0].ctl(&["add", "-r", "-Q", "--name", "docs", &docs.to_string_lossy()])?.trim().to_owned();
+    until_pinned(&peers[1], &folder)?;
+    println!("» opening it in the gateway of peer-2");
+    compare(&peers[2], &format!("{folder}/architecture.md"), &docs.join("architecture.md"))?;
+
+    println!("» killing peer-2 (kill -9); then adding a file and making {MISSED} pins without it");
+    peers[2].kill();
+    let readme = Path::new(ROOT).join("README.md");
+    let added = || peers[0].ctl(&["add", "-Q", "--local", "--name", "readme", &readme.to_string_lossy()]);
+    let file = added()?.trim().to_owned();
+    for number in 0..MISSED {
+        // A CID in hexadecimal that holds its own content: the two bytes of the number.
+        peers[number % 2].pin(&format!("f01550002{number:04x}"))?;
+    }
+    println!("» starting it again");
+    peers[2].restart()?;
+    let back = Instant::now();
+    until("peer-2 has caught up", || Ok(peers[2].pinned() == MISSED + 2))?;
+    println!("    it holds all {} pins {} ms after its first answer", MISSED + 2, back.elapsed().as_millis());
+    compare(&peers[2], &file, &readme)?;
+    if options.consensus == "raft" {
+        show_election(&mut peers)?;
+    }
+
+    println!("» what it looks like with cluster-ctl");
+    print!("{}", peers[2].ctl(&["status", &folder])?);
+    println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[2].gateway);
+    println!("  in a terminal   {} status", peers[0].ctl_line());
+    println!("  data and logs   {}", setup.folder.display());
+    if options.once {
+        println!("\neverything worked");
+        return Ok(());
+    }
+    // Ctrl-C reaches the peers too, and they stop by themselves.
+    println!("\nrunning until Ctrl-C");
+    loop {
+        std::thread::park();
+    }
+}
+
+/// Kills Raft's leader, pins through another peer, and reads the pin from the third.
+fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
+    print!("{}", peers[0].ctl(&["health", "raft"])?);
+    let lost = peers.iter().position(Peer::leads).ok_or("the cluster has no leader")?;
+    let (one, other, cid) = ((lost + 1) % 3, (lost + 2) % 3, "bafkqaaa");
+    println!("» killing the leader, peer-{lost} (kill -9), and pinning through peer-{one}");
+    peers[lost].kill();
+    let began = Instant::now();
+    peers[one].pin(cid)?;
+    println!("    acknowledged after {} ms", began.elapsed().as_millis());
+    print!("{}", peers[other].ctl(&["--consistency", "strong", "pin", "ls", cid])?);
+    println!("» starting it again");
+    peers[lost].restart()?;
+    until("it has caught up", || Ok(peers[lost].pinned() == MISSED + 3))
+}
+
+/// Builds the two programs that the peers need, and returns their folder. Cargo shows its progress.
+fn build() -> Result<PathBuf> {
+    println!("» building cluster-service and cluster-ctl; the first time, this takes some minutes");
+    let own = std::env::current_exe()?;
+    let target = own.ancestors().nth(2).ok_or("this program is not in a target folder")?;
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.args([
+        "build",
+        "--locked",
+        "--profile",
+        "quickstart",
+        "-p",
+        "cluster-service",
+        "-p",
+        "cluster-ctl",
+    ]);
+    if !cargo.arg("--target-dir").arg(target).current_dir(ROOT).status()?.success() {
+        return Err("the build failed".into());
+    }
+    Ok(target.join("quickstart"))
+}
+
+fn until_pinned(peer: &Peer<'_>, cid: &str) -> Result<()> {
+    let began = Instant::now();
+    until("all peers have pinned it", || Ok(peer.ctl(&["status", cid])?.matches(": PINNED").count() == 3))?;
+    println!("    {cid} is pinned on all three after {} ms", began.elapsed().as_millis());
+    Ok(())
+}
+
+/// Checks that `peer` itself stores `path`, and that it is the same as `file`.
+fn compare(peer: &Peer<'_>, path: &str, file: &Path) -> Result<()> {
+    let content = http::request("GET", &peer.gateway, &format!("/ipfs/{path}"))?;
+    if content != fs::read(file)? {
+        return Err(format!("the gateway's {path} differs from {}", file.display()).into());
+    }
+    println!("    http://{}/ipfs/{path}: {} bytes, the same as on the disk", peer.gateway, content.len());
+    Ok(())
+}
+
+fn until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+    let began = Instant::now();
+    while !holds()? {
+        if began.elapsed() > STEP_LIMIT {
+            return Err(format!("waited {} s in vain until {what}", STEP_LIMIT.as_secs()).into());
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    Ok(())
+}

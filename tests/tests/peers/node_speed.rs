@@ -1,0 +1,160 @@
+//! Measures the embedded node beside Kubo, on the same disk, and exchanges much content between them (`cargo node-speed`).
+//! Machine speed drifts, so the two take turns and their total times are compared.
+
+use super::add_speed::{GIB, fill, memory, remove, timed};
+use cluster_tests::{
+    content_peer::{ContentPeer, Holder},
+    http::Connection,
+};
+use sha2::{Digest, Sha256};
+use std::{
+    io::{self, BufRead, BufReader, Read, Write},
+    net::TcpStream,
+    thread,
+    time::Duration,
+};
+
+const ROUNDS: usize = 3;
+
+fn start(holder: Holder) -> ContentPeer {
+    patient(ContentPeer::start(holder, &[]).unwrap())
+}
+
+fn patient(mut peer: ContentPeer) -> ContentPeer {
+    peer.limit = Duration::from_secs(3600);
+    peer
+}
+
+/// Runs `round` for the node and for Kubo in turn, and prints how many times as fast the node is.
+fn compare(what: &str, mut round: impl FnMut(usize) -> Duration) {
+    let mut sums = [Duration::ZERO; 2];
+    (0..2 * ROUNDS).for_each(|turn| sums[turn % 2] += round(turn % 2));
+    println!(
+        "{what}: {:.2} times as fast as Kubo ({:.1?}, {:.1?})",
+        sums[1].div_duration_f64(sums[0]),
+        sums[0],
+        sums[1]
+    );
+}
+
+#[test]
+#[ignore = "measures speed: cargo node-speed"]
+fn adding_reading_and_memory_beside_kubo() {
+    let peers = [start(Holder::Node), start(Holder::Kubo)];
+    let (ipfs, path) = (peers[1].kubo.as_ref().unwrap(), peers[0].path("content"));
+    // Both commands return when the content is pinned.
+    let add = |side: usize| match side {
+        0 => peers[0].add(&path, &[]).and_then(|cid| peers[0].until_pinned(&cid).map(|()| cid)).unwrap(),
+        _ => ipfs.ipfs(&["add", "-rQ", path.to_str().unwrap()]).unwrap(),
+    };
+    for (what, files, size) in
+        [("adding a file of 1 GiB", 1, GIB), ("adding 5,000 files of 8 KiB", 5_000, 8 << 10)]
+    {
+        compare(what, |side| {
+            fill(&path, files, size);
+            let (_, taken) = timed(|| add(side));
+            remove(&path);
+            taken
+        });
+    }
+
+    fill(&path, 256, 1 << 20);
+    let folder = add(0);
+    assert_eq!(add(1), folder);
+    for clients in [1, 8] {
+        let read = |side: usize| {
+            let mut connection = Connection::open(peers[side].gateway).unwrap();
+            for number in (0..256).cycle().take(1024 / clients) {
+                assert_eq!(
+                    connection.request("GET", &format!("/ipfs/{folder}/{number}")).unwrap().body.len(),
+                    1 << 20
+                );
+            }
+        };
+        compare(&format!("reading files of 1 MiB from the gateway, {clients} at a time"), |side| {
+            timed(|| thread::scope(|scope| (0..clients).for_each(|_| drop(scope.spawn(|| read(side)))))).1
+        });
+    }
+
+    let report = |when: &str, peers: &[ContentPeer; 2]| {
+        thread::sleep(Duration::from_secs(60));
+        let pids = [peers[0].peer.pid(), peers[1].kubo.as_ref().unwrap().pid(), peers[1].peer.pid()];
+        let [node, kubo, beside] =
+            pids.map(|pid| ["VmRSS:", "RssAnon:"].map(|figure| memory(pid.unwrap(), figure)));
+        println!(
+            "MiB in all and without program text, a minute after {when}: peer with node {node:?}, Kubo {kubo:?}, its peer {beside:?}"
+        );
+    };
+    report("this work", &peers);
+    let mut peers = peers;
+    peers[1].kubo.as_mut().unwrap().restart().unwrap();
+    for peer in &mut peers {
+        peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
+    }
+    report("a restart", &peers);
+}
+
+#[test]
+#[ignore = "measures speed: cargo node-speed"]
+fn pinning_between_two_peers_beside_kubo() {
+    let pairs = [Holder::Node, Holder::Kubo].map(|holder| {
+        let first = start(holder);
+        (patient(first.add_peer(holder, &[]).unwrap()), first)
+    });
+    let [one, other] = [&pairs[1].0, &pairs[1].1].map(|peer| peer.kubo.as_ref().unwrap());
+    one.connect(other).unwrap();
+    compare("pinning 1 GiB that another peer has", |side| {
+        let (to, from) = &pairs[side];
+        fill(&from.path("content"), 1, GIB);
+        let cid = from.add(&from.path("content"), &["--replication", "1"]).unwrap();
+        from.until_pinned(&cid).unwrap();
+        remove(&from.path("content"));
+        timed(|| {
+            from.ctl(&["pin", "add", "--no-status", "--replication", "2", &cid]).unwrap();
+            to.until_pinned(&cid).unwrap();
+        })
+        .1
+    });
+}
+
+/// Returns the length and the hash of all blocks of `cid` on one peer, as a CAR file.
+fn digest(peer: &ContentPeer, cid: &str) -> (u64, Vec<u8>) {
+    let mut stream = TcpStream::connect(("127.0.0.1", peer.gateway)).unwrap();
+    write!(
+        stream,
+        "GET /ipfs/{cid}?format=car HTTP/1.0\r\nHost: 127.0.0.1\r\nCache-Control: only-if-cached\r\n\r\n"
+    )
+    .unwrap();
+    let (mut stream, mut hash) = (BufReader::with_capacity(1 << 20, stream), Sha256::new());
+    stream.by_ref().lines().find(|line| line.as_ref().unwrap().is_empty());
+    (io::copy(&mut stream, &mut hash).unwrap(), hash.finalize().to_vec())
+}
+
+#[test]
+#[ignore = "takes 30 GB of disk: cargo node-speed"]
+fn kubo_and_the_node_give_each_other_ten_gibibytes_and_many_files() {
+    for (from, to) in [(Holder::Node, Holder::Kubo), (Holder::Kubo, Holder::Node)] {
+        let giver = start(from);
+        let taker = patient(giver.add_peer(to, &[]).unwrap());
+        for (what, files, size) in [("100,000 files of 1 KiB", 100_000, 1 << 10), ("10 GiB", 1, 10 * GIB)] {
+            let path = giver.path("content");
+            fill(&path, files, size);
+            let cid = giver.add(&path, &["--no-pin"]).unwrap();
+            remove(&path);
+            let ((), taken) = timed(|| {
+                giver.ctl(&["pin", "add", "--no-status", &cid]).unwrap();
+                taker.until_pinned(&cid).unwrap();
+            });
+            let [given, got] = thread::scope(|scope| {
+                [&giver, &taker]
+                    .map(|peer| scope.spawn(|| digest(peer, &cid)))
+                    .map(|thread| thread.join().unwrap())
+            });
+            assert!(given == got && got.0 > files as u64 * size, "{given:?} {got:?}");
+            let peaks = [&giver, &taker].map(|peer| memory(peer.peer.pid().unwrap(), "VmHWM:"));
+            println!(
+                "{what} from {from:?} to {to:?}: {taken:.1?}, all blocks equal; peak MiB of the peers {peaks:?}"
+            );
+        }
+    }
+}
