@@ -115,7 +115,12 @@ impl fmt::Display for TrustlessGateway {
 impl ContentSource for TrustlessGateway {
     fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         let requests = cids.iter().take(AT_ONCE).map(|cid| self.block(cid));
-        Box::pin(async { join_all(requests).await.into_iter().collect() })
+        Box::pin(async {
+            // A failure after the first block only ends the answer: the next request begins there.
+            let mut answers = join_all(requests).await.into_iter();
+            let first = answers.next().transpose()?;
+            Ok(first.into_iter().chain(answers.map_while(Result::ok)).collect())
+        })
     }
 }
 

@@ -9,6 +9,7 @@
 mod cancel;
 mod collect;
 mod compact;
+mod lost;
 mod marks;
 mod pack_file;
 mod packs;
@@ -39,7 +40,8 @@ use cluster_core::{
 use cluster_unixfs::cid_format;
 use collect::Collection;
 use packs::Packs;
-use rows::{DAMAGE, FORMAT, LOCATIONS, LOST_LEAVES, Location, META};
+use pins::Pinning;
+use rows::{FORMAT, LOCATIONS, Location, META};
 use space::Space;
 use std::{
     path::{Path, PathBuf},
@@ -61,8 +63,8 @@ pub(crate) struct BlockStore {
     /// Held by whoever writes to a pack or to the index.
     packs: Mutex<Packs>,
     space: Arc<Space>,
-    /// The roots of the pins that are being made. Also held by whoever changes a pin.
-    pinning: Mutex<Vec<Cid>>,
+    /// Also held by whoever changes a pin.
+    pinning: Mutex<Pinning>,
     uploads: Uploads,
     /// The collection that is running, if any.
     collection: Mutex<Option<Arc<Collection>>>,
@@ -130,22 +132,7 @@ impl BlockStore {
             }
             let mut packs = self.packs()?;
             match self.locate(key)? {
-                Some(now) if now == location => {
-                    tracing::error!(
-                        target: "node", cid = %rows::cid_of(key)?, file = %pack_file::path(&self.folder, location.pack).display(),
-                        "a stored block is damaged; if a pin needs it, it is fetched again. Check the disk"
-                    );
-                    let mut batch = Batch::new();
-                    batch.put(META, DAMAGE, []);
-                    if location.is_leaf {
-                        batch.put(LOST_LEAVES, key, []);
-                    }
-                    packs.remove(key, location, &mut batch);
-                    packs.commit(&*self.index, batch, Durability::Lazy)?;
-                    self.space.count_damage();
-                    self.due.on_damage();
-                    return Ok(None);
-                }
+                Some(now) if now == location => return self.lose(&mut packs, key, location).map(|()| None),
                 // A collection has moved or removed it.
                 Some(now) => location = now,
                 None => return Ok(None),

@@ -190,8 +190,8 @@ async fn collections_take_nothing_from_concurrent_adds_and_pins() {
             // Now it is a race: the pin may fail, but if it succeeds, it must hold.
             if pin(&node, file.root, PinDepth::RECURSIVE).await.is_ok() {
                 assert!(is_whole(&node, &file).await, "client {client}, round {round}, pinned again");
-                node.unpin(file.root).await.unwrap();
             }
+            node.unpin(file.root).await.unwrap();
         }
     };
     let mut removed = 0;
@@ -258,9 +258,55 @@ async fn verifying_finds_damage_that_nobody_reads_and_a_damaged_header_costs_one
     assert_eq!(node.upkeep().await.unwrap(), [file.root]);
     node.unpin(garbage.root).await.unwrap();
     let before = packs(folder.path());
-    collect(&node).await.unwrap();
-    assert_ne!(packs(folder.path()), before);
+    assert_eq!(collect(&node).await.unwrap(), 51, "a lost leaf hides no other blocks");
+    assert_eq!(packs(folder.path()), before, "the pack may become readable again");
     assert_eq!(file.count_in(&node).await.unwrap(), 50);
+    file.add(&node).await.unwrap();
+    collect(&node).await.unwrap();
+    assert!(packs(folder.path()) != before && is_whole(&node, &file).await);
+}
+
+#[tokio::test]
+async fn blocks_return_with_a_pack_that_was_away() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = file(1, 5);
+    file.add(&open(folder.path())).await.unwrap();
+    let (pack, aside) = (packs(folder.path()).remove(0), folder.path().join("aside"));
+    fs::rename(&pack, &aside).unwrap();
+    let node = open(folder.path());
+    assert_eq!(node.upkeep().await.unwrap(), [file.root]);
+    collect(&node).await.unwrap_err();
+    drop(node);
+    fs::rename(&aside, &pack).unwrap();
+    let node = open(folder.path());
+    node.upkeep().await.unwrap();
+    pin(&node, file.root, PinDepth::RECURSIVE).await.unwrap();
+    collect(&node).await.unwrap();
+    assert!(is_whole(&node, &file).await);
+}
+
+#[tokio::test]
+async fn a_full_node_takes_back_a_lost_block() {
+    let folder = tempfile::tempdir().unwrap();
+    let (lost, other) = (file(1, 5), file(2, 5));
+    lost.add(&open(folder.path())).await.unwrap();
+    let node = try_open(folder.path(), |config| config.storage_max = Some(8 << 20)).unwrap();
+    assert!(matches!(other.put(&node).await, Err(IpfsError::NoSpace { .. })));
+    damage(folder.path(), &lost.blocks[5].data, 3);
+    lost.add(&node).await.unwrap();
+    assert!(is_whole(&node, &lost).await);
+}
+
+#[tokio::test]
+async fn an_unfinished_pin_keeps_the_garbage_that_it_needs_until_it_is_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, mut file) = (open(folder.path()), file(1, 5));
+    file.blocks.remove(0);
+    file.add(&node).await.unwrap_err();
+    node.release(&node.ended().await.unwrap()[0]).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    node.unpin(file.root).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 5);
 }
 
 #[tokio::test]

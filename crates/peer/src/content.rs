@@ -10,5 +10,6 @@ mod sources;
 mod supplied;
 
 pub use copying::copy_content;
+pub use missing::Unavailable;
 pub use sources::{ContentPeers, Sources};
 pub use supplied::Supplied;

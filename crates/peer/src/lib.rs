@@ -21,7 +21,7 @@ mod trust_watch;
 mod turns;
 
 pub use block_release::BlockRelease;
-pub use content::{ContentPeers, Sources, Supplied, copy_content};
+pub use content::{ContentPeers, Sources, Supplied, Unavailable, copy_content};
 pub use expiry::Expiry;
 pub use informers::{
     DiskInformer, DiskMetric, Informers, InformersConfig, InformersParts, InformersWorker, PinqueueInformer,

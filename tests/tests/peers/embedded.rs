@@ -76,6 +76,17 @@ fn nodes_and_kubo_feed_each_other() {
         .unwrap();
     kubo.until_pinned(&top).unwrap();
     assert!(kubo.own_blocks(&below).unwrap() == node.own_blocks(&below).unwrap());
+
+    // The same, where Kubo gives up before it counts as stalled.
+    let hasty = node.add_peer(Holder::Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1500ms")]).unwrap();
+    let below = node.add(&content(&node, 4), &["--no-pin"]).unwrap();
+    fs::write(hasty.path("document"), format!(r#"{{"/": "{below}"}}"#)).unwrap();
+    let top =
+        hasty.kubo.as_ref().unwrap().ipfs(&["dag", "put", hasty.path("document").to_str().unwrap()]).unwrap();
+    hasty
+        .ctl(&["pin", "add", "--no-status", "--replication", "1", "--allocations", hasty.peer.id(), &top])
+        .unwrap();
+    hasty.until_pinned(&top).unwrap();
 }
 
 #[test]

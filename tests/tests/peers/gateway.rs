@@ -148,6 +148,8 @@ fn the_gateway_answers_as_kubos_does() {
     assert_eq!((whole.status, whole.body.len()), (200, 20_000));
     assert_eq!(node.get(&format!("/ipfs/{site}/zeros?format=nonsense"), &[]).unwrap().status, 400);
 
+    assert_eq!(node.get("/ipfs/bafkqaaa/below", &[]).unwrap().status, 404);
+
     let page = node.get(&format!("/ipfs/{site}/%C4%85%20%C4%99/"), &[]).unwrap();
     let text = String::from_utf8_lossy(&page.body);
     assert!(

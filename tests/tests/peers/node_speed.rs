@@ -106,7 +106,7 @@ fn pinning_between_two_peers_beside_kubo() {
     compare("pinning 1 GiB that another peer has", |side| {
         let (to, from) = &pairs[side];
         fill(&from.path("content"), 1, GIB);
-        let cid = from.add(&from.path("content"), &["--replication", "1"]).unwrap();
+        let cid = from.add(&from.path("content"), &["--rmin=1", "--rmax=1"]).unwrap();
         from.until_pinned(&cid).unwrap();
         remove(&from.path("content"));
         timed(|| {

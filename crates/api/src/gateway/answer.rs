@@ -70,14 +70,15 @@ pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> 
 async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
     let (mut resolver, mut cid, mut roots, mut proof) =
         (Resolver::new(&root, path), root, vec![root], Vec::new());
+    // A path through a raw block leads nowhere, like one through any other file.
+    let no_folder = |error| match error {
+        ReadError::Format(cid) => ReadError::NotAFolder(cid),
+        other => other,
+    };
     loop {
-        match resolver.step()? {
+        match resolver.step().map_err(no_folder)? {
             Step::Need(needed) => {
-                resolver.supply(blocks.get(needed).await?).map_err(|error| match error {
-                    // A path through a raw block leads nowhere, like one through any other file.
-                    ReadError::Format(cid) => ReadError::NotAFolder(cid),
-                    other => other,
-                })?;
+                resolver.supply(blocks.get(needed).await?).map_err(no_folder)?;
                 proof.push(needed);
             }
             Step::Ready(next) => {

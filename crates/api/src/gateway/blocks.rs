@@ -24,10 +24,12 @@ impl Blocks {
             return Ok(block.clone());
         }
         let mut found = self.local.get_block(cid).await;
-        if let (Ok(None) | Err(_), Some(others)) = (&found, &self.others)
-            && let Ok(Some(Some(block))) = others.fetch(&[cid]).await.map(|mut answers| answers.pop())
-        {
-            found = Ok(Some(block));
+        if let (Ok(None) | Err(_), Some(others)) = (&found, &self.others) {
+            match others.fetch(&[cid]).await.map(|mut answers| answers.pop().flatten()) {
+                Ok(Some(block)) => found = Ok(Some(block)),
+                Err(_) if found.is_ok() => return Err(GatewayError::PeerFailed(cid.into())),
+                _ => {}
+            }
         }
         let block = found?.ok_or_else(|| GatewayError::NotHeld(cid.into()))?;
         self.last = Some((cid, block.clone()));

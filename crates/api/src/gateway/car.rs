@@ -27,6 +27,10 @@ use std::{
 /// A response remembers this many of the blocks that it has sent, in about 17 MiB. Later ones may be sent twice.
 const REMEMBERED: usize = 900_000;
 
+/// A file or folder is walked in full, though its repeated blocks are not sent. After this many in a row the response is
+/// cut, because a few blocks can stand for more than anybody could walk.
+const MAX_REPEATS: usize = 1_000_000;
+
 /// Small blocks are sent together, in pieces of about this many bytes.
 const PIECE: usize = 64 * 1024;
 
@@ -133,8 +137,9 @@ impl Walk {
     }
 
     async fn next_block(&mut self) -> Result<Option<Block>, GatewayError> {
-        loop {
-            // A few blocks can stand for a huge file, whose repeated blocks are skipped without waiting for anything.
+        let mut repeats = 0;
+        while repeats < MAX_REPEATS {
+            // Repeated blocks are skipped without waiting for anything.
             tokio::task::consume_budget().await;
             let on_path = self.path.pop();
             let next = match (on_path, &mut self.below) {
@@ -162,7 +167,9 @@ impl Walk {
             if is_new {
                 return Ok(Some(Block { cid, data }));
             }
+            repeats += 1;
         }
+        Err(GatewayError::Repeats)
     }
 }
 

@@ -22,6 +22,10 @@ pub(super) enum GatewayError {
     OtherCodec,
     #[error("no connected peer of this cluster has the block {0}")]
     NotHeld(Box<Cid>),
+    #[error("a peer that may have the block {0} has failed to answer: try again later")]
+    PeerFailed(Box<Cid>),
+    #[error("the content repeats its blocks too often: ask for dag-scope=all")]
+    Repeats,
     #[error("this peer does not have the block {0}")]
     NotCached(Box<Cid>),
     #[error("the range is outside of the {size} bytes of the content")]
@@ -48,8 +52,8 @@ impl GatewayError {
             Self::Range { .. } => StatusCode::RANGE_NOT_SATISFIABLE,
             Self::Busy => StatusCode::TOO_MANY_REQUESTS,
             Self::NeedsKubo(_) => StatusCode::NOT_IMPLEMENTED,
-            Self::Read(_) => StatusCode::INTERNAL_SERVER_ERROR,
-            Self::Store(_) => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Read(_) | Self::Repeats => StatusCode::INTERNAL_SERVER_ERROR,
+            Self::Store(_) | Self::PeerFailed(_) => StatusCode::SERVICE_UNAVAILABLE,
         };
         let mut reply = plain(status, &self.to_string());
         match self {

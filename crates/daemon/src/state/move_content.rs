@@ -19,7 +19,7 @@ use cluster_core::{
 };
 use cluster_datastore::EngineKind;
 use cluster_ipfs::KuboConfigError;
-use cluster_peer::copy_content;
+use cluster_peer::{Unavailable, copy_content};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ pub enum MoveError {
     Ipfs(#[from] IpfsError),
     /// Pinned content cannot be read.
     #[error(
-        "cannot read the block {block} of the pin {root}. The configuration is unchanged. Start the peer, and pin that CID \
+        "cannot read the block {block} of the pin {root} ({why}). The configuration is unchanged. Start the peer, and pin that CID \
          again or remove its pin; then run the command again"
     )]
     Incomplete {
@@ -57,6 +57,8 @@ pub enum MoveError {
         root: Box<Cid>,
         /// The block that it lacks.
         block: Box<Cid>,
+        /// What is wrong with the block.
+        why: String,
     },
     /// No thread can be started.
     #[error("cannot start threads: {0}")]
@@ -134,7 +136,13 @@ async fn copy_all(
         let copies = page.into_iter().map(async |tracked| {
             let state = tracked.row.state;
             let is_whole = match tracked.pin.filter(|_| state == TrackedState::Pinned || state.wants_pin()) {
-                Some(pin) => copy(&pin, state, from, to).await?,
+                Some(pin) => {
+                    let is_whole = copy(&pin, state, from, to).await?;
+                    if !is_whole {
+                        tracing::warn!(target: "node", cid = %pin.cid, "this pin is not complete yet; the peer will fetch the rest");
+                    }
+                    is_whole
+                }
                 None => false,
             };
             progress.advance(1);
@@ -158,8 +166,9 @@ async fn copy(
         return Ok(true);
     }
     match copy_content(pin.cid, pin.depth, from.clone(), to.clone()).await? {
-        Some(block) if state == TrackedState::Pinned => {
-            Err(MoveError::Incomplete { root: pin.cid.into(), block: block.into() })
+        Some(Unavailable { cid, failure }) if state == TrackedState::Pinned || failure.is_some() => {
+            let why = failure.map_or_else(|| "it is not stored".to_owned(), |failure| failure.0);
+            Err(MoveError::Incomplete { root: pin.cid.into(), block: cid.into(), why })
         }
         Some(_) => Ok(false),
         None => {

@@ -26,6 +26,17 @@ pub(super) struct Collection {
     verdicts: Mutex<Verdicts>,
 }
 
+/// What a walk of all pins has found.
+pub(super) enum Pins {
+    Whole,
+    LackLeaves,
+    /// It is not known which blocks belong below `missing`.
+    LackLinks {
+        root: Box<Cid>,
+        missing: Box<Cid>,
+    },
+}
+
 /// No block is in both sets: whoever comes first decides.
 #[derive(Default)]
 struct Verdicts {
@@ -68,6 +79,7 @@ impl BlockStore {
     /// Removes all blocks that are neither pinned nor being added, and passes them to `report`. The caller makes sure that
     /// only one collection runs.
     pub(crate) fn collect(&self, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<()> {
+        self.restore_lost(cancel)?;
         let collection = {
             // No batch of an upload is half done while this lock is held.
             let packs = self.packs()?;
@@ -87,7 +99,7 @@ impl BlockStore {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        let running = lock(&self.pinning).clone();
+        let running = lock(&self.pinning).roots();
         for cid in running {
             let pin = NodePin { cid, status: IpfsPinStatus::Recursive, is_broken: false };
             match self.walk(&pin, &Followed::new(), cancel, |_| Ok(())) {
@@ -96,9 +108,11 @@ impl BlockStore {
                 Err(error) => return Err(error),
             }
         }
+        let damage_before = self.figures().damaged_blocks;
         match self.walk_pins(cancel)? {
-            None => Ok(()),
-            Some((root, missing)) => Err(IpfsError::Storage {
+            Pins::Whole => self.forget_lost(damage_before),
+            Pins::LackLeaves => Ok(()),
+            Pins::LackLinks { root, missing } => Err(IpfsError::Storage {
                 cause: format!(
                     "no garbage was collected: the pin {root} has lost the block {missing}, so it is not known which other \
                      blocks it needs. Wait until the block is fetched again, or remove the pin"
@@ -107,19 +121,23 @@ impl BlockStore {
         }
     }
 
-    /// Walks all pins, and notes those that lack a block. Returns a pin and a block whose links it could not follow.
-    pub(super) fn walk_pins(&self, cancel: &Cancel) -> Result<Option<(Cid, Cid)>> {
-        let (mut whole, mut unknown, mut after) = (Followed::new(), None, None);
+    /// Walks all pins, and notes those that lack a block.
+    pub(super) fn walk_pins(&self, cancel: &Cancel) -> Result<Pins> {
+        let (mut whole, mut found, mut after) = (Followed::new(), Pins::Whole, None);
         loop {
             let page = self.pins_after(after)?;
-            let Some(last) = page.last() else { return Ok(unknown) };
+            let Some(last) = page.last() else { return Ok(found) };
             after = Some(last.cid);
             for pin in page {
                 let mut is_whole = true;
                 let followed = self.walk(&pin, &whole, cancel, |visit| {
                     if let Visit::Missing { cid, may_link } = visit {
                         is_whole = false;
-                        unknown = unknown.or(may_link.then_some((pin.cid, cid)));
+                        if may_link {
+                            found = Pins::LackLinks { root: pin.cid.into(), missing: cid.into() };
+                        } else if matches!(found, Pins::Whole) {
+                            found = Pins::LackLeaves;
+                        }
                     }
                     Ok(())
                 })?;

@@ -1,4 +1,5 @@
 //! Gives the space of removed blocks back: copies the other blocks of a pack to the newest pack, and deletes it.
+//! A pack with lost blocks is kept, because they may become readable again.
 
 use super::{
     BlockStore, Cancel, Result, pack_file, pages,
@@ -18,10 +19,13 @@ const STEP_BLOCKS: usize = 4096;
 
 impl BlockStore {
     pub(super) fn compact(&self, cancel: &Cancel) -> Result<()> {
+        let damage_before = self.figures().damaged_blocks;
+        let damaged = self.packs_with_lost_blocks()?;
         let mut packs = self.packs()?;
         let wasteful = packs
             .all()
             .iter()
+            .filter(|(number, _)| !damaged.contains(number))
             .filter(|(_, pack)| (pack.bytes - pack.live_bytes) * GARBAGE_SHARE >= pack.bytes);
         let mut wasteful: Vec<_> = wasteful.map(|(number, pack)| (pack.live_bytes, *number)).collect();
         wasteful.iter().for_each(|(_, number)| packs.seal(*number));
@@ -40,7 +44,11 @@ impl BlockStore {
                 }
             }
             self.copy(step)?;
-            self.packs()?.delete_if_empty(&*self.index, number)?;
+            if self.figures().damaged_blocks == damage_before
+                || !self.packs_with_lost_blocks()?.contains(&number)
+            {
+                self.packs()?.delete_if_empty(&*self.index, number)?;
+            }
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 
 use super::{Result, file_failed, rows::Location};
 use bytes::Bytes;
+use rustix::io::Errno;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -67,7 +68,7 @@ pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Opti
 /// Tells lost data from failures that will pass, such as too many open files.
 fn is_damage(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
-        || error.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error())
+        || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG))
 }
 
 /// Reads the multihashes of the records, as far as the pack can be read. After a damaged header they are nonsense.

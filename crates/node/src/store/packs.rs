@@ -37,6 +37,7 @@ pub(super) struct Packs {
     changed: BTreeSet<u64>,
     has_appended: bool,
     has_commit_failed: bool,
+    reloads: u64,
 }
 
 impl Packs {
@@ -52,6 +53,7 @@ impl Packs {
             changed,
             has_appended: false,
             has_commit_failed: false,
+            reloads: 0,
         };
         packs.load(index)?;
         if let Some((&number, pack)) = packs.all.last_key_value()
@@ -68,10 +70,16 @@ impl Packs {
         if self.has_commit_failed || !self.changed.is_empty() {
             // Drop the buffer without writing it.
             drop(self.open.take().map(|(_, file)| file.into_parts()));
+            self.reloads += 1;
             index.recover().map_err(index_failed)?;
             self.load(index)?;
         }
         Ok(())
+    }
+
+    /// Counts the recoveries. Each may have undone commits that were not synced.
+    pub(super) fn reloads(&self) -> u64 {
+        self.reloads
     }
 
     /// Reads the packs from the index, and drops all bytes on disk that the index does not know.

@@ -14,6 +14,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinStatus, PinProgress},
     },
 };
+use std::collections::VecDeque;
 
 /// A pin reports its progress each time that it has found this many blocks.
 const REPORT_EVERY: u64 = 4096;
@@ -21,12 +22,41 @@ const REPORT_EVERY: u64 = 4096;
 /// Number of pins that are read at a time.
 const PAGE: usize = 1024;
 
-/// Lists a root in [`BlockStore::pinning`] until it is dropped. A collection that begins meanwhile keeps its blocks.
-struct Pinning<'a>(&'a BlockStore, Cid);
+/// How many unfinished pins are remembered. Far fewer fetch blocks at any time.
+const UNFINISHED: usize = 1024;
 
-impl Drop for Pinning<'_> {
+/// The roots of the pins that are being made. A collection keeps their blocks.
+#[derive(Default)]
+pub(super) struct Pinning {
+    walking: Vec<Cid>,
+    /// These lacked a block, which the caller now fetches. The latest is last.
+    unfinished: VecDeque<Cid>,
+}
+
+impl Pinning {
+    pub(super) fn roots(&self) -> Vec<Cid> {
+        self.walking.iter().chain(&self.unfinished).copied().collect()
+    }
+
+    fn on_unfinished(&mut self, root: Cid) {
+        self.on_finished(&root);
+        if self.unfinished.len() == UNFINISHED {
+            self.unfinished.pop_front();
+        }
+        self.unfinished.push_back(root);
+    }
+
+    fn on_finished(&mut self, root: &Cid) {
+        self.unfinished.retain(|other| other != root);
+    }
+}
+
+/// Lists a root as walking until it is dropped.
+struct Walking<'a>(&'a BlockStore, Cid);
+
+impl Drop for Walking<'_> {
     fn drop(&mut self) {
-        let mut roots = lock(&self.0.pinning);
+        let roots = &mut lock(&self.0.pinning).walking;
         if let Some(place) = roots.iter().position(|root| *root == self.1) {
             roots.swap_remove(place);
         }
@@ -47,13 +77,19 @@ impl BlockStore {
         if uploads.is_empty() && self.stored_pin(&cid)? == Some(pin) {
             return Ok(());
         }
-        lock(&self.pinning).push(cid);
-        let _pinning = Pinning(self, cid);
+        lock(&self.pinning).walking.push(cid);
+        let _walking = Walking(self, cid);
+        let reloads_before = self.packs()?.reloads();
         let damage_before = self.figures().damaged_blocks;
         let (mut pinned, mut progress) =
             (Marks::default(), PinProgress { bytes: Some(0), ..PinProgress::default() });
         self.walk(&pin, &Followed::new(), cancel, |visit| match visit {
-            Visit::Missing { cid, .. } => Err(IpfsError::MissingBlock(cid.into())),
+            Visit::Missing { cid: missing, .. } => {
+                let mut pinning = lock(&self.pinning);
+                cancel.check()?;
+                pinning.on_unfinished(cid);
+                Err(IpfsError::MissingBlock(missing.into()))
+            }
             Visit::Stored(location) => {
                 if pinned.insert(location) {
                     progress.blocks += 1;
@@ -72,9 +108,15 @@ impl BlockStore {
             self.add_release_if_pinned(upload, &pinned, &mut batch)?;
         }
         // Under the lock, so that a cancelled pin cannot overtake the unpin that follows it.
-        let _changing = lock(&self.pinning);
+        let mut pinning = lock(&self.pinning);
         cancel.check()?;
-        self.commit(batch, Durability::Flushed)?;
+        let mut packs = self.packs()?;
+        if packs.reloads() != reloads_before {
+            let cause = "a failed write to its index may have lost blocks of the pin".to_owned();
+            return Err(IpfsError::Storage { cause });
+        }
+        packs.commit(&*self.index, batch, Durability::Flushed)?;
+        pinning.on_finished(&cid);
         if self.figures().damaged_blocks != damage_before {
             // The lost block may be one that the walk had passed, and the search for broken pins may have missed this pin.
             self.due.on_damage();
@@ -86,13 +128,14 @@ impl BlockStore {
         if self.config.unpin_disable {
             return Err(IpfsError::UnpinDisabled);
         }
-        let _changing = lock(&self.pinning);
+        let mut pinning = lock(&self.pinning);
+        pinning.on_finished(cid);
         if self.stored_pin(cid)?.is_some() {
             let mut batch = Batch::new();
             batch.delete(PINS, cid.to_bytes());
             self.commit(batch, Durability::Flushed)?;
-            self.due.on_garbage();
         }
+        self.due.on_garbage();
         Ok(())
     }
 

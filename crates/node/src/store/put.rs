@@ -35,7 +35,16 @@ impl BlockStore {
             }
         }
         let bytes = new.iter().map(|(_, head, data)| (head.len() + data.len()) as u64).sum();
-        self.space.check_room(&*self.index, new.len(), bytes)?;
+        if let Err(no_room) = self.space.check_room(&*self.index, keyed.len(), bytes) {
+            // A full node must still get back what it has lost: until then it may not be able to collect garbage.
+            let is_repair =
+                !new.is_empty() && new.iter().all(|(key, ..)| matches!(self.lost(key), Ok(Some(_))));
+            if !is_repair {
+                return Err(no_room);
+            }
+        }
+        // The upload's row lists the stored blocks too.
+        self.space.add_index_rows(keyed.len() - new.len());
         let mut batch = upload.rows_of_batch(keyed.iter().map(|(key, _)| key.as_slice()));
         for (key, head, data) in new {
             packs.append(key, &head, data, &mut batch)?;

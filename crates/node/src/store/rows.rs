@@ -16,8 +16,8 @@ use cluster_unixfs::cid_format::RAW;
 
 /// Multihash → [`Location`].
 pub(super) const LOCATIONS: Tree = Tree::Elements;
-/// Multihash of a damaged block that was a [leaf](Location::is_leaf) → nothing. Its loss hides no other blocks.
-pub(super) const LOST_LEAVES: Tree = Tree::Tombstones;
+/// Multihash of a block that could not be read → the [`Location`] that it had.
+pub(super) const LOST: Tree = Tree::Tombstones;
 /// Number of a pack → [`Pack`].
 pub(super) const PACKS: Tree = Tree::Heads;
 /// CID → [`NodePin`].

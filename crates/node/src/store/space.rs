@@ -34,6 +34,8 @@ pub(super) struct Space {
     folder: PathBuf,
     limit: u64,
     pack_size: u64,
+    /// Larger than `pack_size` if the limit was lowered.
+    largest_pack: AtomicU64,
     blocks: AtomicU64,
     pack_bytes: AtomicU64,
     /// The size of the index when it was last measured, and an estimate of what was added since.
@@ -50,6 +52,7 @@ impl Space {
             limit,
             // Compaction needs room for a copy of one pack, so a small store has small packs.
             pack_size: (limit.min(disk_size) / 64).clamp(4 * MIB, 256 * MIB),
+            largest_pack: AtomicU64::default(),
             blocks: AtomicU64::default(),
             pack_bytes: AtomicU64::default(),
             index_bytes: AtomicU64::default(),
@@ -66,6 +69,7 @@ impl Space {
 
     pub(super) fn set_packs<'a>(&self, packs: impl Iterator<Item = &'a Pack> + Clone) {
         self.blocks.store(packs.clone().map(|pack| pack.live_blocks).sum(), Relaxed);
+        self.largest_pack.store(packs.clone().map(|pack| pack.bytes).max().unwrap_or(0), Relaxed);
         self.pack_bytes.store(packs.map(|pack| pack.bytes).sum(), Relaxed);
     }
 
@@ -98,21 +102,26 @@ impl Space {
     }
 
     /// Returns what is used, and what uploads may use at most.
-    pub(super) fn stat(&self) -> Result<RepoStat> {
+    fn used_and_limit(&self) -> Result<(u64, u64)> {
         let (used, (_, available)) = (self.used(), disk(&self.folder)?);
         // A collection must always be able to copy one pack, and to write its changes to the index.
-        let limit =
-            self.limit.min(used + available.saturating_sub(DISK_RESERVE)).saturating_sub(2 * self.pack_size);
-        Ok(RepoStat { repo_size: used, storage_max: limit.max(used) })
+        let reserve = self.largest_pack.load(Relaxed).max(self.pack_size) + self.pack_size;
+        Ok((used, self.limit.min(used + available.saturating_sub(DISK_RESERVE)).saturating_sub(reserve)))
     }
 
-    /// Fails unless there is room for `blocks` new blocks with `bytes` in all.
+    pub(super) fn stat(&self) -> Result<RepoStat> {
+        self.used_and_limit().map(|(used, limit)| RepoStat { repo_size: used, storage_max: limit.max(used) })
+    }
+
+    /// Fails unless there is room for a batch of `blocks` blocks, whose new ones have `bytes` in all.
     pub(super) fn check_room(&self, index: &dyn Datastore, blocks: usize, bytes: u64) -> Result<()> {
         if self.index_growth.load(Relaxed) > self.pack_size / 4 {
             self.measure_index(index)?;
         }
-        let RepoStat { repo_size: used, storage_max: limit } = self.stat()?;
-        let fits = blocks == 0 || used + bytes + blocks as u64 * ROW_BYTES <= limit;
+        let (used, limit) = self.used_and_limit()?;
+        // Content that is stored already needs only rows, and may take a little of the reserve for them.
+        let of_reserve = if bytes == 0 { self.pack_size / 2 } else { 0 };
+        let fits = used + bytes + blocks as u64 * ROW_BYTES <= limit + of_reserve;
         if fits { Ok(()) } else { Err(IpfsError::NoSpace { used, limit }) }
     }
 }

@@ -21,10 +21,14 @@ use std::{
         Mutex,
         atomic::{AtomicBool, Ordering::SeqCst},
     },
+    time::{Duration, Instant},
 };
 
 /// Space is short when less than one byte in this many is free.
 const SHORT_SHARE: u64 = 10;
+
+/// How often the node tries to read the lost blocks again.
+const RESTORE_EVERY: Duration = Duration::from_mins(10);
 
 /// The work that waits for the next round of upkeep.
 pub(super) struct Due {
@@ -32,6 +36,8 @@ pub(super) struct Due {
     has_garbage: AtomicBool,
     /// Whether a block was lost, and the pins that need it are not known yet.
     has_damage: AtomicBool,
+    /// When the lost blocks were last read again.
+    restored: Mutex<Option<Instant>>,
     /// Packs to verify at once.
     suspect_packs: Mutex<Vec<u64>>,
     /// Pins that lack a block, and that the caller does not know of yet.
@@ -46,6 +52,7 @@ impl Due {
             has_damage: damage.is_some().into(),
             suspect_packs: suspect_packs.into(),
             broken: Mutex::default(),
+            restored: Mutex::default(),
         })
     }
 
@@ -72,6 +79,10 @@ impl BlockStore {
         let suspect_packs = std::mem::take(&mut *lock(&self.due.suspect_packs));
         suspect_packs.into_iter().try_for_each(|pack| self.verify(pack, cancel))?;
         self.verify_next_if_due(cancel)?;
+        if lock(&self.due.restored).is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
+            *lock(&self.due.restored) = Some(Instant::now());
+            self.restore_lost(cancel)?;
+        }
         run_if(&self.due.has_damage, || self.find_broken_pins(cancel))?;
         // Broken pins are reported before a collection, because they may make it fail.
         let broken = std::mem::take(&mut *lock(&self.due.broken));
@@ -119,10 +130,15 @@ impl BlockStore {
         Ok(())
     }
 
+    /// A pack that cannot be opened is only logged, so that the other upkeep goes on.
     fn verify(&self, pack: u64, cancel: &Cancel) -> Result<()> {
-        self.blocks_in(pack, cancel)?.into_iter().try_for_each(|(key, location)| {
+        for (key, location) in self.blocks_in(pack, cancel)? {
             cancel.check()?;
-            self.read(&key, location).map(drop)
-        })
+            if let Err(error) = self.read(&key, location) {
+                tracing::error!(target: "node", %error, "cannot verify a pack of blocks; going on with the next");
+                break;
+            }
+        }
+        Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use super::{
     BlockStore, Cancel, Result,
     marks::Marks,
-    rows::{self, LOST_LEAVES, Location, NodePin},
+    rows::{self, Location, NodePin},
 };
 use cid::Cid;
 use cluster_core::ports::ipfs_connector::{IpfsError, IpfsPinStatus};
@@ -49,7 +49,7 @@ impl BlockStore {
             }
             let key = rows::key_of(&cid);
             let Some(location) = self.locate_and_keep(&key)? else {
-                let was_leaf = cid.codec() == DAG_PB && self.row(LOST_LEAVES, &key)?.is_some();
+                let was_leaf = cid.codec() == DAG_PB && self.lost(&key)?.is_some_and(|lost| lost.is_leaf);
                 visit(Visit::Missing { cid, may_link: may_link && !was_leaf })?;
                 continue;
             };

@@ -1,6 +1,9 @@
 //! Copies content from one store of blocks to another on the same peer.
 
-use super::{missing::Missing, sources::Sources};
+use super::{
+    missing::{Missing, Unavailable},
+    sources::Sources,
+};
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
@@ -11,7 +14,10 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, PoisonError},
+};
 
 /// Copies the blocks of a pin that `to` lacks. Returns a block that `from` did not supply, if there is one.
 ///
@@ -22,14 +28,14 @@ pub async fn copy_content(
     depth: PinDepth,
     from: Arc<dyn ContentBlocks>,
     to: Arc<dyn ContentBlocks>,
-) -> Result<Option<Cid>, IpfsError> {
+) -> Result<Option<Unavailable>, IpfsError> {
     let missing =
         Missing::new(root, depth, to.clone(), Arc::new(Sources::new(None, vec![Arc::new(Stored(from))])));
     let unavailable = missing.unavailable();
     if let Some(blocks) = missing.fetch().await {
         to.put_blocks(blocks).await?;
     }
-    Ok(unavailable.get().copied())
+    Ok(unavailable.lock().unwrap_or_else(PoisonError::into_inner).take())
 }
 
 struct Stored(Arc<dyn ContentBlocks>);
@@ -45,7 +51,12 @@ impl ContentSource for Stored {
         Box::pin(async move {
             let (mut answers, mut bytes) = (Vec::new(), 0);
             for cid in cids {
-                let block = self.0.get_block(*cid).await.map_err(|error| SourceError(error.to_string()))?;
+                let block = match self.0.get_block(*cid).await {
+                    Ok(block) => block,
+                    Err(error) if answers.is_empty() => return Err(SourceError(error.to_string())),
+                    // The next request begins with this block.
+                    Err(_) => break,
+                };
                 bytes += block.as_ref().map_or(0, Bytes::len);
                 answers.push(block);
                 if bytes >= MAX_BLOCK {

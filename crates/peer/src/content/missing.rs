@@ -7,7 +7,7 @@ use cluster_core::{
     PinDepth,
     ports::{
         BoxFuture, BoxStream, ContentBlocks,
-        content::{ContentBlock, MAX_BLOCK},
+        content::{ContentBlock, MAX_BLOCK, SourceError},
     },
 };
 use cluster_unixfs::{
@@ -20,8 +20,10 @@ use futures_util::{
 };
 use std::{
     collections::{HashSet, VecDeque},
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+    time::Duration,
 };
+use tokio::time::{Instant, timeout};
 
 /// How many batches of one DAG are fetched at once, often from different peers.
 const BATCHES_AT_ONCE: usize = 4;
@@ -42,6 +44,18 @@ pub(super) struct Missing {
     running: FuturesUnordered<BoxFuture<'static, Looked>>,
     batch_size: usize,
     fetched: VecDeque<ContentBlock>,
+    /// The walk ends if it finds no block, stored or fetched, for this long.
+    patience: Duration,
+    unavailable: Arc<Mutex<Option<Unavailable>>>,
+}
+
+/// A block that no source has sent.
+#[derive(Debug, Clone)]
+pub struct Unavailable {
+    /// CID of the block.
+    pub cid: Cid,
+    /// Why not, unless the sources simply lack it.
+    pub failure: Option<SourceError>,
 }
 
 /// What all batches share.
@@ -52,12 +66,13 @@ struct Search {
     sources: Arc<Sources>,
     lacking: Lacking,
     root_data: OnceLock<Bytes>,
-    unavailable: Arc<OnceLock<Cid>>,
 }
 
 /// The result of one batch.
 struct Looked {
     found: Found,
+    /// Whether a block was stored already, or has arrived.
+    has_progress: bool,
     /// The blocks of the batch that have links, with these links.
     links: Vec<(Cid, Vec<Cid>)>,
 }
@@ -70,22 +85,19 @@ impl Missing {
         sources: Arc<Sources>,
     ) -> Self {
         let (is_recursive, lacking) = (depth != PinDepth::DIRECT, Lacking::default());
-        let search = Search {
-            root,
-            is_recursive,
-            local,
-            sources,
-            lacking,
-            root_data: OnceLock::new(),
-            unavailable: Arc::default(),
-        };
-        let (followed, running, fetched) = Default::default();
-        Self { search: Arc::new(search), open: vec![root], followed, running, batch_size: 16, fetched }
+        let search = Search { root, is_recursive, local, sources, lacking, root_data: OnceLock::new() };
+        let (followed, running, fetched, unavailable) = Default::default();
+        let (search, open, patience) = (Arc::new(search), vec![root], Duration::MAX);
+        Self { search, open, followed, running, batch_size: 16, fetched, patience, unavailable }
     }
 
-    /// Returns a cell that gets the first block that no source has sent.
-    pub(super) fn unavailable(&self) -> Arc<OnceLock<Cid>> {
-        self.search.unavailable.clone()
+    pub(super) fn with_patience(self, patience: Duration) -> Self {
+        Self { patience, ..self }
+    }
+
+    /// Returns a cell that gets the last block that no source has sent.
+    pub(super) fn unavailable(&self) -> Arc<Mutex<Option<Unavailable>>> {
+        self.unavailable.clone()
     }
 
     /// Returns the blocks that can be fetched, as they arrive; `None` if there is none. The stream ends with the root, as
@@ -102,6 +114,7 @@ impl Missing {
     }
 
     async fn next(&mut self) -> Option<ContentBlock> {
+        let mut progressed = Instant::now();
         while self.fetched.is_empty() {
             while self.running.len() < BATCHES_AT_ONCE && !self.open.is_empty() {
                 let mut seen = HashSet::new();
@@ -111,7 +124,11 @@ impl Missing {
                     .collect();
                 self.running.push(self.search.clone().look(batch).boxed());
             }
-            let Looked { found, links } = self.running.next().await?;
+            let left = self.patience.saturating_sub(progressed.elapsed());
+            let Looked { found, has_progress, links } = timeout(left, self.running.next()).await.ok()??;
+            if has_progress {
+                progressed = Instant::now();
+            }
             self.open.extend(found.postponed.into_iter().rev());
             for (cid, links) in links.into_iter().rev() {
                 if self.followed.insert(cid.to_bytes()) {
@@ -124,6 +141,15 @@ impl Missing {
                 self.batch_size = fitting.clamp(1, MAX_BATCH.min(2 * self.batch_size));
             }
             self.fetched.extend(found.blocks);
+            if let Some(&cid) = found.missing.first() {
+                if found.failure.is_some() {
+                    // Going on would flood a source that is overloaded. The caller tries again after a pause.
+                    self.open.clear();
+                    self.running.clear();
+                }
+                let unavailable = Unavailable { cid, failure: found.failure };
+                *self.unavailable.lock().unwrap_or_else(PoisonError::into_inner) = Some(unavailable);
+            }
         }
         self.fetched.pop_front()
     }
@@ -146,12 +172,10 @@ impl Search {
         } else {
             self.sources.search(missing, &self.lacking).await
         };
-        if let Some(cid) = found.missing.first() {
-            _ = self.unavailable.set(*cid);
-        }
         links.extend(found.blocks.iter().map(|block| (block.cid, self.links_of(&block.cid, &block.data))));
+        let has_progress = !links.is_empty();
         links.retain(|(_, links)| !links.is_empty());
-        Looked { found, links }
+        Looked { found, has_progress, links }
     }
 
     /// Returns the links of a stored block; `None` if it is not stored. If the store fails, the block counts as missing, and

@@ -26,6 +26,9 @@ const AT_ONCE: usize = 16;
 /// A source that has failed is asked last for this long, and its failures are not logged again meanwhile.
 const REST: Duration = Duration::from_secs(60);
 
+/// A search goes on asking one source for this long. A gateway answers for only a few blocks at a time.
+const ONE_SOURCE: Duration = Duration::from_secs(5);
+
 /// The connected peers that can send content.
 #[derive(Clone)]
 pub struct ContentPeers {
@@ -68,10 +71,12 @@ pub(super) struct Lacking(Mutex<HashSet<String>>);
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) blocks: Vec<ContentBlock>,
-    /// Not all sources were asked for these, because enough bytes had arrived.
+    /// Not all sources were asked for these, because enough bytes had arrived or enough time had passed.
     pub(super) postponed: Vec<Cid>,
     /// No source sent these.
     pub(super) missing: Vec<Cid>,
+    /// Why a source that may have the missing blocks did not send them.
+    pub(super) failure: Option<SourceError>,
 }
 
 impl Sources {
@@ -91,35 +96,24 @@ impl Sources {
 
     pub(super) async fn search(&self, cids: Vec<Cid>, lacking: &Lacking) -> Found {
         let _turn = self.turns.acquire().await;
-        let (mut found, mut bytes) = (Found { missing: cids, ..Found::default() }, 0);
+        let mut found = Found { missing: cids, ..Found::default() };
         for (name, source) in self.in_order(lacking) {
-            if bytes >= MAX_BLOCK {
+            if found.is_full() {
                 found.postponed.append(&mut found.missing);
             }
             if found.missing.is_empty() {
                 break;
             }
-            let answers = match verified(&*source, &found.missing).await {
-                Ok(answers) => answers,
+            match found.ask(&*source).await {
+                Ok(()) if found.missing.is_empty() => _ = lock(&lacking.0).remove(&name),
+                Ok(()) => _ = lock(&lacking.0).insert(name),
                 Err(error) => {
                     self.note_failure(name, &error);
-                    continue;
-                }
-            };
-            found.postponed.extend(found.missing.drain(answers.len()..));
-            for (cid, answer) in std::mem::take(&mut found.missing).into_iter().zip(answers) {
-                bytes += answer.as_ref().map_or(0, Bytes::len);
-                match answer {
-                    Some(data) => found.blocks.push(ContentBlock { cid, data }),
-                    None => found.missing.push(cid),
+                    found.failure = Some(error);
                 }
             }
-            _ = if found.missing.is_empty() {
-                lock(&lacking.0).remove(&name)
-            } else {
-                lock(&lacking.0).insert(name)
-            };
         }
+        found.failure.take_if(|_| found.missing.is_empty());
         found
     }
 
@@ -149,21 +143,56 @@ impl Sources {
     }
 }
 
-/// Asks one source. If one of its blocks is wrong, none is used.
-async fn verified(source: &dyn ContentSource, cids: &[Cid]) -> Result<Vec<Option<Bytes>>, SourceError> {
+impl Found {
+    fn is_full(&self) -> bool {
+        self.blocks.iter().map(|block| block.data.len()).sum::<usize>() >= MAX_BLOCK
+    }
+
+    /// Asks one source for the missing blocks. If it fails, what it has sent intact is kept.
+    async fn ask(&mut self, source: &dyn ContentSource) -> Result<(), SourceError> {
+        let (began, mut lacked) = (Instant::now(), 0);
+        while lacked < self.missing.len() {
+            if self.is_full() || began.elapsed() >= ONE_SOURCE {
+                self.postponed.extend(self.missing.drain(lacked..));
+                break;
+            }
+            let (answers, wrong) = verified(source, &self.missing[lacked..]).await?;
+            for answer in answers {
+                match answer {
+                    Some(data) => self.blocks.push(ContentBlock { cid: self.missing.remove(lacked), data }),
+                    None => lacked += 1,
+                }
+            }
+            if let Some(cid) = wrong {
+                return Err(SourceError(format!("it sent data that does not match the CID {cid}")));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Makes one request. Data that does not match its CID counts as not sent; one such CID is returned too.
+async fn verified(
+    source: &dyn ContentSource,
+    cids: &[Cid],
+) -> Result<(Vec<Option<Bytes>>, Option<Cid>), SourceError> {
     let mut answers = source.fetch(cids).await?;
     answers.truncate(cids.len());
-    let sent: Vec<_> =
-        cids.iter().zip(&answers).filter_map(|(cid, data)| Some((*cid, data.clone()?))).collect();
-    let wrong = cluster_runtime::blocking(move || {
-        let matches = cid_format::match_each(sent.iter().map(|(cid, data)| (cid, &data[..])));
-        sent.iter().zip(matches).find_map(|((cid, _), matches)| (!matches).then_some(*cid))
-    });
-    match wrong.await.map_err(|error| SourceError(error.to_string()))? {
-        Some(cid) => Err(SourceError(format!("it sent data that does not match the CID {cid}"))),
-        None if answers.is_empty() => Err(SourceError("it answered for no block".to_owned())),
-        None => Ok(answers),
+    if answers.is_empty() {
+        return Err(SourceError("it answered for no block".to_owned()));
     }
+    let cids = cids[..answers.len()].to_vec();
+    let checked = cluster_runtime::blocking(move || {
+        let sent = cids.iter().zip(&answers).filter_map(|(cid, data)| Some((cid, &data.as_ref()?[..])));
+        let matches = cid_format::match_each(sent);
+        let mut wrong = None;
+        let sent = cids.iter().zip(&mut answers).filter(|(_, data)| data.is_some());
+        for ((cid, data), _) in sent.zip(matches).filter(|(_, matches)| !matches) {
+            (*data, wrong) = (None, wrong.or(Some(*cid)));
+        }
+        (answers, wrong)
+    });
+    checked.await.map_err(|error| SourceError(error.to_string()))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -181,7 +210,7 @@ impl ContentSource for Sources {
     fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         Box::pin(async move {
             let mut found = self.search(cids.iter().take(1).copied().collect(), &Lacking::default()).await;
-            Ok(vec![found.blocks.pop().map(|block| block.data)])
+            found.failure.map_or_else(|| Ok(vec![found.blocks.pop().map(|block| block.data)]), Err)
         })
     }
 }

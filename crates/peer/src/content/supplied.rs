@@ -58,8 +58,8 @@ impl Supplied {
         Self { inner, sources: Arc::new(Sources::new(Some(peers), gateways)), kind: Kind::Node(pin_timeout) }
     }
 
-    async fn missing(&self, request: &PinRequest) -> Option<BoxStream<'static, ContentBlock>> {
-        Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone()).fetch().await
+    fn missing(&self, request: &PinRequest) -> Missing {
+        Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone())
     }
 
     async fn pin_on_node(
@@ -74,7 +74,7 @@ impl Supplied {
                 Err(IpfsError::MissingBlock(cid)) => *cid,
                 ended => return ended,
             };
-            match self.missing(&request).await {
+            match self.missing(&request).with_patience(limit).fetch().await {
                 Some(blocks) => self.inner.put_blocks(progress.counting(blocks)).await?,
                 None => self.await_block(cid, limit).await?,
             }
@@ -99,12 +99,24 @@ impl Supplied {
     }
 
     async fn pin_on_kubo(&self, request: PinRequest, progress: Progress) -> Result<(), IpfsError> {
+        let mut has_failed = false;
         loop {
             // Kubo's own attempt is dropped once a node sends something: it would not notice the new blocks.
-            let blocks = tokio::select! {
+            let fetched = tokio::select! {
                 biased;
-                ended = self.inner.pin(request.clone(), progress.sink()) => return ended,
-                blocks = self.when_kubo_is_stuck(&request, &progress) => blocks,
+                ended = self.inner.pin(request.clone(), progress.sink()) => Err(ended),
+                blocks = self.when_kubo_is_stuck(&request, &progress) => Ok(blocks),
+            };
+            let blocks = match fetched {
+                Ok(blocks) => blocks,
+                // Kubo may give up before the walk has reached what it lacks, at once if it is offline.
+                Err(Err(error @ (IpfsError::Stalled { .. } | IpfsError::Api { .. })))
+                    if !has_failed && !self.sources.is_empty() =>
+                {
+                    has_failed = true;
+                    Box::pin(self.missing(&request).fetch()).await.ok_or(error)?
+                }
+                Err(ended) => return ended,
             };
             self.inner.put_blocks(progress.counting(blocks)).await?;
         }
@@ -125,7 +137,7 @@ impl Supplied {
             let has_nodes = !self.sources.is_empty();
             let lacks_root = has_nodes && matches!(self.inner.has_block(request.cid).await, Ok(false));
             if (lacks_root || (has_nodes && has_stalled))
-                && let Some(blocks) = Box::pin(self.missing(request)).await
+                && let Some(blocks) = Box::pin(self.missing(request).fetch()).await
             {
                 return blocks;
             }

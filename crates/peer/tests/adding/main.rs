@@ -1,6 +1,7 @@
 //! Adding content: what is reported, who gets the blocks, and what is pinned if something goes wrong.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+mod copying;
 mod fakes;
 mod real_kubo;
 mod release;

@@ -1,0 +1,79 @@
+//! Blocks that could not be read. They count as missing, but the node remembers where they were: the fault may pass, and
+//! this may be the only copy (reference/embedded-node.md#damaged-blocks).
+
+use super::{
+    BlockStore, Cancel, Result, pack_file,
+    packs::Packs,
+    pages,
+    rows::{self, DAMAGE, LOST, Location, META},
+};
+use cluster_core::ports::datastore::{Batch, Cursor, Durability, MAX_PAGE};
+use std::collections::BTreeSet;
+
+impl BlockStore {
+    pub(super) fn lose(&self, packs: &mut Packs, key: &[u8], location: Location) -> Result<()> {
+        tracing::error!(
+            target: "node", cid = %rows::cid_of(key)?, file = %pack_file::path(&self.folder, location.pack).display(),
+            "a stored block is damaged; if a pin needs it, it is fetched again. Check the disk"
+        );
+        let mut batch = Batch::new();
+        batch.put(META, DAMAGE, []);
+        batch.put(LOST, key, location.encode());
+        packs.remove(key, location, &mut batch);
+        packs.commit(&*self.index, batch, Durability::Lazy)?;
+        self.space.count_damage();
+        self.due.on_damage();
+        Ok(())
+    }
+
+    /// Returns where a lost block was.
+    pub(super) fn lost(&self, key: &[u8]) -> Result<Option<Location>> {
+        self.row(LOST, key)?.map(|row| Location::decode(&row)).transpose()
+    }
+
+    /// Stores the lost blocks that can be read again, and forgets those that are back.
+    pub(super) fn restore_lost(&self, cancel: &Cancel) -> Result<()> {
+        self.visit_lost(|key, location| {
+            cancel.check()?;
+            // A file that still fails holds up nothing else.
+            let block = pack_file::read(&self.folder, key, location).unwrap_or_default();
+            let (mut packs, mut batch) = (self.packs()?, Batch::new());
+            match (self.locate(key)?, block) {
+                (Some(_), _) => {}
+                (None, Some(block)) => {
+                    packs.append(key, &pack_file::head(key, &block), &block, &mut batch)?
+                }
+                (None, None) => return Ok(()),
+            }
+            batch.delete(LOST, key);
+            self.due.on_garbage();
+            packs.commit(&*self.index, batch, Durability::Lazy)
+        })
+    }
+
+    /// Forgets the lost blocks, once no pin needs them. Stops if more were lost after `damage_before` was counted.
+    pub(super) fn forget_lost(&self, damage_before: u64) -> Result<()> {
+        for page in pages(&*self.index, Cursor::all(LOST), MAX_PAGE) {
+            let (mut packs, mut batch) = (self.packs()?, Batch::new());
+            if self.figures().damaged_blocks == damage_before {
+                page?.into_iter().for_each(|(key, _)| batch.delete(LOST, key));
+                packs.commit(&*self.index, batch, Durability::Lazy)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn packs_with_lost_blocks(&self) -> Result<BTreeSet<u64>> {
+        let mut packs = BTreeSet::new();
+        self.visit_lost(|_, location| {
+            packs.insert(location.pack);
+            Ok(())
+        })?;
+        Ok(packs)
+    }
+
+    fn visit_lost(&self, mut visit: impl FnMut(&[u8], Location) -> Result<()>) -> Result<()> {
+        pages(&*self.index, Cursor::all(LOST), MAX_PAGE)
+            .try_for_each(|page| page?.iter().try_for_each(|(key, row)| visit(key, Location::decode(row)?)))
+    }
+}
