@@ -48,7 +48,7 @@ fn failed(output: &Output) -> String {
 #[test]
 fn init_makes_private_files_and_says_so() {
     let (_parent, base) = new_base();
-    let output = run(&base, &["init"], &[], "");
+    let output = run(&base, &["init"], &[("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1")], "");
     assert!(output.status.success(), "{output:?}");
     let shown = text(&output.stderr);
     let place = |name: &str| base.join(name).display().to_string();
@@ -58,6 +58,9 @@ fn init_makes_private_files_and_says_so() {
             format!("configuration written to {}.", place("service.toml")),
             format!("new identity written to {}", place("identity.json")),
             format!("new empty peerstore written to {}.", place("peerstore")),
+            "no IPFS daemon answers at /ip4/127.0.0.1/tcp/1 yet. Start Kubo there, or run `init --force --ipfs embedded` for \
+             a peer that needs none."
+                .to_owned(),
         ]
     );
     assert_eq!(mode(&base), 0o700);

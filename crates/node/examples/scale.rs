@@ -43,7 +43,7 @@ async fn collect(node: &Node) -> Result<u64> {
     Ok(node.collect_garbage().try_fold(0, async |count, _| Ok(count + 1)).await?)
 }
 
-/// Stores files of 10,000 small chunks, opens the node again, unpins a tenth of the files, and collects them.
+/// Stores files of 10,000 small chunks, opens the node again, unpins every other file of the first fifth, and collects them.
 async fn many(folder: &Path, blocks: u64) -> Result<()> {
     let file = |seed| FileBlocks::random(seed, 10_000, 64);
     let (mut node, began, mut roots) = (open(folder)?, Instant::now(), Vec::new());
@@ -68,7 +68,7 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
     }
     drop(node);
     let node = open(folder)?;
-    for root in roots.iter().step_by(10) {
+    for root in roots[..roots.len() / 5].iter().step_by(2) {
         node.unpin(*root).await?;
     }
     let began = Instant::now();
