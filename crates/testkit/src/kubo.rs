@@ -210,8 +210,8 @@ impl Kubo {
     /// If it does not start in time.
     pub fn run(&mut self) -> Result<()> {
         let file = self.folder.path().join("repo/api");
-        // A killed daemon leaves a stale `api` address file behind.
-        let _ = fs::remove_file(&file);
+        // A killed daemon leaves its old addresses behind.
+        let _ = (fs::remove_file(&file), fs::remove_file(self.repo_path().join("gateway")));
         let log = File::create(self.folder.path().join("log"))?;
         let child = self.daemon().stdout(log.try_clone()?).stderr(log).spawn();
         self.child = Some(child.with_context(|| format!("cannot run {}", self.program.display()))?);
@@ -242,7 +242,11 @@ impl Kubo {
     /// # Errors
     /// If the daemon has no gateway.
     pub fn gateway(&self) -> Result<String> {
-        let file = self.repo_path().join("gateway");
+        let (file, deadline) = (self.repo_path().join("gateway"), Instant::now() + START_LIMIT);
+        // The gateway starts after the RPC API.
+        while !file.exists() && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(10));
+        }
         let url = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
         Ok(url.trim().trim_end_matches('/').to_owned())
     }

@@ -144,7 +144,9 @@ async fn ctl_shows_the_state_of_the_whole_cluster() {
     );
     assert_eq!(graph.cluster_to_ipfs.unwrap().len(), 3);
     let ipfs_links = graph.ipfs_links.unwrap();
-    assert!(ipfs_links.values().all(|l| l.as_ref().is_some_and(|l| l.len() == 2)), "{ipfs_links:?}");
+    // Kubo lists a peer twice if both have dialled at the same moment.
+    let is_linked_to_two = |links: &Option<Vec<_>>| BTreeSet::from_iter(links.iter().flatten()).len() == 2;
+    assert!(ipfs_links.values().all(is_linked_to_two), "{ipfs_links:?}");
     assert!(cluster.ctl(0, &["health", "graph"]).unwrap().starts_with("digraph cluster {"));
     let names = cluster.members[1].client.metric_names().await.unwrap();
     for name in ["freespace", "ping", "pinqueue", "tag:group"] {
