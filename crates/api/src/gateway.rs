@@ -13,6 +13,7 @@ mod headers;
 mod listing;
 mod range;
 mod request;
+mod target;
 
 use crate::server::{
     HttpServer,

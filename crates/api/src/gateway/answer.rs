@@ -1,21 +1,19 @@
-//! Follows a request's path, and answers with what is at its end.
+//! Answers with what is at the end of a request's path.
 
 use super::{
     blocks::Blocks,
     car,
     error::GatewayError,
     file,
-    headers::{is_cached, set, set_file_name},
+    headers::{is_cached, set, set_file_name, unless_cached},
     listing,
     request::{DOCUMENTS, Format, GatewayRequest, RAW_TYPE},
+    target::{Target, follow},
 };
 use crate::server::reply::{Reply, empty};
-use bytes::Bytes;
-use cid::Cid;
 use cluster_unixfs::{
-    LongCid,
     cid_format::{CBOR, DAG_CBOR, DAG_JSON, DAG_PB, JSON, RAW},
-    read::{Content, ReadError, Resolver, Step, inspect},
+    read::{Content, ReadError, inspect},
 };
 use http::{StatusCode, header};
 
@@ -24,17 +22,6 @@ const IMMUTABLE: &str = "public, max-age=29030400, immutable";
 
 /// A folder's page may change with a release.
 const FOR_A_WEEK: &str = "public, max-age=604800, stale-while-revalidate=2678400";
-
-/// The end of a path.
-pub(super) struct Target {
-    pub(super) cid: LongCid,
-    pub(super) block: Bytes,
-    /// The blocks that were read on the way. A client needs them to verify the path.
-    pub(super) proof: Vec<Cid>,
-    /// The root, and the block that each name led to.
-    roots: Vec<LongCid>,
-    ends_inside: bool,
-}
 
 pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> Result<Reply, GatewayError> {
     let target = follow(&mut blocks, request.root, &request.names.join(&b'/')).await?;
@@ -67,52 +54,6 @@ pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> 
     Ok(reply)
 }
 
-async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
-    let (mut resolver, mut cid, mut roots, mut proof) =
-        (Resolver::new(&root, path), root, vec![root], Vec::new());
-    // A path through a raw block leads nowhere, like one through any other file.
-    let no_folder = |error| match error {
-        ReadError::Format(cid) => ReadError::NotAFolder(cid),
-        other => other,
-    };
-    loop {
-        match resolver.step().map_err(no_folder)? {
-            Step::Need(needed) => {
-                resolver.supply(blocks.get(needed).await?).map_err(no_folder)?;
-                proof.push(needed);
-            }
-            Step::Ready(next) => {
-                cid = next;
-                roots.push(next);
-            }
-            Step::End => {
-                return Ok(Target {
-                    block: blocks.get_any(&cid).await?,
-                    cid,
-                    proof,
-                    roots,
-                    ends_inside: resolver.ends_inside(),
-                });
-            }
-        }
-    }
-}
-
-/// Answers with status 304 if the client has the response with `etag`, and otherwise with `fresh`.
-pub(super) fn unless_cached<F>(
-    request: &GatewayRequest<'_>,
-    etag: &str,
-    fresh: F,
-) -> Result<Reply, GatewayError>
-where
-    F: FnOnce() -> Result<Reply, GatewayError>,
-{
-    let mut reply =
-        if is_cached(&request.head.headers, etag) { empty(StatusCode::NOT_MODIFIED) } else { fresh()? };
-    set(&mut reply, header::ETAG, etag);
-    Ok(reply)
-}
-
 async fn unixfs(
     request: &GatewayRequest<'_>,
     mut target: Target,
@@ -120,7 +61,7 @@ async fn unixfs(
 ) -> Result<Reply, GatewayError> {
     let etag = format!("\"{}\"", target.cid);
     if is_cached(&request.head.headers, &etag) {
-        return unless_cached(request, &etag, || Ok(Reply::default()));
+        return unless_cached(&request.head.headers, &etag, || Ok(Reply::default()));
     }
     let mut name = request.names.last().map(|name| String::from_utf8_lossy(name).into_owned());
     let mut content = inspect(&target.cid, &target.block)?.content;
@@ -152,8 +93,9 @@ async fn unixfs(
         Content::Symlink(text) => file::of_bytes(request, &etag, text.into(), "inode/symlink")?,
         Content::Folder => {
             let etag = format!("\"DirIndex-{}_CID-{}\"", listing::VERSION, target.cid);
-            let mut reply =
-                unless_cached(request, &etag, || Ok(listing::page(request, &target.cid, blocks)))?;
+            let mut reply = unless_cached(&request.head.headers, &etag, || {
+                Ok::<_, GatewayError>(listing::page(request, &target.cid, blocks))
+            })?;
             set(&mut reply, header::CACHE_CONTROL, FOR_A_WEEK);
             return Ok(reply);
         }
@@ -189,8 +131,9 @@ fn block(
     name: Option<String>,
 ) -> Result<Reply, GatewayError> {
     let etag = format!("\"{}.{format}\"", target.cid);
-    let mut reply =
-        unless_cached(request, &etag, || file::of_bytes(request, &etag, target.block, media_type))?;
+    let mut reply = unless_cached(&request.head.headers, &etag, || {
+        file::of_bytes(request, &etag, target.block, media_type)
+    })?;
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     if let Some(name) = name {
         set_file_name(&mut reply, true, &name);

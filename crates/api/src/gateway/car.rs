@@ -1,11 +1,11 @@
 //! Sends blocks as a CAR file, in the order of a depth-first walk, so that a client can verify each as it arrives.
 
 use super::{
-    answer::{Target, unless_cached},
     blocks::Blocks,
     error::GatewayError,
-    headers::{set, set_file_name},
+    headers::{set, set_file_name, unless_cached},
     request::{CAR_TYPE, CarOptions, GatewayRequest, Scope},
+    target::Target,
 };
 use crate::server::reply::Reply;
 use axum::body::Body;
@@ -43,14 +43,14 @@ pub(super) fn answer(
     let CarOptions { scope, bytes: (first, last), repeats } = options;
     let (dups, cid) = (if repeats { "y" } else { "n" }, target.cid);
     let etag = format!("W/\"{cid}.car.{scope:?}.{first}.{last}.{dups}\"");
-    let mut reply = unless_cached(request, &etag, || {
+    let mut reply = unless_cached(&request.head.headers, &etag, || {
         let header =
             car::car_header(&[cid]).map_err(|error| IpfsError::BadContent { cause: error.to_string() })?;
         let walk = Walk::new(target, options, blocks)?;
         let pieces = stream::try_unfold(walk, async |mut walk| {
             Ok::<_, GatewayError>(walk.next_piece().await?.map(|piece| (piece, walk)))
         });
-        Ok(Reply::new(Body::from_stream(stream::iter([Ok(header.into())]).chain(pieces))))
+        Ok::<_, GatewayError>(Reply::new(Body::from_stream(stream::iter([Ok(header.into())]).chain(pieces))))
     })?;
     set(&mut reply, header::CONTENT_TYPE, format!("{CAR_TYPE}; version=1; order=dfs; dups={dups}"));
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");

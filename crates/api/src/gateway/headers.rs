@@ -1,8 +1,8 @@
 //! Headers that several kinds of response have.
 
-use crate::server::reply::Reply;
+use crate::server::reply::{Reply, empty};
 use http::{
-    HeaderMap, HeaderValue,
+    HeaderMap, HeaderValue, StatusCode,
     header::{self, IntoHeaderName},
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_encode};
@@ -49,6 +49,17 @@ pub(super) fn is_cached(request: &HeaderMap, etag: &str) -> bool {
     let lists = request.get_all(header::IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
     let mut listed = lists.flat_map(|list| list.split(',')).map(|tag| tag.trim().trim_start_matches("W/"));
     listed.any(|tag| tag == "*" || tag == etag.trim_start_matches("W/"))
+}
+
+/// Answers with status 304 if the client has the response with `etag`, and otherwise with `fresh`.
+pub(super) fn unless_cached<E>(
+    request: &HeaderMap,
+    etag: &str,
+    fresh: impl FnOnce() -> Result<Reply, E>,
+) -> Result<Reply, E> {
+    let mut reply = if is_cached(request, etag) { empty(StatusCode::NOT_MODIFIED) } else { fresh()? };
+    set(&mut reply, header::ETAG, etag);
+    Ok(reply)
 }
 
 /// Encodes a name for a URL. The result is also safe in HTML.

@@ -1,0 +1,51 @@
+//! Follows a path to its end.
+
+use super::{blocks::Blocks, error::GatewayError};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_unixfs::{
+    LongCid,
+    read::{ReadError, Resolver, Step},
+};
+
+/// The end of a path.
+pub(super) struct Target {
+    pub(super) cid: LongCid,
+    pub(super) block: Bytes,
+    /// The blocks that were read on the way. A client needs them to verify the path.
+    pub(super) proof: Vec<Cid>,
+    /// The root, and the block that each name led to.
+    pub(super) roots: Vec<LongCid>,
+    pub(super) ends_inside: bool,
+}
+
+pub(super) async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Target, GatewayError> {
+    let (mut resolver, mut cid, mut roots, mut proof) =
+        (Resolver::new(&root, path), root, vec![root], Vec::new());
+    // A path through a raw block leads nowhere, like one through any other file.
+    let no_folder = |error| match error {
+        ReadError::Format(cid) => ReadError::NotAFolder(cid),
+        other => other,
+    };
+    loop {
+        match resolver.step().map_err(no_folder)? {
+            Step::Need(needed) => {
+                resolver.supply(blocks.get(needed).await?).map_err(no_folder)?;
+                proof.push(needed);
+            }
+            Step::Ready(next) => {
+                cid = next;
+                roots.push(next);
+            }
+            Step::End => {
+                return Ok(Target {
+                    block: blocks.get_any(&cid).await?,
+                    cid,
+                    proof,
+                    roots,
+                    ends_inside: resolver.ends_inside(),
+                });
+            }
+        }
+    }
+}
