@@ -28,7 +28,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 peer: PEER.parse()?,
                 peername: "alpha".into(),
                 ipfs_peer_id: Some(IPFS.parse()?),
-                ipfs_peer_addresses: vec![format!("/ip4/203.0.113.7/tcp/4001/p2p/{IPFS}").parse()?],
+                ipfs_peer_addresses: [format!("/ip4/203.0.113.7/tcp/4001/p2p/{IPFS}").parse()?].into(),
                 status: TrackerStatus::Pinned,
                 timestamp: UnixMillis(1_795_417_450_250),
                 error: String::new(),

@@ -28,7 +28,7 @@ impl Described {
     fn new(status: &PinStatusOnPeer, texts: &mut TextCache) -> Self {
         let mut text = Vec::new();
         push(&mut text, "", &texts.peer(&status.peer));
-        push(&mut text, r#":{"peername":"#, &status.peername);
+        push(&mut text, r#":{"peername":"#, &&*status.peername);
         if let Some(id) = &status.ipfs_peer_id {
             push(&mut text, r#","ipfs_peer_id":"#, &texts.peer(id));
         }
@@ -126,9 +126,9 @@ mod tests {
             (pin.options.name, pin.options.origins) = (text(6), addresses(7));
             let peers = (0..3).filter(|place| bit(*place)).map(|place| PinStatusOnPeer {
                 peer: ids[place],
-                peername: text(3 + place),
+                peername: text(3 + place).into(),
                 ipfs_peer_id: bit(3 + (place + 1) % 3).then_some(ids[0]),
-                ipfs_peer_addresses: addresses(3 + (place + 2) % 3),
+                ipfs_peer_addresses: addresses(3 + (place + 2) % 3).into(),
                 status: if bit(6) { TrackerStatus::PinError } else { TrackerStatus::Pinned },
                 timestamp: UnixMillis(u64::from(number) * 1_234_567),
                 error: text(6),

@@ -29,11 +29,15 @@ use tokio_util::sync::CancellationToken;
 /// Delay before retrying when the pinset writer's queue is full.
 const OFFER_AGAIN: Duration = Duration::from_millis(10);
 
+/// The longest time for which reports of commits are gathered. It is short, because a walk requests more blocks only
+/// when earlier ones are committed.
+const GATHER_COMMITS: Duration = Duration::from_millis(10);
+
 /// Delay between broadcasting heads by gossip and also sending them directly to ipfs-cluster-rs peers.
 const EXCHANGE_DELAY: Duration = Duration::from_secs(1);
 
 /// Maximum number of this peer's new blocks that are offered with their announcement.
-const MAX_OFFERED: usize = 128;
+const MAX_OFFERED: usize = 256;
 
 /// How often to log progress while fetching the DAG.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -95,7 +99,7 @@ impl CrdtWorker {
     pub fn start(
         engine: CrdtEngine,
         parts: CrdtParts,
-        commits: Feed<Vec<CrdtOutput>>,
+        commits: Feed<CrdtOutput>,
         messages: CrdtMessages,
         stop: CancellationToken,
     ) -> io::Result<WorkerThread> {
@@ -119,10 +123,11 @@ impl CrdtWorker {
 
     async fn run(
         mut self,
-        mut commits: Feed<Vec<CrdtOutput>>,
+        mut commits: Feed<CrdtOutput>,
         mut messages: CrdtMessages,
         stop: CancellationToken,
     ) {
+        commits.gather_up_to(GATHER_COMMITS);
         self.handle(EngineInput::Start { random: rand::random() });
         let mut progress = tokio::time::interval(PROGRESS_INTERVAL);
         progress.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -140,7 +145,7 @@ impl CrdtWorker {
                     let Some(news) = news else { break };
                     // Report the commits as one, so that their newest block is announced, not their oldest.
                     if !news.items.is_empty() {
-                        self.on_committed(news.items.into_iter().flatten().collect());
+                        self.on_committed(news.items);
                     }
                     if news.missed {
                         self.handle(EngineInput::CommitFailed);

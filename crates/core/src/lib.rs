@@ -13,6 +13,7 @@ pub mod error_kind;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod gathering;
 pub mod go_duration;
 pub mod metric;
 pub mod monitor;

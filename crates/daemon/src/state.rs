@@ -12,6 +12,7 @@ mod crdt_info;
 mod crdt_mark;
 mod error;
 mod export;
+mod fill;
 mod go_store;
 mod import;
 mod make_way;

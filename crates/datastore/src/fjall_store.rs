@@ -23,10 +23,11 @@ use crate::{EngineKind, OpenError, durable_file, engine_marker};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use commit_marker::CommitMarker;
 use engine::Engine;
-use fjall::{OwnedWriteBatch, PersistMode, Slice};
+use fjall::{OwnedWriteBatch, PersistMode};
 use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use remains::Remains;
+use rows::StoredRow;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -224,15 +225,14 @@ impl Datastore for FjallStore {
             OwnedWriteBatch::with_capacity(engine.database.clone(), rows.len() + 1).durability(Some(mode));
         prepared.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
         let deleted = rows.iter().filter(|row| row.space == Space::Indexes && row.value.is_none()).count();
-        for row in rows {
-            let (key, value) = (Slice::from(row.key), row.value.map(Slice::from));
-            if row.space.is_read_soon() {
+        for StoredRow { space, key, value } in rows {
+            if space.is_read_soon() {
                 // If the commit fails, no view of this engine ever gets its number.
                 engine.latest.note(marker.number, key.clone(), value.clone());
             }
             match value {
-                Some(value) => prepared.insert(engine.space(row.space), key, value),
-                None => prepared.remove(engine.space(row.space), key),
+                Some(value) => prepared.insert(engine.space(space), key, value),
+                None => prepared.remove(engine.space(space), key),
             }
         }
         if let Err(error) = prepared.commit() {

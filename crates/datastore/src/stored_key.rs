@@ -9,9 +9,15 @@ pub(crate) type StoredRange = (Bound<Vec<u8>>, Bound<Vec<u8>>);
 /// Returns the on-disk form of `key`, which is prefixed with the one-byte number of `tree`.
 pub(crate) fn stored_key(tree: Tree, key: &[u8]) -> Vec<u8> {
     let mut stored = Vec::with_capacity(key.len() + 1);
+    write_stored_key(tree, key, &mut stored);
+    stored
+}
+
+/// Like [`stored_key`], but replaces the content of `stored`.
+pub(crate) fn write_stored_key(tree: Tree, key: &[u8], stored: &mut Vec<u8>) {
+    stored.clear();
     stored.push(tree.number());
     stored.extend_from_slice(key);
-    stored
 }
 
 /// Converts a key range in `tree` to a range of prefixed keys. Returns `None` if the range is empty.

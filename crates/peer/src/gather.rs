@@ -179,9 +179,9 @@ pub(crate) fn template(
         ipfs.map(|(id, addresses)| (Some(id), addresses)).unwrap_or_default();
     PinStatusOnPeer {
         peer,
-        peername,
+        peername: peername.into(),
         ipfs_peer_id,
-        ipfs_peer_addresses,
+        ipfs_peer_addresses: ipfs_peer_addresses.into(),
         status: TrackerStatus::Undefined,
         timestamp: cluster_runtime::now(),
         error: String::new(),

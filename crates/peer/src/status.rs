@@ -78,7 +78,10 @@ pub(crate) fn on_peer(
         },
         attempt_count: row.attempts + u32::from(current.is_some()),
         priority_pin: row.state == TrackedState::PinQueuedPriority && status != TrackerStatus::Pinned,
-        ..template.clone()
+        peer: template.peer,
+        peername: template.peername.clone(),
+        ipfs_peer_id: template.ipfs_peer_id,
+        ipfs_peer_addresses: template.ipfs_peer_addresses.clone(),
     }
 }
 

@@ -5,7 +5,8 @@ mod listing;
 
 use crate::Informers;
 use cluster_core::{
-    PinKey, TrackerStatus,
+    Pin, PinKey, TrackerStatus,
+    gathering::MAX_PAUSE,
     pinset::{
         TrackedState, TrackerInput, TrackerOutcome, TrackerSignal,
         counters::{Counter, Counters},
@@ -106,7 +107,7 @@ impl TrackerWorker {
     pub fn start(
         config: TrackerConfig,
         parts: TrackerParts,
-        commits: Feed<Vec<TrackerSignal>>,
+        commits: Feed<TrackerSignal>,
         stop: CancellationToken,
     ) -> std::io::Result<WorkerThread> {
         let worker = Self {
@@ -120,7 +121,8 @@ impl TrackerWorker {
         WorkerThread::start_with_io("tracker", move || worker.run(commits, stop))
     }
 
-    async fn run(mut self, mut commits: Feed<Vec<TrackerSignal>>, stop: CancellationToken) {
+    async fn run(mut self, mut commits: Feed<TrackerSignal>, stop: CancellationToken) {
+        commits.gather_up_to(MAX_PAUSE);
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut stopped = std::pin::pin!(stop.cancelled());
@@ -129,7 +131,7 @@ impl TrackerWorker {
                 () = &mut stopped => break,
                 news = commits.next() => match news {
                     Some(news) => {
-                        self.events.extend(news.items.into_iter().flatten().map(TrackerEvent::Signal));
+                        self.events.extend(news.items.into_iter().map(TrackerEvent::Signal));
                         self.events.extend(news.missed.then_some(TrackerEvent::Resync));
                     }
                     None => break,
@@ -263,7 +265,8 @@ impl Jobs {
     }
 
     fn start(&mut self, job: Job, view: &dyn Snapshot) {
-        let pin = read::untagged_pin(view, &job.key);
+        let request = read::untagged_pin(view, &job.key).map(|pin| pin.map(request_for));
+        let request = request.map_err(|error| error.to_string());
         // Only unpins are marked in flight here. `perform` marks a pin once the IPFS daemon starts on it.
         if job.action == Action::Unpin {
             self.in_flight.start(job.key.clone(), running(&job));
@@ -274,9 +277,9 @@ impl Jobs {
         let (place, traced) = ((job.key.clone(), job.revision), traced(&job));
         let span = traced.clone();
         let work = async move {
-            let result = match pin {
-                Ok(pin) => perform(&*ipfs, &job, pin, &in_flight, &informers).await,
-                Err(error) => JobResult::Failed(error.to_string()),
+            let result = match request {
+                Ok(request) => perform(&*ipfs, &job, request, &in_flight, &informers).await,
+                Err(error) => JobResult::Failed(error),
             };
             if let JobResult::Failed(error) = &result {
                 span.span().set_status(Status::error(error.clone()));
@@ -379,22 +382,27 @@ fn finished(((key, revision), result): ((PinKey, u64), Result<JobResult, JoinErr
     TrackerEvent::Finished { key, revision, result, random: rand::random() }
 }
 
+/// The request is boxed, because a job's future is copied several times on its way to the runtime.
+fn request_for(pin: Pin) -> Box<PinRequest> {
+    let Pin { cid, depth, options, .. } = pin;
+    Box::new(PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update })
+}
+
 async fn perform(
     ipfs: &dyn IpfsConnector,
     job: &Job,
-    pin: Option<cluster_core::Pin>,
+    request: Option<Box<PinRequest>>,
     in_flight: &InFlight,
     informers: &Informers,
 ) -> JobResult {
-    let cid = job.key.cid();
-    let result = match (job.action, pin) {
-        (Action::Unpin, _) => ipfs.unpin(cid).await.map(|()| JobResult::Done { size: 0 }),
+    let result = match (job.action, request) {
+        (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
         // The pin was removed while this job was starting. The tracker is notified of the removal separately.
         (_, None) => Ok(JobResult::Cancelled),
-        (Action::Check, Some(pin)) => ipfs.pin_status(cid, pin.depth).await.map(|status| {
-            if status.satisfies(pin.depth) { JobResult::Done { size: 0 } } else { JobResult::Missing }
+        (Action::Check, Some(request)) => ipfs.pin_status(request.cid, request.depth).await.map(|status| {
+            if status.satisfies(request.depth) { JobResult::Done { size: 0 } } else { JobResult::Missing }
         }),
-        (Action::Pin, Some(pin)) => {
+        (Action::Pin, Some(request)) => {
             let last = Arc::new(Mutex::new(None));
             let (job, in_flight, seen) = (job.clone(), in_flight.clone(), last.clone());
             let sink = Arc::new(move |progress: PinProgress| {
@@ -403,14 +411,8 @@ async fn perform(
                 request.progress = progress;
                 in_flight.start(job.key.clone(), request.clone());
             });
-            let request = PinRequest {
-                cid,
-                depth: pin.depth,
-                origins: pin.options.origins,
-                update_from: pin.options.pin_update,
-            };
             informers.on_pin_event();
-            let pinned = ipfs.pin(request, sink).await;
+            let pinned = ipfs.pin(*request, sink).await;
             informers.on_pin_event();
             pinned.map(|()| {
                 let last = last.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,5 +1,6 @@
 //! A bounded queue that notifies a worker of commits by the pinset's writer. Sending never blocks.
 
+use cluster_core::gathering::Gathering;
 use std::{
     sync::{
         Arc,
@@ -14,25 +15,26 @@ use tokio::{sync::mpsc, time::Instant};
 const QUEUE: usize = 1024;
 
 /// Minimum interval between deliveries to the reader. Waking a thread costs as much as processing a commit, so commits
-/// are batched under load. After an idle period, the next commit is delivered immediately.
+/// are gathered under load. After an idle period, the next commit is delivered immediately.
 const PACE: Duration = Duration::from_millis(2);
 
-/// The interval after a delivery of several commits. A client that waits for the effect of each change before it makes
-/// the next causes one commit per delivery, so it is not slowed down.
-const BUSY_PACE: Duration = Duration::from_millis(10);
+/// A delivery of this many items shortens the pause. Readers limit their uncommitted work, so a long pause would limit
+/// their speed.
+const ENOUGH: usize = 512;
 
 /// The writer's end of the queue.
 #[derive(Debug)]
 pub struct FeedSender<T> {
-    queue: mpsc::Sender<Option<T>>,
+    queue: mpsc::Sender<Vec<T>>,
     missed: Arc<AtomicBool>,
 }
 
 /// The reader's end of the queue.
 #[derive(Debug)]
 pub struct Feed<T> {
-    queue: mpsc::Receiver<Option<T>>,
+    queue: mpsc::Receiver<Vec<T>>,
     missed: Arc<AtomicBool>,
+    gathering: Gathering,
     next_delivery: Instant,
 }
 
@@ -49,14 +51,15 @@ pub struct News<T> {
 pub fn feed<T>() -> (FeedSender<T>, Feed<T>) {
     let (sender, queue) = mpsc::channel(QUEUE);
     let missed = Arc::new(AtomicBool::new(false));
-    let feed = Feed { queue, missed: missed.clone(), next_delivery: Instant::now() };
+    let gathering = Gathering::new(PACE, PACE, ENOUGH);
+    let feed = Feed { queue, missed: missed.clone(), gathering, next_delivery: Instant::now() };
     (FeedSender { queue: sender, missed }, feed)
 }
 
 impl<T> FeedSender<T> {
-    /// Queues an item. If the queue is full, drops the item and sets [`News::missed`] in the next delivery.
-    pub fn push(&self, item: T) {
-        if self.queue.try_send(Some(item)).is_err() {
+    /// Queues the items of one commit. If the queue is full, drops them and sets [`News::missed`] in the next delivery.
+    pub fn push(&self, items: Vec<T>) {
+        if self.queue.try_send(items).is_err() {
             self.ask_to_reread();
         }
     }
@@ -65,11 +68,16 @@ impl<T> FeedSender<T> {
     pub fn ask_to_reread(&self) {
         self.missed.store(true, Ordering::Release);
         // Wake a waiting reader. If the queue is full, the reader is awake already.
-        let _ = self.queue.try_send(None);
+        let _ = self.queue.try_send(Vec::new());
     }
 }
 
 impl<T> Feed<T> {
+    /// Lets the pause between deliveries grow up to `longest` while commits keep coming.
+    pub fn gather_up_to(&mut self, longest: Duration) {
+        self.gathering = Gathering::new(PACE, longest, ENOUGH);
+    }
+
     /// Waits until there are items and the pause after the last delivery is over. Returns `None` when the sender was
     /// dropped.
     ///
@@ -83,8 +91,9 @@ impl<T> Feed<T> {
         if self.queue.recv_many(&mut waiting, QUEUE).await == 0 {
             return None;
         }
-        self.next_delivery = Instant::now() + if waiting.len() > 1 { BUSY_PACE } else { PACE };
-        let items = waiting.into_iter().flatten().collect();
+        let commits = waiting.len();
+        let items: Vec<T> = waiting.into_iter().flatten().collect();
+        self.next_delivery = Instant::now() + self.gathering.after(if commits > 1 { items.len() } else { 1 });
         Some(News { items, missed: self.missed.swap(false, Ordering::AcqRel) })
     }
 }
@@ -97,11 +106,11 @@ mod tests {
     async fn dropped_items_are_reported_once() {
         let (sender, mut feed) = feed();
         for n in 0..=QUEUE {
-            sender.push(n);
+            sender.push(vec![n]);
         }
         let news = feed.next().await.unwrap();
         assert_eq!((news.items, news.missed), ((0..QUEUE).collect(), true));
-        sender.push(7);
+        sender.push(vec![7]);
         assert_eq!(feed.next().await, Some(News { items: vec![7], missed: false }));
         sender.ask_to_reread();
         assert_eq!(feed.next().await, Some(News { items: vec![], missed: true }));
@@ -112,10 +121,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_pause_is_long_only_while_commits_pile_up() {
         let (sender, mut feed) = feed();
-        for (commits, pause) in [(1, Duration::ZERO), (2, PACE), (3, BUSY_PACE), (1, BUSY_PACE), (1, PACE)] {
+        feed.gather_up_to(3 * PACE);
+        for (commits, paces) in [(1, 0), (2, 1), (3, 2), (3, 3), (1, 3), (1, 1)] {
             let began = Instant::now();
-            (0..commits).for_each(|n| sender.push(n));
-            assert_eq!((feed.next().await.unwrap().items.len(), began.elapsed()), (commits, pause));
+            (0..commits).for_each(|n| sender.push(vec![n, n]));
+            assert_eq!(
+                (feed.next().await.unwrap().items.len(), began.elapsed()),
+                (2 * commits, paces * PACE)
+            );
         }
     }
 }

@@ -31,7 +31,7 @@ impl PinInfoShort {
     pub fn from_core(status: &PinStatusOnPeer, cache: &mut TextCache) -> Self {
         let addresses = &status.ipfs_peer_addresses;
         Self {
-            peername: status.peername.clone(),
+            peername: status.peername.to_string(),
             ipfs_peer_id: status.ipfs_peer_id.as_ref().map(|p| cache.peer(p)),
             ipfs_peer_addresses: (!addresses.is_empty()).then(|| cache.addresses(addresses)),
             status: status.status,

@@ -23,7 +23,7 @@ fn on_peer(peer: &str, ipfs: Option<&str>) -> PinStatusOnPeer {
         peer: peer.parse().unwrap(),
         peername: "alpha".into(),
         ipfs_peer_id: ipfs.map(|p| p.parse().unwrap()),
-        ipfs_peer_addresses: vec![],
+        ipfs_peer_addresses: [].into(),
         status: TrackerStatus::PinError,
         timestamp: UnixMillis(1_795_417_450_500),
         error: "a<b".into(),

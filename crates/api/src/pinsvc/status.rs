@@ -46,9 +46,9 @@ mod tests {
         };
         let peer = |status| PinStatusOnPeer {
             peer: PeerId::random(),
-            peername: String::new(),
+            peername: "".into(),
             ipfs_peer_id: None,
-            ipfs_peer_addresses: Vec::new(),
+            ipfs_peer_addresses: [].into(),
             status,
             timestamp: UnixMillis(0),
             error: String::new(),

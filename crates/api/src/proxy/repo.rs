@@ -43,12 +43,12 @@ pub(super) async fn stat(service: &Service, head: &Parts) -> Reply {
 
 async fn own_stat(service: &Service, client: &HeaderMap) -> Option<RepoStat> {
     let client = client.get(AUTHORIZATION).map(|value| (AUTHORIZATION, value.clone()));
-    let asked = async {
+    let stat = async {
         let path = PathAndQuery::from_static("/api/v0/repo/stat");
         let reply = service.daemon.call(path, client.into_iter().collect()).await.ok()?;
         json::from_slice(&to_bytes(reply.into_body(), STAT_LIMIT).await.ok()?).ok()
     };
-    tokio::time::timeout(COUNT_LIMIT, asked).await.ok()?
+    tokio::time::timeout(COUNT_LIMIT, stat).await.ok()?
 }
 
 /// Collects garbage on the daemons of all members, one after another.

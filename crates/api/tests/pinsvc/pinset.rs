@@ -75,9 +75,9 @@ impl Pinset {
             pins.get(key).cloned().unwrap_or_else(|| (Pin::new(key.cid()), TrackerStatus::Unpinned));
         let on = |seed, status| PinStatusOnPeer {
             peer: peer(seed),
-            peername: format!("peer {seed}"),
+            peername: format!("peer {seed}").into(),
             ipfs_peer_id: None,
-            ipfs_peer_addresses: Vec::new(),
+            ipfs_peer_addresses: [].into(),
             status,
             timestamp: UnixMillis(0),
             error: if status == TrackerStatus::PinError { "no space".to_owned() } else { String::new() },

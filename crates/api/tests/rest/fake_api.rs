@@ -134,9 +134,9 @@ pub(crate) fn status_of(cid: Cid) -> GlobalPinStatus {
         created: UnixMillis(1_769_854_830_000),
         peers: vec![PinStatusOnPeer {
             peer: peer(1),
-            peername: "alpha".to_owned(),
+            peername: "alpha".into(),
             ipfs_peer_id: None,
-            ipfs_peer_addresses: Vec::new(),
+            ipfs_peer_addresses: [].into(),
             status: TrackerStatus::Pinned,
             timestamp: UnixMillis(1_769_854_830_000),
             error: String::new(),

@@ -105,6 +105,10 @@ pub struct CrdtBackend {
     pub(super) pending_rows: u64,
     pub(super) head_heights: BTreeMap<BlockId, u64>,
     pub(super) walks: BTreeMap<u64, WalkRow>,
+    /// Whether any walk was open when the current batch began. Without one, the store has no rows of missing blocks.
+    pub(super) has_stored_walks: bool,
+    /// Whether the store had rows of missing blocks when it was loaded. In a damaged store, they may have no walk.
+    pub(super) had_missing_blocks: bool,
     pub(super) next_walk: u64,
     pub(super) max_priority: u64,
     pub(super) outputs: Vec<CrdtOutput>,
@@ -130,6 +134,8 @@ impl CrdtBackend {
             pending_rows: 0,
             head_heights: BTreeMap::new(),
             walks: BTreeMap::new(),
+            has_stored_walks: false,
+            had_missing_blocks: false,
             next_walk: 1,
             max_priority: 0,
             outputs: Vec::new(),
@@ -218,6 +224,8 @@ impl Backend for CrdtBackend {
                 Some((u64::from_be_bytes(k.get(1..)?.try_into().ok()?), WalkRow::decode(v)?))
             })
             .collect();
+        self.has_stored_walks = !walks.is_empty();
+        self.had_missing_blocks = !staged.range(Tree::Frontier, WalkRow::MISSING_PREFIX, 1)?.is_empty();
         Ok(())
     }
 
@@ -268,6 +276,7 @@ impl Backend for CrdtBackend {
     fn seal(&mut self, mutation: &mut Mutation<'_>) -> Result<Vec<CrdtOutput>, StoreError> {
         self.urgent = false;
         self.packed = false;
+        self.has_stored_walks = !self.walks.is_empty();
         self.pack(mutation)?;
         if self.pending_rows > 0 || self.reported_waiting {
             self.reported_waiting = self.pending_rows > 0;

@@ -314,11 +314,14 @@ impl CrdtEngine {
     }
 
     fn on_committed(&mut self, done: Vec<CrdtOutput>, now: UnixMillis) {
-        let mut announced = None;
+        let mut has_written = false;
         let mut waiting = (0, false);
         for output in done {
             match output {
-                CrdtOutput::Announce(id) => announced = Some(id),
+                CrdtOutput::Announce(id) => {
+                    has_written = true;
+                    self.announcer.on_head(id);
+                }
                 CrdtOutput::Fetch(missing) => {
                     if self.wants.is_idle() {
                         self.last_progress = now;
@@ -333,12 +336,8 @@ impl CrdtEngine {
                 }
             }
         }
-        // Each block written in a batch links to the previous block, so only the last needs to be announced.
-        if let Some(id) = announced {
-            self.announcer.on_head(id);
-        }
         let least = self.pace.interval(now);
-        self.packer.on_committed(announced.is_some(), waiting, least, now);
+        self.packer.on_committed(has_written, waiting, least, now);
     }
 
     /// Hands received blocks to the pinset's writer, keeping the uncommitted total within [`STAGE_BYTES`]. A block

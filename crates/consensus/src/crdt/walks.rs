@@ -35,8 +35,8 @@ impl CrdtBackend {
         let walk = self.take_walk_number(staged);
         let first = !has_followers && self.head_heights.is_empty() && self.walks.values().all(|w| w.first);
         let row = WalkRow { root: Some(root), missing: 1, first, has_followers, ..WalkRow::default() };
-        staged.put(Tree::Frontier, WalkRow::key(walk), row.encode());
-        staged.put(Tree::Frontier, WalkRow::missing_key(&root), WalkRow::encode_owner(walk));
+        staged.put_transient(Tree::Frontier, WalkRow::key(walk), row.encode());
+        staged.put_transient(Tree::Frontier, WalkRow::missing_key(&root), WalkRow::encode_owner(walk));
         self.walks.insert(walk, row);
         true
     }
@@ -87,8 +87,7 @@ impl CrdtBackend {
         links: &[BlockId],
     ) -> Result<Option<u64>, StoreError> {
         let missing = WalkRow::missing_key(&id);
-        let owner = staged.get(Tree::Frontier, &missing)?.as_deref().and_then(WalkRow::decode_owner);
-        let walk = match owner {
+        let walk = match self.owner(staged, &missing)? {
             Some(walk) => walk,
             None => {
                 if !self.start_walk(staged, id, false) {
@@ -98,6 +97,10 @@ impl CrdtBackend {
             }
         };
         staged.delete(Tree::Frontier, missing);
+        // In a chain of blocks, the one before has just reported this one as missing.
+        if let [.., CrdtOutput::Fetch(reported), CrdtOutput::Taken(_)] = &mut self.outputs[..] {
+            reported.retain(|missing| *missing != id);
+        }
         let mut row = self.walks.get(&walk).cloned().unwrap_or_default();
         row.missing = row.missing.saturating_sub(1);
         let mut fetch = Vec::new();
@@ -110,11 +113,11 @@ impl CrdtBackend {
                 continue;
             }
             let link_key = WalkRow::missing_key(link);
-            match staged.get(Tree::Frontier, &link_key)?.as_deref().and_then(WalkRow::decode_owner) {
+            match self.owner(staged, &link_key)? {
                 Some(other) => self.wait_for(&mut row, walk, other),
                 None => {
                     if !active(Defect::SkipFrontierRow) {
-                        staged.put(Tree::Frontier, link_key, WalkRow::encode_owner(walk));
+                        staged.put_transient(Tree::Frontier, link_key, WalkRow::encode_owner(walk));
                     }
                     row.missing += 1;
                     fetch.push(*link);
@@ -129,6 +132,16 @@ impl CrdtBackend {
             self.outputs.push(CrdtOutput::Fetch(fetch));
         }
         Ok(Some(walk))
+    }
+
+    /// Returns the walk that needs a missing block, given the key of the block's row.
+    fn owner(&self, staged: &Staged, key: &[u8]) -> Result<Option<u64>, StoreError> {
+        let row = if self.has_stored_walks || self.had_missing_blocks {
+            staged.get(Tree::Frontier, key)?
+        } else {
+            staged.get_new(Tree::Frontier, key)
+        };
+        Ok(row.as_deref().and_then(WalkRow::decode_owner))
     }
 
     /// Makes `walk` wait for the walk `other`, unless `other` has already finished.

@@ -10,7 +10,10 @@ use super::{
     codec,
     type_config::{LogId, TypeConfig},
 };
-use cluster_core::ports::raft::RaftLane;
+use cluster_core::{
+    gathering::{Gathering, MAX_PAUSE},
+    ports::raft::RaftLane,
+};
 use cluster_runtime::until;
 use futures_util::{
     Stream, StreamExt as _,
@@ -34,8 +37,11 @@ const WINDOW: usize = 4;
 const HOLD: Duration = Duration::from_millis(2);
 
 /// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
-/// efficient batches.
-const COMMIT_INTERVAL: Duration = Duration::from_millis(10);
+/// efficient batches. A member that the leader can spare rests for as long. The interval grows while the load lasts.
+const INTERVAL: Duration = Duration::from_millis(10);
+
+/// If a commit index covers this many new entries, the interval gets shorter.
+const ENOUGH: usize = 128;
 
 /// A new commit index is held back for the next entries only while entries arrive less than this far apart.
 const PACE: Duration = Duration::from_millis(5);
@@ -74,6 +80,7 @@ pub(super) struct Pipeline<'s, S: Stream> {
     limit: Duration,
     input: Fuse<S>,
     pace: Pace,
+    gathering: Gathering,
     /// A delayed request that carries only a commit index, and the deadline for sending it.
     held: Option<(AppendEntriesRequest<TypeConfig>, Instant)>,
     /// Until when the member gets no requests, because the leader can spare it.
@@ -91,6 +98,9 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
             limit,
             input: input.fuse(),
             pace: Pace::default(),
+            // `limit` is three heartbeats. A member that takes over as leader waits little longer than one for the last
+            // entries.
+            gathering: Gathering::new(INTERVAL, MAX_PAUSE.min(limit / 3), ENOUGH),
             held: None,
             rests_until: None,
             sent_commit: None,
@@ -101,6 +111,7 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     /// Keeps sending openraft's requests until the member's next answer arrives. Returns that answer and a flag that is
     /// `false` if a failure has ended the stream.
     pub(super) async fn next(&mut self) -> Option<(Appended, bool)> {
+        let (waiting, peer) = (&self.client.caller.waiting_members, self.client.target.peer());
         loop {
             let has_room = self.under_way.len() < WINDOW && self.rests_until.is_none();
             let latest = self.held.as_ref().map(|(_, latest)| *latest);
@@ -111,6 +122,7 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
                     return Some(answer);
                 }
                 () = until(self.rests_until), if self.rests_until.is_some() => self.rests_until = None,
+                () = waiting.until_waiting(peer), if self.rests_until.is_some() => self.rests_until = None,
                 Some(request) = self.input.next(), if has_room => self.take(request, Instant::now()),
                 () = until(latest), if has_room && latest.is_some() => {
                     if let Some((request, _)) = self.held.take() {
@@ -129,8 +141,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
         let is_close = || client.log.last().is_some_and(|last| last.index <= stored.index + MAX_RESTING_LAG);
         let may_rest =
             self.rests_until.is_none() && self.pace.is_brisk && !client.is_peer_waiting(now) && is_close();
-        let rest =
-            client.caller.spares.on_stored(client.target.peer(), codec::position(stored), may_rest, now);
+        let until = may_rest.then(|| now + self.gathering.pause());
+        let rest = client.caller.spares.on_stored(client.target.peer(), codec::position(stored), until, now);
         self.rests_until = self.rests_until.or(rest);
     }
 
@@ -153,11 +165,12 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
                 self.held = Some((request, now + HOLD));
                 return;
             };
-            // Within `COMMIT_INTERVAL` of the last update, resend the old commit index. The member will get a newer one
+            // Soon after the last update, resend the old commit index. The member will get a newer one
             // anyway once this request's entries are committed.
             let is_sent_anew = request.leader_commit.is_none_or(|committed| committed < last.log_id);
-            let sent =
-                self.sent_commit.filter(|(_, at)| now.saturating_duration_since(*at) < COMMIT_INTERVAL);
+            let sent = self
+                .sent_commit
+                .filter(|(_, at)| now.saturating_duration_since(*at) < self.gathering.pause());
             if let Some((committed, _)) = sent.filter(|_| is_sent_anew) {
                 request.leader_commit = committed;
             }
@@ -167,6 +180,9 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
 
     fn send(&mut self, request: AppendEntriesRequest<TypeConfig>, now: Instant) {
         if self.sent_commit.is_none_or(|(committed, _)| committed != request.leader_commit) {
+            let index = |id: Option<LogId>| id.map_or(0, |id| id.index);
+            let before = self.sent_commit.map_or(request.leader_commit, |(committed, _)| committed);
+            self.gathering.after(index(request.leader_commit).saturating_sub(index(before)) as usize);
             self.sent_commit = Some((request.leader_commit, now));
         }
         // Send heartbeats on the control lane, so that they do not queue behind entries. While earlier requests are in
@@ -209,7 +225,6 @@ mod tests {
             network::Network,
             position::LogPosition,
             runs::RunId,
-            spares::REST,
             trailer::Trailer,
             type_config::Entry,
         },
@@ -313,29 +328,45 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn while_entries_come_fast_the_commit_index_is_sent_less_often() {
-        let (arrived, matched) = sent(false, 22, HOLD / 2).await;
+        let (arrived, matched) = sent(false, 32, HOLD / 2).await;
         let committed: Vec<u64> = arrived.iter().map(|(_, _, committed)| *committed).collect();
-        assert_eq!(committed, [[0; 10].as_slice(), &[10; 10], &[20; 3]].concat());
-        assert_eq!(matched, (1..=23).collect::<Vec<u64>>());
+        assert_eq!(committed, [[0; 10].as_slice(), &[10; 20], &[30; 3]].concat());
+        assert_eq!(matched, (1..=33).collect::<Vec<u64>>());
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_member_that_can_be_spared_gets_its_next_entries_after_a_rest() {
+    /// Sends three requests to a member, of which another voter has stored only the first. The member makes a request of
+    /// its own after `waits_after`. Returns when each answer came, in milliseconds.
+    async fn answered_after(waits_after: Duration) -> Vec<u128> {
         let caller = Caller::new(Arc::new(Taker(RunId::random(), Mutex::default())));
         let (peer, other, began) = (PeerId::random(), PeerId::random(), Instant::now());
         caller.spares.set_voters([peer, other].into_iter());
-        caller.spares.on_stored(other, LogPosition { term: 1, index: 6 }, false, began);
+        caller.spares.on_stored(other, LogPosition { term: 1, index: 6 }, None, began);
         let (mut log, _) = RaftLogStore::open(Arc::new(MemoryStore::new())).unwrap();
         tokio::time::resume();
         log.purge(log_id(LogPosition { term: 1, index: 4 })).await.unwrap();
         tokio::time::pause();
         let client = Network { caller, log }.new_client(peer.into(), &EmptyNode {}).await;
-        let input = stream::iter([request(5..7, 4), request(7..9, 6), request(9..11, 8)]);
+        let input = stream::iter([request(5..7, 4), request(7..9, 4), request(9..11, 4)]);
         let (mut pipeline, began) = (Pipeline::new(&client, input, Duration::from_secs(1)), Instant::now());
-        // Only the first entries are stored by the other voter too.
-        for rests in [0, 1, 1] {
-            assert!(matches!(pipeline.next().await, Some((Ok(Ok(_)), true))));
-            assert_eq!(began.elapsed().as_millis() / REST.as_millis(), rests);
+        let waiting = client.caller.waiting_members.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(waits_after).await;
+            waiting.note(peer, Instant::now());
+        });
+        let mut times = Vec::new();
+        while let Some((Ok(Ok(_)), true)) = pipeline.next().await {
+            times.push(began.elapsed().as_millis());
+        }
+        times
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_that_can_be_spared_rests_unless_it_waits_for_a_result() {
+        for (waits_after, rests) in [(INTERVAL * 100, INTERVAL), (INTERVAL / 5, INTERVAL / 5)] {
+            let times = answered_after(waits_after).await;
+            // Timers are rounded up to a millisecond.
+            let rested = |time: u128| (rests.as_millis()..=rests.as_millis() + 1).contains(&time);
+            assert!(matches!(times[..], [0, second, third] if rested(second) && rested(third)), "{times:?}");
         }
     }
 

@@ -6,14 +6,8 @@
 
 use super::position::LogPosition;
 use cluster_core::PeerId;
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
-
-/// How long a member that can be spared gets no entries.
-pub(super) const REST: Duration = Duration::from_millis(10);
 
 /// How far the other voters are. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -37,13 +31,13 @@ impl Spares {
         *self.voters() = others.map(|peer| Voter { peer, stored: None, rests_until: None }).collect();
     }
 
-    /// Records that `peer` has acknowledged the entries up to `stored`. If it `may_rest` and can be spared, returns the
-    /// end of its rest.
+    /// Records that `peer` has acknowledged the entries up to `stored`. If it can be spared, it rests until `until`,
+    /// which is then returned.
     pub(super) fn on_stored(
         &self,
         peer: PeerId,
         stored: LogPosition,
-        may_rest: bool,
+        until: Option<Instant>,
         now: Instant,
     ) -> Option<Instant> {
         let mut voters = self.voters();
@@ -58,17 +52,20 @@ impl Spares {
         // Learners never rest: they are usually catching up in order to become voters.
         let voter = voters.iter_mut().find(|voter| voter.peer == peer)?;
         voter.stored = Some(stored);
-        if !(may_rest && is_spare) {
+        if until.is_none() || !is_spare {
             return None;
         }
-        voter.rests_until = Some(now + REST);
-        voter.rests_until
+        voter.rests_until = until;
+        until
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
+
+    const REST: Duration = Duration::from_millis(10);
 
     fn at(index: u64) -> LogPosition {
         LogPosition { term: 1, index }
@@ -84,18 +81,19 @@ mod tests {
     fn only_the_voters_beyond_a_majority_rest() {
         for (others, resting) in [(1, 0), (2, 1), (3, 1), (4, 2), (6, 3)] {
             let ((spares, peers), now) = (of(others), Instant::now());
-            let rests = |peer: &&PeerId| spares.on_stored(**peer, at(1), true, now).is_some();
+            let rests = |peer: &&PeerId| spares.on_stored(**peer, at(1), Some(now + REST), now).is_some();
             assert_eq!(peers.iter().filter(rests).count(), resting, "{others}");
-            assert_eq!(spares.on_stored(PeerId::random(), at(1), true, now), None, "a learner");
+            assert_eq!(spares.on_stored(PeerId::random(), at(1), Some(now + REST), now), None, "a learner");
         }
     }
 
     #[test]
     fn nobody_relies_on_a_voter_that_rests_or_lags() {
         let ((spares, peers), now) = (of(2), Instant::now());
-        let stored = |voter: usize, index, now| spares.on_stored(peers[voter], at(index), true, now);
+        let stored =
+            |voter: usize, index, now| spares.on_stored(peers[voter], at(index), Some(now + REST), now);
         assert_eq!((stored(0, 1, now), stored(1, 1, now)), (None, Some(now + REST)));
-        assert_eq!(spares.on_stored(peers[1], at(2), false, now), None);
+        assert_eq!(spares.on_stored(peers[1], at(2), None, now), None);
         assert_eq!(stored(0, 2, now), None);
         assert_eq!(stored(0, 3, now + REST), None);
         assert_eq!(stored(1, 4, now + REST), None);

@@ -7,22 +7,37 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
-use tokio::time::Instant;
+use tokio::{sync::Notify, time::Instant};
 
 /// After a member requests a change or read, it is assumed to be waiting for the result for this long.
 const WAITING: Duration = Duration::from_secs(1);
 
 /// When each member last requested a change or a read. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(super) struct WaitingMembers(Arc<Mutex<HashMap<PeerId, Instant>>>);
+pub(super) struct WaitingMembers {
+    requested: Arc<Mutex<HashMap<PeerId, Instant>>>,
+    noted: Arc<Notify>,
+}
 
 impl WaitingMembers {
     pub(super) fn note(&self, peer: PeerId, now: Instant) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, now);
+        self.requested.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, now);
+        self.noted.notify_waiters();
+    }
+
+    /// Waits until `peer` may be waiting.
+    pub(super) async fn until_waiting(&self, peer: PeerId) {
+        loop {
+            let noted = self.noted.notified();
+            if self.may_wait(&peer, Instant::now()) {
+                return;
+            }
+            noted.await;
+        }
     }
 
     pub(super) fn may_wait(&self, peer: &PeerId, now: Instant) -> bool {
-        let requested = self.0.lock().unwrap_or_else(PoisonError::into_inner).get(peer).copied();
+        let requested = self.requested.lock().unwrap_or_else(PoisonError::into_inner).get(peer).copied();
         requested.is_some_and(|requested| now.saturating_duration_since(requested) < WAITING)
     }
 }

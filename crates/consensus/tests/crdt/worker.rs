@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 const LONG: Duration = Duration::from_secs(3600);
 
-struct ToWorker(FeedSender<Vec<CrdtOutput>>);
+struct ToWorker(FeedSender<CrdtOutput>);
 
 impl Effects<CrdtOutput> for ToWorker {
     fn tracked(&self, _: Vec<TrackerSignal>) {}

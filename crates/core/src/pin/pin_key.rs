@@ -92,6 +92,12 @@ fn short_cid(bytes: &[u8]) -> Option<Cid> {
     }
 }
 
+impl AsRef<[u8]> for PinKey {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
 impl std::fmt::Debug for PinKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "PinKey({})", self.cid())

@@ -2,22 +2,19 @@
 
 use crate::ports::datastore::{Batch, Row, Snapshot, StoreError, Tree, prefix_end};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::Bound,
     path::{Path, PathBuf},
 };
 
 type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// An undo log entry: the tree and key that were written, and the previously staged write for that key, if any.
-type Undo = (Tree, Vec<u8>, Option<Option<Vec<u8>>>);
-
 /// An in-memory overlay of uncommitted (*staged*) writes on a store snapshot. Reads include the staged writes.
-/// [`Staged::rollback`] undoes all writes since a [`Savepoint`].
 pub struct Staged {
     base: Box<dyn Snapshot>,
     trees: Vec<Writes>,
-    undo: Vec<Undo>,
+    /// The rows written by [`Staged::put_transient`] that the snapshot lacks.
+    transient: BTreeSet<(Tree, Vec<u8>)>,
     bytes: usize,
 }
 
@@ -55,17 +52,15 @@ impl Snapshot for Released {
     }
 }
 
-/// A point in the sequence of staged writes, for [`Staged::rollback`].
-#[derive(Debug, Clone, Copy)]
-pub struct Savepoint {
-    undo: usize,
-    bytes: usize,
-}
-
 impl Staged {
     /// Creates an empty write overlay on top of the snapshot `base`.
     pub fn new(base: Box<dyn Snapshot>) -> Self {
-        Self { base, trees: Tree::ALL.iter().map(|_| Writes::new()).collect(), undo: Vec::new(), bytes: 0 }
+        Self {
+            base,
+            trees: Tree::ALL.iter().map(|_| Writes::new()).collect(),
+            transient: BTreeSet::new(),
+            bytes: 0,
+        }
     }
 
     fn writes(&self, tree: Tree) -> &Writes {
@@ -81,6 +76,11 @@ impl Staged {
             Some(staged) => Ok(staged.clone()),
             None => self.base.get(tree, key),
         }
+    }
+
+    /// Reads one row of which the caller knows that the snapshot lacks it.
+    pub fn get_new(&self, tree: Tree, key: &[u8]) -> Option<Vec<u8>> {
+        self.writes(tree).get(key)?.clone()
     }
 
     /// Returns whether a row exists.
@@ -158,38 +158,27 @@ impl Staged {
         self.write(tree, key, Some(value));
     }
 
+    /// Adds a row that does not exist, and that the same batch may well remove. Then the store never learns of it.
+    pub fn put_transient(&mut self, tree: Tree, key: Vec<u8>, value: Vec<u8>) {
+        if !self.writes(tree).contains_key(&key) {
+            self.transient.insert((tree, key.clone()));
+        }
+        self.put(tree, key, value);
+    }
+
     /// Removes a row.
     pub fn delete(&mut self, tree: Tree, key: Vec<u8>) {
-        self.write(tree, key, None);
+        let row = (tree, key);
+        if self.transient.remove(&row) {
+            self.trees[usize::from(tree.number())].remove(&row.1);
+        } else {
+            self.write(tree, row.1, None);
+        }
     }
 
     fn write(&mut self, tree: Tree, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.bytes += key.len() + value.as_ref().map_or(0, Vec::len);
-        let old = self.trees[usize::from(tree.number())].insert(key.clone(), value);
-        self.undo.push((tree, key, old));
-    }
-
-    /// Creates a savepoint to pass to [`Staged::rollback`].
-    pub fn savepoint(&self) -> Savepoint {
-        Savepoint { undo: self.undo.len(), bytes: self.bytes }
-    }
-
-    /// Undoes every write since `savepoint`.
-    pub fn rollback(&mut self, savepoint: Savepoint) {
-        while self.undo.len() > savepoint.undo {
-            let Some((tree, key, old)) = self.undo.pop() else { break };
-            let writes = &mut self.trees[usize::from(tree.number())];
-            match old {
-                Some(old) => writes.insert(key, old),
-                None => writes.remove(&key),
-            };
-        }
-        self.bytes = savepoint.bytes;
-    }
-
-    /// Clears the undo log, invalidating all existing savepoints.
-    pub fn forget_undo(&mut self) {
-        self.undo.clear();
+        self.trees[usize::from(tree.number())].insert(key, value);
     }
 
     /// Counts the staged rows.
@@ -209,7 +198,7 @@ impl Staged {
 
     /// Removes everything staged and returns it as one batch, in tree and key order.
     pub fn take(&mut self) -> Batch {
-        let mut batch = Batch::new();
+        let mut batch = Batch::with_capacity(self.len());
         for (tree, writes) in Tree::ALL.into_iter().zip(&mut self.trees) {
             for (key, value) in std::mem::take(writes) {
                 match value {
@@ -218,9 +207,15 @@ impl Staged {
                 }
             }
         }
-        self.undo.clear();
+        self.transient.clear();
         self.bytes = 0;
         batch
+    }
+
+    /// Removes the staged writes to `tree`, and returns the rows that they would have added.
+    pub fn take_rows(&mut self, tree: Tree) -> Vec<Row> {
+        let writes = std::mem::take(&mut self.trees[usize::from(tree.number())]);
+        writes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
     }
 
     /// Drops the snapshot and all staged writes, since the storage engine cannot reopen its files while a snapshot is
@@ -233,7 +228,7 @@ impl Staged {
     pub fn rebase(&mut self, base: Box<dyn Snapshot>) {
         self.base = base;
         self.trees.iter_mut().for_each(BTreeMap::clear);
-        self.undo.clear();
+        self.transient.clear();
         self.bytes = 0;
     }
 }

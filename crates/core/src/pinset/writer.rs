@@ -12,9 +12,9 @@
 //! are only *lazy* ones ([`Input`](super::Input) says which is which).
 //!
 //! **Errors.** An input that breaks a rule stages nothing and does not disturb the others. If a read fails in the
-//! middle of an input, the rows that it staged are undone. The totals and the fingerprint, which are also held in
-//! memory, cannot be undone. So the writer becomes *stale*, as it does after a failed commit: every commit fails, and
-//! its inputs with it, until [`Writer::reload`] or [`Writer::recover`] has read everything from the store again.
+//! middle of an input, its rows and the totals in memory are incomplete. So the writer becomes *stale*, as it does after
+//! a failed commit: every commit fails, and its inputs with it, until [`Writer::reload`] or [`Writer::recover`] has
+//! read everything from the store again.
 //!
 //! The writer has no thread and no clock. `cluster-runtime` runs it on a thread of its own.
 

@@ -142,6 +142,22 @@ pub trait Snapshot: Send + Sync {
         limit: usize,
     ) -> Result<Vec<Row>, StoreError>;
 
+    /// Like [`Snapshot::page`], but passes the key and the value of each row to `visit`. An engine need not copy them.
+    ///
+    /// # Errors
+    /// When the disk or a file fails.
+    fn visit(
+        &self,
+        tree: Tree,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        limit: usize,
+        visit: &mut dyn FnMut(&[u8], &[u8]),
+    ) -> Result<(), StoreError> {
+        self.page(tree, from, to, limit)?.iter().for_each(|(key, value)| visit(key, value));
+        Ok(())
+    }
+
     /// Reads up to `limit` rows in descending key order between two bounds.
     ///
     /// # Errors

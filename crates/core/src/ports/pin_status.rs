@@ -3,18 +3,19 @@
 use crate::{Pin, TrackerStatus, UnixMillis};
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
+use std::sync::Arc;
 
 /// Status of one pin on one peer (reference/objects.md#status-answers, PinInfoShort).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinStatusOnPeer {
     /// The cluster peer.
     pub peer: PeerId,
-    /// Display name of the peer.
-    pub peername: String,
+    /// Display name of the peer. Shared, like the addresses, because every status of a listing repeats it.
+    pub peername: Arc<str>,
     /// ID of the peer's IPFS daemon, when known.
     pub ipfs_peer_id: Option<PeerId>,
     /// Addresses of the peer's IPFS daemon.
-    pub ipfs_peer_addresses: Vec<Multiaddr>,
+    pub ipfs_peer_addresses: Arc<[Multiaddr]>,
     /// The status.
     pub status: TrackerStatus,
     /// When the pin got this status.

@@ -3,4 +3,5 @@
 
 mod pinset;
 mod search;
+mod staging;
 mod tracker;

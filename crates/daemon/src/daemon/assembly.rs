@@ -65,7 +65,7 @@ pub(super) struct Servers {
 /// The handles and channels needed to start the peer's workers.
 pub(super) struct WorkerParts {
     pub(super) writer: WorkerThread,
-    pub(super) tracker_feed: Feed<Vec<TrackerSignal>>,
+    pub(super) tracker_feed: Feed<TrackerSignal>,
     /// Receives the ID of each newly connected peer that runs another implementation, such as Go IPFS Cluster.
     pub(super) arrivals: mpsc::Receiver<PeerId>,
 }

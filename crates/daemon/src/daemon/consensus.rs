@@ -25,7 +25,7 @@ pub(super) struct OpenedConsensus {
     kind: Opened,
     /// The thread that commits pinset changes. Held here until [`Self::connect`] hands it to the caller.
     pub(super) writer: WorkerThread,
-    pub(super) tracker_feed: Feed<Vec<TrackerSignal>>,
+    pub(super) tracker_feed: Feed<TrackerSignal>,
 }
 
 enum Opened {
@@ -36,7 +36,7 @@ enum Opened {
 /// The parts needed to start the Merkle-CRDT worker.
 struct CrdtWork {
     engine: CrdtEngine,
-    feed: Feed<Vec<CrdtOutput>>,
+    feed: Feed<CrdtOutput>,
     messages: CrdtMessages,
 }
 
@@ -103,7 +103,7 @@ impl OpenedConsensus {
         store: &Arc<dyn Datastore>,
         swarm: &Swarm,
         (trust, board): (&Arc<TrustSet>, &MetricsBoard),
-    ) -> Result<(RunningConsensus, WorkerThread, Feed<Vec<TrackerSignal>>), DaemonError> {
+    ) -> Result<(RunningConsensus, WorkerThread, Feed<TrackerSignal>), DaemonError> {
         let Self { kind, writer, tracker_feed } = self;
         let running = match kind {
             Opened::Crdt { pinset, inbox, work } => {

@@ -6,8 +6,8 @@ use cluster_runtime::{Effects, FeedSender};
 /// Notifies the tracker and the consensus worker of each committed pinset change.
 #[derive(Debug)]
 pub(super) struct CommitEffects<O> {
-    pub(super) tracker: FeedSender<Vec<TrackerSignal>>,
-    pub(super) worker: Option<FeedSender<Vec<O>>>,
+    pub(super) tracker: FeedSender<TrackerSignal>,
+    pub(super) worker: Option<FeedSender<O>>,
 }
 
 impl<O: Send> Effects<O> for CommitEffects<O> {

@@ -4,9 +4,9 @@
 //! the two steps, the peer refuses to start and says why. Running the command again completes the conversion.
 
 use super::{
-    BesideGo, StateError, go_store,
-    import::fill,
-    old_states,
+    BesideGo, StateError,
+    fill::fill,
+    go_store, old_states,
     opened::{OpenedState, make_ready},
     progress::Progress,
 };
@@ -52,7 +52,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
         let view = opened.store.long_snapshot()?;
         let total = Counters::load(&*view)?.pins();
         let progress = Progress::of_pins_to_store("converting", total);
-        fill(prepared, wanted, &store, pins(&*view).inspect(|_| progress.advance(1)))?
+        fill(prepared, wanted, &store, &opened.path, pins(&*view).inspect(|_| progress.advance(1)))?
     };
     drop(store);
     opened.store.close()?;

@@ -32,6 +32,11 @@ pub(super) fn bounds(fixture: &mut dyn Fixture) {
             let page = snapshot.page(TREE, *from, *to, 100).unwrap();
             assert_eq!(keys(&page), expected, "{from:?}..{to:?}");
             assert!(page.iter().all(|(_, value)| value == &[TREE.number()]));
+            let mut visited = Vec::new();
+            snapshot
+                .visit(TREE, *from, *to, 2, &mut |key, value| visited.push((key.to_vec(), value.to_vec())))
+                .unwrap();
+            assert_eq!(visited, page[..page.len().min(2)], "{from:?}..{to:?} visited");
             let back = snapshot.page_back(TREE, *from, *to, 100).unwrap();
             let reversed: Vec<&[u8]> = expected.into_iter().rev().collect();
             assert_eq!(keys(&back), reversed, "{from:?}..{to:?} backwards");

@@ -33,7 +33,7 @@ impl View {
         Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine), commit })
     }
 
-    fn range(
+    fn page(
         &self,
         tree: Tree,
         from: Bound<&[u8]>,
@@ -41,20 +41,34 @@ impl View {
         limit: usize,
         backwards: bool,
     ) -> Result<Vec<Row>, StoreError> {
-        let limit = limit.min(MAX_PAGE);
-        let Some(range) = stored_range(tree, from, to) else { return Ok(Vec::new()) };
+        let mut page = Vec::new();
+        self.visit(tree, from, to, limit, backwards, &mut |key, value| {
+            page.push((key.to_vec(), value.to_vec()))
+        })?;
+        Ok(page)
+    }
+
+    fn visit(
+        &self,
+        tree: Tree,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        limit: usize,
+        backwards: bool,
+        visit: &mut dyn FnMut(&[u8], &[u8]),
+    ) -> Result<(), StoreError> {
+        let Some(range) = stored_range(tree, from, to) else { return Ok(()) };
         let space = Space::of(tree);
         let mut rows = self.snapshot.range::<Vec<u8>, _>(self.engine.space(space), range);
-        let mut page = Vec::new();
-        while page.len() < limit {
+        for _ in 0..limit.min(MAX_PAGE) {
             let next = if backwards { rows.next_back() } else { rows.next() };
             let Some(guard) = next else { break };
             let (key, value) = guard
                 .into_inner()
                 .map_err(|error| translate(error, "read", &self.engine.folder_of(space)))?;
-            page.push((key.get(1..).unwrap_or_default().to_vec(), value.to_vec()));
+            visit(key.get(1..).unwrap_or_default(), &value);
         }
-        Ok(page)
+        Ok(())
     }
 }
 
@@ -102,7 +116,18 @@ impl Snapshot for FjallSnapshot {
         to: Bound<&[u8]>,
         limit: usize,
     ) -> Result<Vec<Row>, StoreError> {
-        self.0.range(tree, from, to, limit, false)
+        self.0.page(tree, from, to, limit, false)
+    }
+
+    fn visit(
+        &self,
+        tree: Tree,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        limit: usize,
+        visit: &mut dyn FnMut(&[u8], &[u8]),
+    ) -> Result<(), StoreError> {
+        self.0.visit(tree, from, to, limit, false, visit)
     }
 
     fn page_back(
@@ -112,6 +137,6 @@ impl Snapshot for FjallSnapshot {
         to: Bound<&[u8]>,
         limit: usize,
     ) -> Result<Vec<Row>, StoreError> {
-        self.0.range(tree, from, to, limit, true)
+        self.0.page(tree, from, to, limit, true)
     }
 }

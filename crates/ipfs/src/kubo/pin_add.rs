@@ -1,4 +1,6 @@
 //! Pins CIDs with `pin/add`, reporting progress and detecting stalls.
+//!
+//! Rare steps are boxed, so that they do not enlarge the future of every pin.
 
 use super::{Kubo, pin_update::Updated};
 use crate::{
@@ -13,7 +15,7 @@ use cluster_core::{
     ports::ipfs_connector::{IpfsError, PinProgress, PinRequest, ProgressSink},
 };
 use futures_util::future::{Either, select};
-use std::{pin::pin, time::Duration};
+use std::time::Duration;
 use tokio::{sync::broadcast, time::Instant};
 
 /// How long to spend draining the response after a successful pin. The connection can only be reused if the response
@@ -32,29 +34,29 @@ impl Kubo {
     /// first removes such a pin, then walks the whole graph, and then adds it again without its name. If the walk
     /// fails, the pin is gone, and the next garbage collection may remove the only copy of the content.
     pub(super) async fn ensure_pin(&self, request: PinRequest, sink: ProgressSink) -> Result<(), IpfsError> {
-        let pinned = self.look_and_pin(request, sink).await;
+        let pinned = self.look_and_pin(&request, &sink).await;
         if let (Some(metrics), Err(_)) = (&self.metrics, &pinned) {
             metrics.pin_add_errors.inc();
         }
         pinned
     }
 
-    async fn look_and_pin(&self, request: PinRequest, sink: ProgressSink) -> Result<(), IpfsError> {
-        if self.holds(&request).await? {
+    async fn look_and_pin(&self, request: &PinRequest, sink: &ProgressSink) -> Result<(), IpfsError> {
+        if self.holds(request).await? {
             return Ok(());
         }
         let looked = Instant::now();
-        let path = pin_add_path(&request);
+        let path = pin_add_path(request);
         // No deadline is needed: each pin ahead in the queue either finishes or is aborted when it stalls.
         let _turn = self.enter(Lane::Pin, &path, Deadline::within(Duration::MAX)).await?;
-        if looked.elapsed() > LOOK_HOLDS && self.holds(&request).await? {
+        if looked.elapsed() > LOOK_HOLDS && self.holds(request).await? {
             return Ok(());
         }
         sink(PinProgress::default());
         if let Some(metrics) = &self.metrics {
             metrics.pin_add.inc();
         }
-        self.make_pin(&path, &request, &sink).await
+        self.make_pin(&path, request, sink).await
     }
 
     /// Returns whether the daemon already has the pin. The query is also limited by `pin_timeout`, so that an
@@ -67,12 +69,12 @@ impl Kubo {
     }
 
     async fn make_pin(&self, path: &str, request: &PinRequest, sink: &ProgressSink) -> Result<(), IpfsError> {
-        let pinning = self.update_or_add(path, request, sink);
         if request.origins.is_empty() {
-            return pinning.await;
+            return self.update_or_add(path, request, sink).await;
         }
         // Stop connecting to origins as soon as pinning finishes.
-        match select(pin!(pinning), Box::pin(self.connect_origins(&request.origins))).await {
+        let pinning = Box::pin(self.update_or_add(path, request, sink));
+        match select(pinning, Box::pin(self.connect_origins(&request.origins))).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), pinning)) => pinning.await,
         }
@@ -84,7 +86,11 @@ impl Kubo {
         request: &PinRequest,
         sink: &ProgressSink,
     ) -> Result<(), IpfsError> {
-        let is_pinned = match self.update_pin(request).await {
+        let updated = match request.update_from {
+            Some(_) => Box::pin(self.update_pin(request)).await,
+            None => Updated::NothingToStartFrom,
+        };
+        let is_pinned = match updated {
             Updated::Yes => true,
             Updated::NothingToStartFrom => false,
             // The update may have succeeded with only its response lost, so check for the pin.
@@ -126,7 +132,7 @@ impl Kubo {
                     // If the daemon has the root block, it reports progress as soon as it starts pinning. So zero
                     // progress with the root present means the pin has not started, which only a garbage collection can
                     // cause.
-                    let waits = self.holds_block(*cid).await.unwrap_or(false);
+                    let waits = Box::pin(self.holds_block(*cid)).await.unwrap_or(false);
                     if waits {
                         deadline = Deadline::progress_within(self.pin_timeout);
                     }

@@ -44,7 +44,7 @@ fn encode(status: &LocalPinStatus) -> Vec<u8> {
         .int(u64::from(on_peer.attempt_count))
         .byte(u8::from(on_peer.priority_pin))
         .int(addresses.len() as u64);
-    for address in addresses {
+    for address in addresses.iter() {
         row = row.bytes(&address.to_vec());
     }
     row.finish()
@@ -69,7 +69,7 @@ fn decode(key: &PinKey, row: &[u8]) -> Option<LocalPinStatus> {
         (0..count).map(|_| Multiaddr::try_from(reader.bytes()?.to_vec()).ok()).collect::<Option<_>>()?;
     let on_peer = PinStatusOnPeer {
         peer,
-        peername,
+        peername: peername.into(),
         ipfs_peer_id,
         ipfs_peer_addresses,
         status: status.unwrap_or(TrackerStatus::Undefined),

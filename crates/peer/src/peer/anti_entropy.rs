@@ -188,7 +188,7 @@ impl Peer {
                     Ok(0) if lacks == 0 => return None,
                     Ok(sent) => {
                         tracing::warn!(
-                            target: "crdt", %peer, lacks, keeps, told = sent,
+                            target: "crdt", %peer, lacks, keeps, sent,
                             "a Go IPFS Cluster peer missed some pins or unpins; resending them"
                         );
                         sent > 0

@@ -175,7 +175,7 @@ impl Peer {
         (pin.republished, pin.mismatches) = (true, 0);
         match self.parts().consensus.republish(vec![key.clone()]).await {
             Ok(republished) => tracing::warn!(
-                target: "crdt", pin = %key, ?peers, told = republished,
+                target: "crdt", pin = %key, ?peers, republished,
                 "a pin was added and removed within moments, and some peers now have it wrong; publishing it again"
             ),
             Err(error) => {

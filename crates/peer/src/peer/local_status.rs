@@ -162,13 +162,12 @@ fn next_limit(statuses: &[LocalPinStatus]) -> usize {
     (PAGE_BYTES * statuses.len()).checked_div(bytes).unwrap_or(PAGE).clamp(1, PAGE)
 }
 
-/// Estimates the memory used by a status: the struct itself, its addresses and its user-supplied strings.
+/// Estimates the memory used by a status: the struct itself and its user-supplied strings.
 fn size_in_memory(status: &LocalPinStatus) -> usize {
     let options = &status.pin.options;
     let metadata: usize = options.metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
-    let addresses: usize = status.on_peer.ipfs_peer_addresses.iter().map(|address| address.len()).sum();
     let peers = status.pin.allocations.len() + options.user_allocations.len();
     let origins: usize = options.origins.iter().map(|origin| origin.len()).sum();
-    let texts = options.name.len() + metadata + status.on_peer.error.len() + status.on_peer.peername.len();
-    size_of::<LocalPinStatus>() + texts + addresses + origins + peers * size_of::<cluster_core::PeerId>()
+    let texts = options.name.len() + metadata + status.on_peer.error.len();
+    size_of::<LocalPinStatus>() + texts + origins + peers * size_of::<cluster_core::PeerId>()
 }

@@ -247,7 +247,7 @@ impl MembershipApi for Peer {
                     Err(CallError::Refused { .. }) => {}
                     Err(error) => outcomes.push(RepoGc {
                         peer,
-                        peername: self.template(peer).peername,
+                        peername: self.template(peer).peername.to_string(),
                         keys: Vec::new(),
                         error: error.to_string(),
                     }),

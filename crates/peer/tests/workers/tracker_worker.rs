@@ -235,7 +235,7 @@ fn unavailable<T>(path: &str) -> BoxFuture<'static, Result<T, IpfsError>> {
     Box::pin(async { Err(refusal) })
 }
 
-struct ToTracker(FeedSender<Vec<TrackerSignal>>);
+struct ToTracker(FeedSender<TrackerSignal>);
 
 impl Effects<Infallible> for ToTracker {
     fn committed(&self, _: Vec<Infallible>) {}

@@ -27,7 +27,7 @@ use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// Blocks of up to this many bytes in total are sent with their announcement.
-pub(super) const MAX_OFFERED: usize = 32 * 1024;
+pub(super) const MAX_OFFERED: usize = 128 * 1024;
 
 /// How long the timer sleeps when nothing is due.
 const IDLE_SLEEP: Duration = Duration::from_secs(3600);

@@ -82,7 +82,7 @@ fn local_peer(own: PeerId, go: PeerId, address: &Multiaddr, pins: &[(Cid, &str)]
             status.pin = Pin::new(*cid);
             status.pin.options.name = (*name).to_owned();
             status.on_peer.peer = own;
-            status.on_peer.peername = "ours".to_owned();
+            status.on_peer.peername = "ours".into();
             status
         })
         .collect();

@@ -1,25 +1,36 @@
 //! Throttles announcements of the heads that this peer writes. The first head is announced immediately. If more follow
-//! within a short interval, only the latest is announced, when the interval ends.
+//! within a short interval, only the latest is announced, when the interval ends. The interval grows while
+//! blocks keep coming.
 
 use crate::crdt::BlockId;
-use cluster_core::UnixMillis;
+use cluster_core::{
+    UnixMillis,
+    gathering::{Gathering, MAX_PAUSE},
+};
 use std::time::Duration;
+
+/// An announcement of this many blocks shortens the interval, so that the blocks of the next one can all go with it.
+const ENOUGH: usize = 96;
 
 #[derive(Debug)]
 pub(super) struct Announcer {
-    interval: Duration,
+    gathering: Gathering,
     waiting: Option<BlockId>,
+    /// Number of blocks written since the last announcement.
+    blocks: usize,
     not_before: UnixMillis,
 }
 
 impl Announcer {
     pub(super) fn new(interval: Duration) -> Self {
-        Self { interval, waiting: None, not_before: UnixMillis(0) }
+        let gathering = Gathering::new(interval, MAX_PAUSE, ENOUGH);
+        Self { gathering, waiting: None, blocks: 0, not_before: UnixMillis(0) }
     }
 
     /// Queues `head` for announcement. It replaces any head already queued, which peers can reach through its links.
     pub(super) fn on_head(&mut self, head: BlockId) {
         self.waiting = Some(head);
+        self.blocks += 1;
     }
 
     pub(super) fn deadline(&self) -> Option<UnixMillis> {
@@ -32,7 +43,7 @@ impl Announcer {
             return None;
         }
         let head = self.waiting.take()?;
-        self.not_before = now.plus(self.interval);
+        self.not_before = now.plus(self.gathering.after(std::mem::take(&mut self.blocks)));
         Some(head)
     }
 }

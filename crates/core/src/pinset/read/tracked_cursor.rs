@@ -92,21 +92,23 @@ fn scan(
     limit: usize,
 ) -> Result<Vec<Tracked>, StoreError> {
     let from = last.as_ref().map_or(Bound::Unbounded, |key| Bound::Excluded(key.as_bytes()));
-    let rows = snapshot.page(Tree::Tracker, from, Bound::Unbounded, limit)?;
-    let Some((end, _)) = rows.last() else { return Ok(Vec::new()) };
+    let mut page = Vec::with_capacity(limit);
+    snapshot.visit(Tree::Tracker, from, Bound::Unbounded, limit, &mut |key, row| {
+        if let (Ok(key), Some(row)) = (PinKey::from_bytes(key), TrackerRow::decode(row)) {
+            page.push(Tracked { key, pin: None, row });
+        }
+    })?;
+    let Some(end) = page.last().map(|tracked| tracked.key.clone()) else { return Ok(page) };
+    let mut waiting = page.iter_mut().peekable();
     // One page is enough, because every pin has a row in `tracker`.
-    let mut pins = snapshot.page(Tree::Pins, from, Bound::Included(end), MAX_PAGE)?.into_iter().peekable();
-    let mut page = Vec::with_capacity(rows.len());
-    for (bytes, row) in rows {
-        while pins.next_if(|(other, _)| *other < bytes).is_some() {}
-        let (Ok(key), Some(row)) = (PinKey::try_from(bytes), TrackerRow::decode(&row)) else { continue };
-        let pin =
-            pins.next_if(|(other, _)| other == key.as_bytes()).map(|(_, row)| stored_pin::pin(&key, &row));
-        page.push(Tracked { key, pin, row });
-    }
-    if let Some(tracked) = page.last() {
-        *last = Some(tracked.key.clone());
-    }
+    snapshot.visit(Tree::Pins, from, Bound::Included(end.as_bytes()), MAX_PAGE, &mut |key, row| {
+        while let Some(tracked) = waiting.next_if(|tracked| tracked.key.as_bytes() <= key) {
+            if tracked.key.as_bytes() == key {
+                tracked.pin = Some(stored_pin::pin(&tracked.key, row));
+            }
+        }
+    })?;
+    *last = Some(end);
     Ok(page)
 }
 

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     UnixMillis,
     mutate::{Defect, active},
-    ports::datastore::{Batch, Durability, StoreError, Tree},
+    ports::datastore::{Batch, Durability, Row, StoreError, Tree},
 };
 
 /// Selects which batches are fsynced before the commit returns.
@@ -52,6 +52,21 @@ impl<B: Backend> Writer<B> {
     /// As [`Writer::commit`].
     pub fn commit_unsynced(&mut self, now: UnixMillis) -> Result<Committed<B::Output>, CommitFailed> {
         self.commit_as(Synced::None, now)
+    }
+
+    /// Like [`Writer::commit_unsynced`], but returns the rows of `trees` instead of writing them. Only for populating a
+    /// new store with pins that all differ: then no row is deleted or read again. The caller must write the rows before
+    /// anybody uses the store.
+    ///
+    /// # Errors
+    /// As [`Writer::commit`].
+    pub fn commit_except(&mut self, trees: &[Tree], now: UnixMillis) -> Result<Vec<Vec<Row>>, StoreError> {
+        // The backend adds its rows when it is sealed. Sealing it again adds nothing.
+        let (mut mutation, backend) = self.mutation(now);
+        backend.seal(&mut mutation)?;
+        let rows = trees.iter().map(|tree| self.staged.take_rows(*tree)).collect();
+        self.commit_unsynced(now).map_err(|failed| failed.error)?;
+        Ok(rows)
     }
 
     fn commit_as(&mut self, synced: Synced, now: UnixMillis) -> Result<Committed<B::Output>, CommitFailed> {

@@ -6,7 +6,6 @@ use super::{
         indexing::{self, IndexState},
         input::{Input, Outcome, Ticket},
         search_index::SearchIndex,
-        staged::Savepoint,
         tracker_row::TrackerSignal,
         transition::TrackerOutcome,
     },
@@ -26,8 +25,6 @@ impl<B: Backend> Writer<B> {
     /// Stages nothing and returns `None` if all indexes are complete or the store failed.
     pub fn stage_index_step(&mut self, now: UnixMillis) -> Option<(SearchIndex, IndexState)> {
         let index = self.unfinished.filter(|_| !self.is_stale())?;
-        let savepoint = self.staged.savepoint();
-        let lengths = (self.changes.len(), self.signals.len());
         let stepped = indexing::step(&mut self.staged, index).and_then(|state| {
             self.unfinished = indexing::unfinished(&self.staged)?;
             Ok(state)
@@ -35,11 +32,10 @@ impl<B: Backend> Writer<B> {
         match stepped {
             Ok(state) => {
                 self.lazy_since.get_or_insert(now);
-                self.staged.forget_undo();
                 Some((index, state))
             }
             Err(error) => {
-                self.undo(savepoint, lengths, &error);
+                self.on_read_failed(&error);
                 None
             }
         }
@@ -48,28 +44,25 @@ impl<B: Backend> Writer<B> {
     /// Evaluates an input and stages its writes. Returns a ticket that identifies the input's outcome in the result of
     /// the next [`Writer::commit`].
     ///
-    /// If the store fails partway, the input is rolled back and the writer must be reloaded.
+    /// If the store fails partway, the whole batch fails and the writer must be reloaded.
     pub fn stage(&mut self, input: Input<B::Input>, now: UnixMillis) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        // Roll back to here if the store fails partway through this input.
-        let savepoint = self.staged.savepoint();
-        let lengths = (self.changes.len(), self.signals.len());
         let outcome = match input {
             Input::Submit(operation) => {
                 self.has_flushed_input = true;
                 let answer = self.submit(&operation, self.config.replication, now);
-                self.submit_outcome(answer, savepoint, lengths)
+                self.submit_outcome(answer)
             }
             Input::Ordered(ordered) => {
                 self.lazy_since.get_or_insert(now);
                 let answer = self.submit(&ordered.operation, ordered.replication, now);
-                self.submit_outcome(answer, savepoint, lengths)
+                self.submit_outcome(answer)
             }
             Input::Import(pin) => {
                 self.has_flushed_input = true;
                 Outcome::Submit(self.import(&pin, now).map_err(|error| {
-                    self.undo(savepoint, lengths, &error);
+                    self.on_read_failed(&error);
                     SubmitError::Busy { cause: error.to_string() }
                 }))
             }
@@ -86,7 +79,7 @@ impl<B: Backend> Writer<B> {
                     Ok(outcome)
                 });
                 Outcome::Tracker(outcome.unwrap_or_else(|error| {
-                    self.undo(savepoint, lengths, &error);
+                    self.on_read_failed(&error);
                     TrackerOutcome::Ignored
                 }))
             }
@@ -94,39 +87,30 @@ impl<B: Backend> Writer<B> {
                 self.lazy_since.get_or_insert(now);
                 let (mut mutation, backend) = self.mutation(now);
                 Outcome::Backend(backend.apply(&mut mutation, input).map_err(|error| {
-                    self.undo(savepoint, lengths, &error);
+                    self.on_read_failed(&error);
                     error.to_string()
                 }))
             }
         };
-        self.staged.forget_undo();
         self.outcomes.push((ticket, outcome));
         ticket
     }
 
-    /// Converts an operation's result into an `Outcome`. On a store error, also rolls back the operation's writes.
-    fn submit_outcome(
-        &mut self,
-        answer: Result<Result<Applied, Rejection>, StoreError>,
-        savepoint: Savepoint,
-        lengths: (usize, usize),
-    ) -> Outcome {
-        Outcome::Submit(match answer {
-            Ok(result) => result.map_err(SubmitError::Rejected),
-            Err(error) => {
-                self.undo(savepoint, lengths, &error);
-                Err(SubmitError::Busy { cause: error.to_string() })
-            }
+    /// Converts an operation's result into an `Outcome`.
+    fn submit_outcome(&mut self, answer: Result<Result<Applied, Rejection>, StoreError>) -> Outcome {
+        if let Err(error) = &answer {
+            self.on_read_failed(error);
+        }
+        Outcome::Submit(match (answer, &self.stale) {
+            (Err(error), _) => Err(SubmitError::Busy { cause: error.to_string() }),
+            // The rejection may rest on the rows of an input that failed half-way.
+            (Ok(Err(_)), Some(cause)) => Err(SubmitError::Busy { cause: cause.clone() }),
+            (Ok(result), _) => result.map_err(SubmitError::Rejected),
         })
     }
 
-    /// Rolls back an input that was interrupted by a store error: reverts to `savepoint`, and truncates `changes` and
-    /// `signals` to `lengths`. The counters and the fingerprint have no undo log, so the writer is marked stale to
-    /// force a reload.
-    fn undo(&mut self, savepoint: Savepoint, lengths: (usize, usize), error: &StoreError) {
-        self.staged.rollback(savepoint);
-        self.changes.truncate(lengths.0);
-        self.signals.truncate(lengths.1);
+    /// Notes that an input failed half-way. What it has staged so far must never be committed.
+    fn on_read_failed(&mut self, error: &StoreError) {
         self.mark_stale(|| match error.source() {
             Some(source) => format!("a read failed: {error}: {source}"),
             None => format!("a read failed: {error}"),

@@ -25,6 +25,11 @@ impl Batch {
         Self::default()
     }
 
+    /// Creates an empty batch with room for so many writes.
+    pub fn with_capacity(writes: usize) -> Self {
+        Self { writes: Vec::with_capacity(writes) }
+    }
+
     /// Adds or replaces a row.
     pub fn put(&mut self, tree: Tree, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) {
         self.writes.push(Write { tree, key: key.into(), value: Some(value.into()) });

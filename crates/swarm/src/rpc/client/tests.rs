@@ -247,7 +247,7 @@ async fn statuses_of_go_are_read_as_they_were_recorded() {
         assert_eq!(format!("cid:{}", status.pin.cid), text("c"));
         assert_eq!(status.pin.options.name, text("m"));
         assert_eq!(format!("peer:{}", status.on_peer.peer), text("p"));
-        assert_eq!(status.on_peer.peername, text("pn"));
+        assert_eq!(&*status.on_peer.peername, text("pn"));
         assert_eq!(format!("peer:{}", status.on_peer.ipfs_peer_id.unwrap()), text("i"));
         assert_eq!(i64::from(status.on_peer.status.bit()), item["st"].as_i64().unwrap());
         assert_eq!(format!("time:{}", status.created.seconds().0), text("t"));

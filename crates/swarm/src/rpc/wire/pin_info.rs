@@ -78,9 +78,9 @@ impl Wire for LocalPinStatus {
             created,
             on_peer: PinStatusOnPeer {
                 peer: peer.ok_or(DecodeError::Missing { what: "peer ID" })?,
-                peername,
+                peername: peername.into(),
                 ipfs_peer_id,
-                ipfs_peer_addresses,
+                ipfs_peer_addresses: ipfs_peer_addresses.into(),
                 status,
                 timestamp,
                 error,

@@ -71,9 +71,9 @@ fn a_status_matches_the_reference() {
         created: UnixMillis(TIME * 1000),
         on_peer: PinStatusOnPeer {
             peer: peer_a(),
-            peername: "peer-a".to_owned(),
+            peername: "peer-a".into(),
             ipfs_peer_id: Some(peer_b()),
-            ipfs_peer_addresses: vec![address_2()],
+            ipfs_peer_addresses: [address_2()].into(),
             status: TrackerStatus::Pinned,
             timestamp: UnixMillis(TIME * 1000),
             error: String::new(),
