@@ -138,6 +138,8 @@ fn a_damaged_block_is_fetched_again_and_cleaning_the_state_deletes_no_content() 
     let mut second = first.add_peer(Holder::Node, &[("CLUSTER_EMBEDDED_VERIFYINTERVAL", "1s")]).unwrap();
     let cid = first.add(&content(&first, 1), &[]).unwrap();
     assert_same_blocks(&cid, &[&first, &second]);
+    // A status request checks the pin, which must not keep the peer from checking it again after the damage.
+    second.until_status(&cid, "\"pinned\"").unwrap();
     let pack = fs::File::options().write(true).open(only_pack(second.peer.base())).unwrap();
     pack.write_all_at(&[0; 4096], 2 << 20).unwrap();
     second

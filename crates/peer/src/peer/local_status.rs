@@ -29,6 +29,13 @@ const PAGE_BYTES: usize = 128 * 1024;
 /// Timeout for verifying a single pin with the IPFS daemon. On timeout, the stored status is returned.
 const CHECK_LIMIT: Duration = Duration::from_secs(1);
 
+/// When the IPFS daemon is queried about a pin.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Check {
+    Always,
+    UnlessRecent,
+}
+
 impl Peer {
     async fn rows_of(&self, key: &PinKey) -> Result<(Option<Pin>, Option<TrackerRow>), ApiError> {
         let key = key.clone();
@@ -39,11 +46,13 @@ impl Peer {
         .await
     }
 
-    /// Asks the IPFS daemon whether it still has a pin whose stored state is *pinned*, unless that was done a moment
-    /// ago. If the daemon lacks the pin, changes the stored state and returns true.
-    async fn verify(&self, key: &PinKey, pin: Option<&Pin>, row: Option<&TrackerRow>) -> bool {
+    /// Asks the IPFS daemon whether it still has a pin whose stored state is *pinned*. If the daemon lacks the pin,
+    /// changes the stored state and returns true.
+    async fn verify(&self, key: &PinKey, pin: Option<&Pin>, row: Option<&TrackerRow>, when: Check) -> bool {
         let (Some(pin), Some(row)) = (pin, row) else { return false };
-        if row.state != TrackedState::Pinned || self.0.checks.is_fresh(key, now()) {
+        if row.state != TrackedState::Pinned
+            || (self.0.checks.is_fresh(key, now()) && when == Check::UnlessRecent)
+        {
             return false;
         }
         let look = self.parts().ipfs.pin_status(pin.cid, pin.depth);
@@ -60,7 +69,7 @@ impl Peer {
         // finishing between the two reads would make the pin appear queued again.
         let request = self.parts().in_flight.get(key);
         let (mut pin, mut row) = self.rows_of(key).await?;
-        if self.verify(key, pin.as_ref(), row.as_ref()).await {
+        if self.verify(key, pin.as_ref(), row.as_ref(), Check::UnlessRecent).await {
             (pin, row) = self.rows_of(key).await?;
         }
         let template = self.template(self.config().id);
@@ -107,7 +116,8 @@ impl Peer {
         if pin.is_none() && row.is_none() {
             return Ok(None);
         }
-        self.verify(key, pin.as_ref(), row.as_ref()).await;
+        // The caller may know of a loss that is newer than the last check.
+        self.verify(key, pin.as_ref(), row.as_ref(), Check::Always).await;
         self.parts().tracker.transition(TrackerInput::Recover { key: key.clone() }).await;
         self.local_status(key).await.map(Some)
     }
