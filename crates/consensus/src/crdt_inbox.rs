@@ -1,6 +1,8 @@
 //! The CRDT worker's inbox, which receives other peers' head announcements and connect and disconnect events.
 //! From here, `crdt/engine.rs` fetches the announced blocks, and `crdt/merge.rs` turns them into pins.
 
+mod merging;
+
 use crate::crdt::{BlockId, Broadcast};
 use cluster_core::{
     PeerId,
@@ -10,6 +12,7 @@ use cluster_core::{
         swarm::Verdict,
     },
 };
+use merging::Merging;
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},
@@ -40,6 +43,7 @@ pub struct CrdtInbox {
     trusted: Arc<dyn Fn(&PeerId) -> bool + Send + Sync>,
     cluster_name: Arc<str>,
     counts: Arc<Counts>,
+    merging: Merging,
 }
 
 #[derive(Debug, Default)]
@@ -63,6 +67,7 @@ impl std::fmt::Debug for CrdtInbox {
 pub struct CrdtMessages {
     pub(crate) queue: mpsc::Receiver<CrdtMessage>,
     pub(crate) cluster_name: Arc<str>,
+    pub(crate) merging: Merging,
     counts: Arc<Counts>,
 }
 
@@ -82,10 +87,14 @@ impl CrdtInbox {
         cluster_name: Arc<str>,
     ) -> (Self, CrdtMessages) {
         let (queue, messages) = mpsc::channel(QUEUE);
-        let counts = Arc::<Counts>::default();
-        let messages =
-            CrdtMessages { queue: messages, cluster_name: cluster_name.clone(), counts: counts.clone() };
-        (Self { queue, store, trusted, cluster_name, counts }, messages)
+        let (counts, merging) = (Arc::<Counts>::default(), Merging::default());
+        let messages = CrdtMessages {
+            queue: messages,
+            cluster_name: cluster_name.clone(),
+            merging: merging.clone(),
+            counts: counts.clone(),
+        };
+        (Self { queue, store, trusted, cluster_name, counts, merging }, messages)
     }
 
     /// Handles a gossiped head announcement: if `author` is trusted and `payload` is well-formed, forwards the heads to
@@ -111,12 +120,12 @@ impl CrdtInbox {
         if self.send(CrdtMessage::Heads { author, heads }) { Verdict::Accept } else { Verdict::Ignore }
     }
 
-    /// Handles heads that a connected peer sent directly, with the name of its cluster. Returns whether that is this
-    /// peer's cluster.
-    pub fn on_direct_heads(&self, from: PeerId, payload: &[u8]) -> bool {
-        let Some(heads) = of_cluster(&self.cluster_name, payload) else { return false };
-        self.on_heads(from, heads);
-        true
+    /// Handles heads that a connected peer sent with its new blocks, and with the name of its cluster.
+    pub fn on_direct_heads(&self, from: PeerId, payload: &[u8]) {
+        if let Some(heads) = of_cluster(&self.cluster_name, payload).filter(|_| (self.trusted)(&from)) {
+            self.merging.begin();
+            self.on_heads(from, heads);
+        }
     }
 
     /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and
@@ -177,15 +186,18 @@ pub(crate) fn of_cluster<'a>(name: &str, payload: &'a [u8]) -> Option<&'a [u8]> 
 impl HeadsExchange for CrdtInbox {
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(async move {
-            if !self.on_direct_heads(from, &payload) {
-                return Vec::new();
-            }
+            let Some(theirs) = of_cluster(&self.cluster_name, &payload) else { return Vec::new() };
+            self.on_heads(from, theirs);
             let store = self.store.clone();
             let read = tokio::task::spawn_blocking(move || heads_payload(&*store)).await;
             // Reply without heads when the store fails.
             let heads = read.ok().and_then(Result::ok).unwrap_or_default();
             to_cluster(&self.cluster_name, &heads)
         })
+    }
+
+    fn until_merged(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.merging.until_ended())
     }
 }
 

@@ -143,6 +143,9 @@ impl CrdtWorker {
                 () = stop.cancelled() => break,
                 news = commits.next() => {
                     let Some(news) = news else { break };
+                    if news.items.iter().any(|output| matches!(output, CrdtOutput::Taken(_))) {
+                        messages.merging.end();
+                    }
                     // Report the commits as one, so that their newest block is announced, not their oldest.
                     if !news.items.is_empty() {
                         self.on_committed(news.items);

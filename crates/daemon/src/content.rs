@@ -50,5 +50,5 @@ pub(crate) fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Nod
 }
 
 fn open_index(folder: &Path) -> Result<Arc<dyn Datastore>, OpenError> {
-    Ok(Arc::new(FjallStore::open(folder, INDEX_MEMORY)?))
+    Ok(Arc::new(FjallStore::open_with_whole_keys(folder, INDEX_MEMORY)?))
 }

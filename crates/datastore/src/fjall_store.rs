@@ -18,9 +18,10 @@ pub use memory_budget::MemoryBudget;
 
 use crate::folder_lock::FolderLock;
 use crate::gate::Gate;
+use crate::stored_key::KeyForm;
 use crate::sync_failure::{self, SyncFailure};
 use crate::{EngineKind, OpenError, durable_file, engine_marker};
-use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
+use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree};
 use commit_marker::CommitMarker;
 use engine::Engine;
 use fjall::{OwnedWriteBatch, PersistMode};
@@ -49,6 +50,7 @@ const PROBE_LEN: u64 = 1024 * 1024;
 pub struct FjallStore {
     folder: PathBuf,
     budget: MemoryBudget,
+    keys: KeyForm,
     lock: Arc<FolderLock>,
     writer: Mutex<CommitMarker>,
     gate: Gate<Opened>,
@@ -84,6 +86,18 @@ impl FjallStore {
     /// [`StoreError::NewerFormat`], with nothing changed; [`StoreError::Damaged`] naming the file;
     /// [`StoreError::DiskFull`] and other errors of the disk.
     pub fn open(folder: &Path, memory_budget: u64) -> Result<Self, OpenError> {
+        Self::open_as(folder, memory_budget, KeyForm::Short)
+    }
+
+    /// Like [`FjallStore::open`], but never shortens keys. For a store that older releases must be able to read.
+    ///
+    /// # Errors
+    /// As [`FjallStore::open`].
+    pub fn open_with_whole_keys(folder: &Path, memory_budget: u64) -> Result<Self, OpenError> {
+        Self::open_as(folder, memory_budget, KeyForm::Whole)
+    }
+
+    fn open_as(folder: &Path, memory_budget: u64, keys: KeyForm) -> Result<Self, OpenError> {
         durable_file::create_folder(folder)?;
         let lock = Arc::new(FolderLock::take(folder)?);
         let budget = MemoryBudget::new(memory_budget);
@@ -106,7 +120,7 @@ impl FjallStore {
                 Err(error) => return Err(error.into()),
             }
         }
-        let opened = Engine::open(&database, budget, Arc::clone(&lock), complete);
+        let opened = Engine::open(&database, budget, keys, Arc::clone(&lock), complete);
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&failure, error))?;
         if !complete {
             // fjall does not sync the directory entries of the folders it creates, so a power cut could lose those
@@ -117,6 +131,7 @@ impl FjallStore {
         let store = Self {
             folder: folder.to_owned(),
             budget,
+            keys,
             lock,
             writer: Mutex::new(synced(last)),
             gate: Gate::new(folder, Opened::new(engine, last)),
@@ -196,6 +211,12 @@ impl Datastore for FjallStore {
         Ok(Box::new(FjallSnapshot(view)))
     }
 
+    fn recent(&self, trees: &[Tree], key: &[u8]) -> Option<Vec<Vec<u8>>> {
+        self.gate.at_once(|Opened { view, engine }| {
+            trees.iter().map(|tree| view.recent(Space::of(*tree), &engine.keys.key(*tree, key))).collect()
+        })
+    }
+
     /// Commits continue while the snapshot is open, but fjall frees no memtable or SSTable until it is dropped. Memory
     /// use therefore grows with the data written (about 0.8 GiB for 500,000 pins).
     fn long_snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError> {
@@ -211,7 +232,7 @@ impl Datastore for FjallStore {
                 Durability::Lazy => Ok(()),
             };
         }
-        let rows = rows::deduplicated(batch, &self.folder)?;
+        let rows = rows::deduplicated(batch, engine.keys, &self.folder)?;
         engine
             .hand_over_full_buffers()
             .and_then(|()| engine.wait_for_room())
@@ -269,7 +290,7 @@ impl Datastore for FjallStore {
         self.gate.probe(PROBE_LEN.max(sync_failure::largest(&journal::list(&database)?)))?;
         self.gate.drop_failed(Opened::is_read)?;
         self.failure.rewrite_files(&journal::list(&database)?)?;
-        let opened = Engine::open(&database, self.budget, Arc::clone(&self.lock), true);
+        let opened = Engine::open(&database, self.budget, self.keys, Arc::clone(&self.lock), true);
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&self.failure, error))?;
         *writer = synced(last);
         self.gate.reopen(Opened::new(engine, last));

@@ -64,6 +64,14 @@ impl<H> Gate<H> {
         }
     }
 
+    /// Calls `pick` with the handle, if the store is healthy and that needs no waiting.
+    pub(crate) fn at_once<T>(&self, pick: impl FnOnce(&H) -> Option<T>) -> Option<T> {
+        match &*self.state.try_read().ok()? {
+            State::Open(handle) => pick(handle),
+            State::Failed { .. } | State::Closed => None,
+        }
+    }
+
     /// Calls `change` on the engine handle. Does nothing if the store is read-only or closed.
     pub(crate) fn change(&self, change: impl FnOnce(&mut H)) {
         if let State::Open(handle) = &mut *self.state_mut() {

@@ -34,7 +34,10 @@ fn open(folder: &Path) -> Result<Node> {
     let (id, folder) = (PeerId::random(), folder.to_owned());
     let config = NodeConfig { id, folder, storage_max: None, verify_interval: None, unpin_disable: false };
     let index = |folder: &Path| {
-        Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open(folder, DEFAULT_MEMORY_BUDGET)?))
+        Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(
+            folder,
+            DEFAULT_MEMORY_BUDGET,
+        )?))
     };
     Ok(Node::open(config, index)?)
 }

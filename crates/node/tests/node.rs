@@ -34,7 +34,7 @@ fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<Node,
         NodeConfig { id, folder, storage_max: None, verify_interval: None, unpin_disable: false };
     change(&mut config);
     Node::open(config, |folder| {
-        Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open(folder, 16 << 20)?))
+        Ok::<Arc<dyn Datastore>, OpenError>(Arc::new(FjallStore::open_with_whole_keys(folder, 16 << 20)?))
     })
 }
 

@@ -23,6 +23,7 @@ use crate::{Informers, IpfsWatch, MetricsBoard, TrackerPort, status::RecentCheck
 use cluster_core::{
     PeerId, Pin, PinKey, ReplicationFactors, ReplicationPolicy,
     allocation::Placement,
+    pinset::read,
     ports::{
         Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, PeerCalls, Rpc,
         cluster_api::{ApiError, PinStatusOnPeer},
@@ -220,6 +221,17 @@ impl Peer {
 
     /// Reads the pin under a key, if there is one.
     async fn pin_of(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
-        self.read(move |store| Ok(cluster_core::pinset::read::pin(&*store.snapshot()?, &key)?)).await
+        // Clients mostly ask for a pin that they have just made. Then the trip to another thread and back can be saved.
+        let recent = || read::recent_pin(&*self.parts().store, &key);
+        if let Some(found) = recent() {
+            return Ok(Some(found));
+        }
+        let wanted = key.clone();
+        if let Some(found) = self.read(move |store| Ok(read::pin(&*store.snapshot()?, &wanted)?)).await? {
+            return Ok(Some(found));
+        }
+        // If they made it on another peer, it arrives at about the same time as their request.
+        self.parts().heads.until_merged().await;
+        Ok(recent())
     }
 }

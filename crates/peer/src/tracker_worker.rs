@@ -44,7 +44,7 @@ const TICK: Duration = Duration::from_secs(1);
 const OFFER_DELAY: Duration = Duration::from_millis(10);
 
 /// This many state transitions are sent to the writer without waiting for more.
-const OFFER_AT_ONCE: usize = 64;
+const OFFER_AT_ONCE: usize = 256;
 
 /// The tracker's interface to the pinset's writer thread.
 pub trait TrackerPort: Send + Sync + 'static {

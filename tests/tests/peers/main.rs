@@ -30,6 +30,7 @@ mod metrics;
 mod migrating;
 mod names;
 mod node_speed;
+mod old_stores;
 mod one_peer;
 mod partition;
 mod pinning_service;

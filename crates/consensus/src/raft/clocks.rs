@@ -24,21 +24,25 @@ impl Clocks {
 
     /// Returns the timestamp for a new proposal. This is `now`, unless `now` is more than [`MAX_AHEAD`] ahead of the
     /// median of the members' clocks, in which case it is the median. Members not heard from yet are ignored.
-    pub(super) fn fair(&self, now: UnixMillis, members: &[PeerId], local: PeerId) -> UnixMillis {
+    pub(super) fn fair(
+        &self,
+        now: UnixMillis,
+        members: impl FnOnce() -> Vec<PeerId>,
+        local: PeerId,
+    ) -> UnixMillis {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut ahead: Vec<i64> = members
+        let is_far_behind = |ahead: &i64| i128::from(*ahead) < -(MAX_AHEAD.as_millis() as i128);
+        if !known.values().any(is_far_behind) {
+            return now;
+        }
+        let mut ahead: Vec<i64> = members()
             .iter()
             .filter_map(|peer| if *peer == local { Some(0) } else { known.get(peer).copied() })
             .collect();
         ahead.sort_unstable();
         // With an even number of clocks, use the lower median: it is safer for pins to expire late than early.
-        let Some(middle) = ahead.get(ahead.len().saturating_sub(1) / 2).copied() else { return now };
-        let behind = u64::try_from(middle.saturating_neg()).unwrap_or_default();
-        if u128::from(behind) > MAX_AHEAD.as_millis() {
-            UnixMillis(now.0.saturating_sub(behind))
-        } else {
-            now
-        }
+        let middle = ahead.get(ahead.len().saturating_sub(1) / 2).copied().filter(is_far_behind);
+        middle.map_or(now, |middle| UnixMillis(now.0.saturating_add_signed(middle)))
     }
 }
 
@@ -49,18 +53,18 @@ mod tests {
     #[test]
     fn a_clock_far_ahead_of_most_is_not_believed() {
         let [local, one, two] = [(); 3].map(|()| PeerId::random());
-        let members = [local, one, two];
+        let members = || vec![local, one, two];
         let now = UnixMillis(1_700_000_000_000);
         let hours = |hours: u64| UnixMillis(now.0 - hours * 3_600_000);
         let clocks = Clocks::default();
-        assert_eq!(clocks.fair(now, &members, local), now, "nobody was heard of");
+        assert_eq!(clocks.fair(now, members, local), now, "nobody was heard of");
         clocks.note(one, hours(10), now);
         clocks.note(two, now, now);
-        assert_eq!(clocks.fair(now, &members, local), now, "the other one is wrong");
+        assert_eq!(clocks.fair(now, members, local), now, "the other one is wrong");
         clocks.note(two, hours(9), now);
-        assert_eq!(clocks.fair(now, &members, local), hours(9));
+        assert_eq!(clocks.fair(now, members, local), hours(9));
         clocks.note(two, UnixMillis(now.0 + 7_200_000), now);
-        assert_eq!(clocks.fair(now, &members, local), now, "this one is behind, if anything");
-        assert_eq!(clocks.fair(now, &[local], local), now);
+        assert_eq!(clocks.fair(now, members, local), now, "this one is behind, if anything");
+        assert_eq!(clocks.fair(now, || vec![local], local), now);
     }
 }

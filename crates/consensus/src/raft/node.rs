@@ -1,7 +1,8 @@
 //! A running member of a Raft cluster.
 //!
 //! `running` runs openraft over the store of this peer, and `supervisor` restarts it after a failure. Requests of other
-//! members arrive at `incoming`. The other modules handle one task each: submitting changes (`submitting`), reads with
+//! members arrive at `incoming`. The other modules handle one task each: submitting changes (`submitting`, and
+//! `proposing` on the leader), reads with
 //! strong consistency (`reading`), membership changes (`changing`, and `leading` on the leader), entering a cluster
 //! with an empty store (`entering`), and two processes with the same identity (`twins`).
 
@@ -10,6 +11,7 @@ mod entering;
 mod incoming;
 mod instance;
 mod leading;
+mod proposing;
 mod reading;
 mod rounds;
 mod running;

@@ -34,7 +34,7 @@ pub(super) type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeC
 const WINDOW: usize = 4;
 
 /// How long to delay sending a new commit index, in the hope of piggybacking it on the next entries.
-const HOLD: Duration = Duration::from_millis(2);
+const HOLD: Duration = Duration::from_millis(4);
 
 /// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
 /// efficient batches. A member that the leader can spare rests for as long. The interval grows while the load lasts.

@@ -16,7 +16,8 @@ use std::path::Path;
 /// * 3: all counters share one row, except for the per-peer pin counts. No search indexes.
 /// * 4: search indexes, each with a row that says how far it is built. They are built while the store is in use
 ///   (`indexing`).
-pub const FORMAT: u32 = 4;
+/// * 5: `by-status` may lack the pins that were queued last (`newly_queued`). A new fjall store shortens its keys.
+pub const FORMAT: u32 = 5;
 
 const VERSION: u8 = 1;
 const FORMAT_KEY: &[u8] = b"format";
@@ -31,7 +32,7 @@ pub type MigrationStep =
     fn(&dyn Datastore, Option<Vec<u8>>, &mut Batch) -> Result<Option<Vec<u8>>, StoreError>;
 
 /// The migrations between consecutive format versions, starting with 1 → 2.
-const MIGRATIONS: &[MigrationStep] = &[index_every_state, fold_totals, leave_to_the_writer];
+const MIGRATIONS: &[MigrationStep] = &[index_every_state, fold_totals, keep_rows, keep_rows];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
     let row = store.snapshot()?.get(Tree::Meta, key)?;
@@ -118,11 +119,8 @@ fn fold_totals(
     Ok(None)
 }
 
-/// Migrates format 3 to 4. This is a no-op, because the pinset writer builds the new search indexes later.
-fn leave_to_the_writer(
-    _: &dyn Datastore,
-    _: Option<Vec<u8>>,
-    _: &mut Batch,
-) -> Result<Option<Vec<u8>>, StoreError> {
+/// Format 3 → 4, and 4 → 5: no row changes. The pinset writer builds the search indexes later, and all rows of format 4
+/// are valid in format 5.
+fn keep_rows(_: &dyn Datastore, _: Option<Vec<u8>>, _: &mut Batch) -> Result<Option<Vec<u8>>, StoreError> {
     Ok(None)
 }

@@ -9,7 +9,7 @@ use crate::{
     Pin, PinKey,
     ports::{
         consensus::Etag,
-        datastore::{Row, Snapshot, StoreError, Tree},
+        datastore::{Datastore, Row, Snapshot, StoreError, Tree},
     },
 };
 
@@ -20,6 +20,18 @@ use crate::{
 pub fn pin(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<(Pin, Etag)>, StoreError> {
     let row = snapshot.get(Tree::Pins, key.as_bytes())?;
     Ok(row.map(|row| (stored_pin::pin(key, &row), stored_pin::etag(&row))))
+}
+
+/// Like [`pin`], if the store can answer without waiting; see [`Datastore::recent`].
+pub fn recent_pin(store: &dyn Datastore, key: &PinKey) -> Option<(Pin, Etag)> {
+    let row = store.recent(&[Tree::Pins], key.as_bytes())?.pop()?;
+    Some((stored_pin::pin(key, &row), stored_pin::etag(&row)))
+}
+
+/// Reads a pin and its tracker row, if the store can answer without waiting; see [`Datastore::recent`].
+pub fn recent_tracked_pin(store: &dyn Datastore, key: &PinKey) -> Option<(Pin, TrackerRow)> {
+    let rows = store.recent(&[Tree::Pins, Tree::Tracker], key.as_bytes())?;
+    Some((stored_pin::pin(key, rows.first()?), TrackerRow::decode(rows.last()?)?))
 }
 
 /// Reads the pin stored under `key`, without computing its ETag.

@@ -45,7 +45,7 @@ pub enum Durability {
 /// * **Failure.** After a failed write the engine refuses the writes of all threads with [`StoreError::ReadOnly`],
 ///   until [`Datastore::recover`] succeeds. Only then is it known whether the failed batch survived. Reads still work
 ///   meanwhile, and return what was committed.
-/// * **Blocking.** Every call may block on the disk, so call it on a thread that may block.
+/// * **Blocking.** Every call but [`Datastore::recent`] may block on the disk, so call it on a thread that may block.
 pub trait Datastore: Send + Sync + 'static {
     /// Returns the engine's name in the configuration.
     fn engine(&self) -> &'static str;
@@ -58,6 +58,12 @@ pub trait Datastore: Send + Sync + 'static {
     /// # Errors
     /// When the engine is closed or damaged.
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, StoreError>;
+
+    /// Returns the values of `key` in each of `trees`, as a new snapshot would, if the engine still has all of them at
+    /// hand from writing them. Never waits. `None` means only that the caller has to take a snapshot.
+    fn recent(&self, _trees: &[Tree], _key: &[u8]) -> Option<Vec<Vec<u8>>> {
+        None
+    }
 
     /// Takes a snapshot that may be held for minutes, e.g. for an export or backup. Some engines reject writes with
     /// [`StoreError::Busy`] until the snapshot is dropped.

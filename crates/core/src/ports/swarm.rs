@@ -233,4 +233,9 @@ pub trait HeadsExchange: Send + Sync + 'static {
     /// Handles the DAG heads that peer `from` sent in `payload`, and returns this peer's heads in reply. Heads from
     /// untrusted peers are ignored (reference/wire-protocol.md#announced-heads).
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
+
+    /// Waits until the blocks that another peer has just sent are merged, for a few milliseconds at most.
+    fn until_merged(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
 }

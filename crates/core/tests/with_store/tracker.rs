@@ -161,6 +161,23 @@ fn every_pin_gets_one_request_and_no_more_run_at_once_than_allowed() {
 }
 
 #[test]
+fn pins_that_overflow_during_a_sweep_are_found_before_the_index_has_them() {
+    let mut w = World::new();
+    w.submit((0..5_000).map(add));
+    let mut pinned = 0;
+    while let Some(job) = w.started.pop_front() {
+        w.finish(&job, done());
+        pinned += 1;
+        // The sweep has begun. Fill the queue again, then add pins whose keys lie ahead of the sweep.
+        if pinned == 4_200 {
+            w.submit((5_000..9_100).map(add));
+            w.submit((9_100..9_110).map(add));
+        }
+    }
+    assert_eq!((pinned, w.waiting()), (9_110, 0));
+}
+
+#[test]
 fn a_slow_writer_neither_blocks_the_tracker_nor_makes_it_grow() {
     let mut w = World::new();
     w.submit((0..10_000).map(add));

@@ -5,7 +5,7 @@
 //! order, so an unreadable batch followed by a valid one is not necessarily corrupt. It is corrupt if a later marker
 //! says that it had already been synced.
 
-/// Key of the commit marker row. It cannot collide with data keys, which start with a `Tree` number (never 0xff).
+/// Key of the commit marker row. It cannot collide with data keys, whose first byte is never 0xff.
 const KEY: [u8; 2] = [0xff, b'n'];
 const VALUE_LEN: usize = 16;
 

@@ -9,8 +9,10 @@ use super::layout::Space;
 use super::table_check;
 use super::tuning;
 use crate::folder_lock::FolderLock;
+use crate::stored_key::KeyForm;
 use cluster_core::ports::datastore::StoreError;
 use fjall::{AbstractTree as _, Database, Keyspace, PersistMode};
+use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -38,6 +40,7 @@ const REST_DEADLINE: Duration = Duration::from_secs(60);
 pub(super) struct Engine {
     pub(super) database: Database,
     pub(super) latest: LatestRows,
+    pub(super) keys: KeyForm,
     spaces: Vec<Keyspace>,
     budget: MemoryBudget,
     folder: PathBuf,
@@ -46,10 +49,12 @@ pub(super) struct Engine {
 
 impl Engine {
     /// Opens the fjall database, and returns it with the `CommitMarker` of its last commit. Creates the database files
-    /// if `complete` is false, meaning that the store is new or its creation was interrupted.
+    /// if `complete` is false, meaning that the store is new or its creation was interrupted. A store that has
+    /// whole keys keeps them, whatever `keys` says: to rewrite millions of pins would take minutes.
     pub(super) fn open(
         folder: &Path,
         budget: MemoryBudget,
+        keys: KeyForm,
         lock: Arc<FolderLock>,
         complete: bool,
     ) -> Result<(Self, CommitMarker), StoreError> {
@@ -62,14 +67,22 @@ impl Engine {
             let detail = "the engine panicked while it opened its files; the log has details".to_owned();
             Err(StoreError::Damaged { path: folder.to_owned(), detail })
         })?;
-        let engine = Self {
+        let mut engine = Self {
             database,
             latest: LatestRows::new(),
+            keys,
             spaces,
             budget,
             folder: folder.to_owned(),
             _lock: lock,
         };
+        if keys == KeyForm::Short && engine.has_keys(KeyForm::Whole)? {
+            if engine.has_keys(KeyForm::Short)? {
+                let detail = "its keys are in two different forms".to_owned();
+                return Err(StoreError::Damaged { path: folder.to_owned(), detail });
+            }
+            engine.keys = KeyForm::Whole;
+        }
         let last = engine.last_commit()?;
         if let Some(logged) = logged
             && logged.number > last.number
@@ -120,6 +133,18 @@ impl Engine {
     /// Returns the folder of `space`, for use in error messages.
     pub(super) fn folder_of(&self, space: Space) -> PathBuf {
         self.space(space).path().to_owned()
+    }
+
+    /// Returns whether any row has a key that only `form` gives it.
+    fn has_keys(&self, form: KeyForm) -> Result<bool, StoreError> {
+        for tree in KeyForm::differing_trees() {
+            let space = self.space(Space::of(tree));
+            let all = form.range(tree, Bound::Unbounded, Bound::Unbounded);
+            if let Some(row) = all.and_then(|all| space.range(all).next()) {
+                return row.key().map(|_| true).map_err(|error| translate(error, "read", space.path()));
+            }
+        }
+        Ok(false)
     }
 
     fn last_commit(&self) -> Result<CommitMarker, StoreError> {

@@ -3,7 +3,6 @@
 use super::engine::Engine;
 use super::failure::translate;
 use super::layout::Space;
-use crate::stored_key::{stored_key, stored_range};
 use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
 use fjall::Readable as _;
 use std::ops::Bound;
@@ -33,6 +32,11 @@ impl View {
         Arc::new(Self { snapshot: engine.database.snapshot(), engine: Arc::clone(engine), commit })
     }
 
+    /// Returns the value of a row, given its stored key, if it is among the rows that were written last.
+    pub(super) fn recent(&self, space: Space, key: &[u8]) -> Option<Vec<u8>> {
+        space.is_read_soon().then(|| self.engine.latest.get(self.commit, key))?
+    }
+
     fn page(
         &self,
         tree: Tree,
@@ -57,7 +61,8 @@ impl View {
         backwards: bool,
         visit: &mut dyn FnMut(&[u8], &[u8]),
     ) -> Result<(), StoreError> {
-        let Some(range) = stored_range(tree, from, to) else { return Ok(()) };
+        let (keys, mut room) = (self.engine.keys, Vec::new());
+        let Some(range) = keys.range(tree, from, to) else { return Ok(()) };
         let space = Space::of(tree);
         let mut rows = self.snapshot.range::<Vec<u8>, _>(self.engine.space(space), range);
         for _ in 0..limit.min(MAX_PAGE) {
@@ -66,7 +71,7 @@ impl View {
             let (key, value) = guard
                 .into_inner()
                 .map_err(|error| translate(error, "read", &self.engine.folder_of(space)))?;
-            visit(key.get(1..).unwrap_or_default(), &value);
+            visit(keys.read_key(tree, &key, &mut room), &value);
         }
         Ok(())
     }
@@ -78,10 +83,8 @@ pub(super) struct FjallSnapshot(pub(super) Arc<View>);
 impl Snapshot for FjallSnapshot {
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let space = Space::of(tree);
-        let (view, key) = (&self.0, stored_key(tree, key));
-        if space.is_read_soon()
-            && let Some(value) = view.engine.latest.get(view.commit, &key)
-        {
+        let (view, key) = (&self.0, self.0.engine.keys.key(tree, key));
+        if let Some(value) = view.recent(space, &key) {
             return Ok(Some(value));
         }
         let value = view.snapshot.get(view.engine.space(space), key);

@@ -3,7 +3,7 @@
 use cluster_core::ports::datastore::Tree;
 
 /// A fjall keyspace, that is, a separate LSM tree. Each costs memory and startup time, so several `Tree`s share one,
-/// and keys are prefixed with their tree's number.
+/// and the first byte of a key tells its tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(usize)]
 pub(super) enum Space {

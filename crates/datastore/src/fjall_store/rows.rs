@@ -1,7 +1,7 @@
 //! Converts a `Batch` into the sorted, deduplicated rows that are written to fjall.
 
 use super::layout::Space;
-use crate::stored_key::write_stored_key;
+use crate::stored_key::KeyForm;
 use cluster_core::ports::datastore::{Batch, StoreError};
 use fjall::Slice;
 use std::io;
@@ -19,7 +19,7 @@ pub(super) struct StoredRow {
 
 /// Sorts the writes by key, and keeps only the last write to each key. The engine gives all rows of a batch the same
 /// sequence number, so it could not tell which write came later.
-pub(super) fn deduplicated(batch: Batch, folder: &Path) -> Result<Vec<StoredRow>, StoreError> {
+pub(super) fn deduplicated(batch: Batch, keys: KeyForm, folder: &Path) -> Result<Vec<StoredRow>, StoreError> {
     let mut writes = batch.into_writes();
     // The sort is stable, so writes to the same key keep their order.
     writes.sort_by(|a, b| (a.tree.number(), &a.key).cmp(&(b.tree.number(), &b.key)));
@@ -32,7 +32,7 @@ pub(super) fn deduplicated(batch: Batch, folder: &Path) -> Result<Vec<StoredRow>
     });
     let (mut rows, mut key) = (Vec::with_capacity(writes.len()), Vec::new());
     for write in writes {
-        write_stored_key(write.tree, &write.key, &mut key);
+        keys.write_key(write.tree, &write.key, &mut key);
         if key.len() > LONGEST_KEY {
             let source = io::Error::new(
                 io::ErrorKind::InvalidInput,

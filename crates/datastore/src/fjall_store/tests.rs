@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use cluster_core::ports::datastore::Tree;
 
 #[test]
 fn deleted_index_rows_are_merged_away_once_nobody_writes() {
@@ -29,4 +28,63 @@ fn deleted_index_rows_are_merged_away_once_nobody_writes() {
     assert_eq!(stored(), 100);
     let left = store.snapshot().unwrap().prefix(Tree::ByStatus, b"", 4096).unwrap();
     assert_eq!(left.len(), 100);
+}
+
+#[test]
+fn a_store_keeps_whole_keys_while_it_has_any() {
+    let key = [[0x12, 0x20].as_slice(), &[7; 32]].concat();
+    let commit = |store: &FjallStore, change: &dyn Fn(&mut Batch)| {
+        let mut batch = Batch::new();
+        change(&mut batch);
+        store.commit(batch, Durability::Flushed).unwrap();
+    };
+    for tree in KeyForm::differing_trees() {
+        let folder = tempfile::tempdir().unwrap();
+        let old = FjallStore::open_with_whole_keys(folder.path(), 16 << 20).unwrap();
+        commit(&old, &|batch| batch.put(tree, key.clone(), "old"));
+        old.close().unwrap();
+        drop(old);
+        for (form, found) in [(KeyForm::Whole, Some(b"old".to_vec())), (KeyForm::Short, None)] {
+            let store = FjallStore::open(folder.path(), 16 << 20).unwrap();
+            assert_eq!(store.engine().unwrap().keys, form, "{tree:?}");
+            assert_eq!(store.snapshot().unwrap().get(tree, &key).unwrap(), found);
+            commit(&store, &|batch| batch.delete(tree, key.clone()));
+        }
+    }
+}
+
+#[test]
+fn recent_rows_are_given_only_if_all_of_them_are_known() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = FjallStore::open(folder.path(), 16 << 20).unwrap();
+    let recent = || store.recent(&[Tree::Pins, Tree::Tracker], b"key");
+    for (tree, value, expected) in [
+        (Tree::Pins, Some("pin"), None),
+        (Tree::Tracker, Some("queued"), Some(["pin", "queued"])),
+        (Tree::Tracker, Some("pinned"), Some(["pin", "pinned"])),
+        (Tree::Pins, None, None),
+        (Tree::Pins, Some("again"), Some(["again", "pinned"])),
+    ] {
+        let mut batch = Batch::new();
+        match value {
+            Some(value) => batch.put(tree, "key", value),
+            None => batch.delete(tree, "key"),
+        }
+        store.commit(batch, Durability::Lazy).unwrap();
+        assert_eq!(recent(), expected.map(|values| values.map(Vec::from).to_vec()));
+    }
+    store.close().unwrap();
+    assert_eq!(recent(), None);
+}
+
+#[test]
+fn a_store_with_keys_of_both_forms_does_not_open_as_half_of_itself() {
+    let folder = tempfile::tempdir().unwrap();
+    for open in [FjallStore::open, FjallStore::open_with_whole_keys] {
+        let mut batch = Batch::new();
+        batch.put(Tree::Pins, "key", "pin");
+        open(folder.path(), 16 << 20).unwrap().commit(batch, Durability::Flushed).unwrap();
+    }
+    let refused = FjallStore::open(folder.path(), 16 << 20).map(drop).unwrap_err();
+    assert!(refused.to_string().contains("two different forms"), "{refused}");
 }

@@ -22,10 +22,11 @@ pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptio
         .max_memtable_size(u64::MAX)
         .data_block_size_policy(BlockSizePolicy::all(block_size))
         .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
-        // Split the filter and the index of each table into small blocks, except on the first level, where they stay in
-        // memory. With millions of pins they outgrow the cache, and each lookup would read them whole.
-        .filter_block_partitioning_policy(PartitioningPolicy::new([false, true]))
-        .index_block_partitioning_policy(PartitioningPolicy::new([false, false, true]))
+        // Split the filter and the index of each table into small blocks. With millions of pins they outgrow the cache,
+        // and each lookup would read them whole. The first level is no exception: its tables move down unchanged if the
+        // rows come in key order, as in an import.
+        .filter_block_partitioning_policy(PartitioningPolicy::all(true))
+        .index_block_partitioning_policy(PartitioningPolicy::all(true))
         .compaction_strategy(Arc::new(
             Leveled::default().with_l0_threshold(4).with_table_target_size(memtable.max(4 * 1024 * 1024)),
         ));

@@ -7,7 +7,7 @@ use super::pieces;
 use super::recent::{Recent, StagedRow, Value};
 use super::waker::Waker;
 use crate::folder_lock::FolderLock;
-use crate::stored_key::{StoredRange, stored_key};
+use crate::stored_key::{KeyForm, StoredRange};
 use crate::views::Views;
 use cluster_core::ports::datastore::{Batch, MAX_PAGE, Row, StoreError};
 use sled::{Db, IVec};
@@ -124,7 +124,7 @@ impl Engine {
     pub(super) fn stage(&self, batch: Batch) -> Result<(), StoreError> {
         let mut rows: BTreeMap<Vec<u8>, Option<Vec<u8>>> = BTreeMap::new();
         for write in batch.into_writes() {
-            rows.insert(stored_key(write.tree, &write.key), write.value);
+            rows.insert(KeyForm::Whole.key(write.tree, &write.key), write.value);
         }
         let mut staged = Vec::with_capacity(rows.len());
         {

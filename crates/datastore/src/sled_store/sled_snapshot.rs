@@ -1,7 +1,7 @@
 //! Snapshots of the sled store.
 
 use super::engine::Engine;
-use crate::stored_key::{stored_key, stored_range};
+use crate::stored_key::KeyForm;
 use cluster_core::ports::datastore::{Row, Snapshot, StoreError, Tree};
 use std::ops::Bound;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ impl SledSnapshot {
         limit: usize,
         backwards: bool,
     ) -> Result<Vec<Row>, StoreError> {
-        match stored_range(tree, from, to) {
+        match KeyForm::Whole.range(tree, from, to) {
             Some(range) => self.engine.page(&range, self.at, limit, backwards),
             None => Ok(Vec::new()),
         }
@@ -43,7 +43,7 @@ impl Drop for SledSnapshot {
 
 impl Snapshot for SledSnapshot {
     fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        self.engine.get(&stored_key(tree, key), self.at)
+        self.engine.get(&KeyForm::Whole.key(tree, key), self.at)
     }
 
     fn page(

@@ -21,6 +21,7 @@ use std::{
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
+    runtime::{self, Handle},
     time::timeout,
 };
 
@@ -56,6 +57,8 @@ pub(crate) struct LocalBody<'a> {
 #[derive(Debug)]
 struct Connection {
     stream: TcpStream,
+    /// The runtime that is told when the socket has data.
+    runtime: runtime::Id,
     /// Bytes that were read but not used yet.
     buffer: BytesMut,
 }
@@ -96,7 +99,7 @@ impl LocalClient {
             request.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
         }
         request.extend_from_slice(b"\r\n");
-        let mut connection = match self.take_idle() {
+        let mut connection = match self.take_idle().and_then(|idle| idle.moved_here().ok()) {
             Some(idle) => idle,
             // Boxed, so that this rare step does not enlarge the future of every call.
             None => Box::pin(self.connect()).await?,
@@ -121,7 +124,7 @@ impl LocalClient {
     async fn connect(&self) -> io::Result<Connection> {
         let stream = timeout(self.connect_timeout, TcpStream::connect(&self.address)).await??;
         stream.set_nodelay(true)?;
-        Ok(Connection { stream, buffer: BytesMut::new() })
+        Ok(Connection { stream, runtime: Handle::current().id(), buffer: BytesMut::new() })
     }
 }
 
@@ -155,6 +158,15 @@ impl LocalBody<'_> {
 }
 
 impl Connection {
+    /// Hands the socket to the caller's runtime. Otherwise each response would first wake the thread that opened it.
+    fn moved_here(self) -> io::Result<Self> {
+        let runtime = Handle::current().id();
+        if runtime == self.runtime {
+            return Ok(self);
+        }
+        Ok(Self { stream: TcpStream::from_std(self.stream.into_std()?)?, runtime, buffer: self.buffer })
+    }
+
     /// Adds at least one byte to the buffer.
     async fn read(&mut self) -> io::Result<()> {
         if self.buffer.len() > MAX_HEAD {
@@ -261,6 +273,29 @@ mod tests {
         ] {
             let expected = (vec![Ok("hi".to_owned()); 2], connections);
             assert_eq!(call(&[first, (WHOLE, false)]).await, expected, "{first:?}");
+        }
+    }
+
+    #[test]
+    fn a_connection_works_while_the_runtime_that_opened_it_stands_still() {
+        use std::io::{Read as _, Write as _};
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/api/v0/", listener.local_addr().unwrap()).parse().unwrap();
+        let client = LocalClient::new(&url, Duration::from_secs(10)).unwrap();
+        std::thread::spawn(move || {
+            let (mut only, _) = listener.accept().unwrap();
+            while only.read(&mut [0; 1024]).is_ok_and(|count| count > 0) {
+                only.write_all(WHOLE.as_bytes()).unwrap();
+            }
+        });
+        let runtimes = [(); 2].map(|()| runtime::Builder::new_current_thread().enable_all().build().unwrap());
+        for runtime in &runtimes {
+            runtime.block_on(async {
+                let headers = HeaderMap::new();
+                let answered = timeout(Duration::from_secs(20), client.post("id", &headers)).await;
+                let (_, mut body) = answered.unwrap().unwrap();
+                assert!(matches!(body.next().await.unwrap(), Part::Data(data) if data == "hi"));
+            });
         }
     }
 

@@ -38,6 +38,9 @@ enum Check {
 
 impl Peer {
     async fn rows_of(&self, key: &PinKey) -> Result<(Option<Pin>, Option<TrackerRow>), ApiError> {
+        if let Some((pin, row)) = read::recent_tracked_pin(&*self.parts().store, key) {
+            return Ok((Some(pin), Some(row)));
+        }
         let key = key.clone();
         self.read(move |store| {
             let snapshot = store.snapshot()?;

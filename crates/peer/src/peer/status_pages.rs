@@ -101,14 +101,19 @@ impl Peer {
     ) -> Result<FoundStatuses, ApiError> {
         let passes =
             move |status: &GlobalPinStatus| status.peers.iter().any(|peer| statuses.matches(peer.status));
+        let local = self.config().id;
+        // A peer to which a pin is allocated is called even while it is not a member.
+        let is_allocated_away = |pin: &Pin| pin.allocations.iter().any(|peer| *peer != local);
         let all: Vec<GlobalPinStatus> = match scope {
-            Scope::Local => self.local_rows(found.pins).await?.into_iter().map(alone).collect(),
-            Scope::Cluster => {
+            Scope::Cluster if self.peers_to_call() != [local] || found.pins.iter().any(is_allocated_away) => {
                 let statuses = found.pins.into_iter().map(|pin| {
                     let (peer, key) = (self.clone(), pin.key());
                     async move { peer.call_members(key, PinCall::Status).await }
                 });
                 stream::iter(statuses).buffered(STATUSES_AT_ONCE).try_collect().await?
+            }
+            Scope::Local | Scope::Cluster => {
+                self.local_rows(found.pins).await?.into_iter().map(alone).collect()
             }
         };
         Ok(FoundStatuses { statuses: all.into_iter().filter(passes).collect(), next: found.next })

@@ -21,11 +21,7 @@ use cluster_core::{
     mutate::{Defect, active},
     ports::datastore::{Durability, StoreError},
 };
-use openraft::{
-    async_runtime::WatchReceiver as _,
-    errors::{ClientWriteError, RaftError},
-    raft::VoteRequest,
-};
+use openraft::{async_runtime::WatchReceiver as _, raft::VoteRequest};
 use tokio::time::Instant;
 
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
@@ -175,7 +171,7 @@ impl RaftNode {
             Request::Propose(bytes) => match check_proposal(bytes, self.fair_now(&instance)) {
                 Ok(bytes) => {
                     self.caller.waiting_members.note(from, Instant::now());
-                    instance.propose(ProposalBytes(bytes.into())).await
+                    instance.proposer.propose(ProposalBytes(bytes.into())).await
                 }
                 // Reject the proposal: once in the log, an undecodable entry would stop every member that tried to
                 // apply it.
@@ -252,18 +248,6 @@ impl Instance {
             | Request::HandOver(_)
             | Request::Newcomer
             | Request::Removed(_) => Some(Answer::NotMember(since)),
-        }
-    }
-
-    /// Puts a proposal into the log, if this peer is the leader. The first poll hands it to openraft, so proposals keep
-    /// the order in which they are polled.
-    pub(super) async fn propose(&self, bytes: ProposalBytes) -> Answer {
-        match self.raft.client_write(bytes).await {
-            Ok(_) => Answer::Committed,
-            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(to))) => {
-                Answer::NotLeader(to.leader_id.map(|node: NodeId| node.peer()))
-            }
-            Err(error) => Answer::Failed(error.to_string()),
         }
     }
 

@@ -3,6 +3,7 @@
 use super::{
     super::{RaftStateMachine, codec, position::LogPosition, snapshot::Spool, type_config::TypeConfig},
     NodeId,
+    proposing::Proposer,
 };
 use cluster_core::{
     PeerId,
@@ -14,6 +15,7 @@ use tokio::sync::watch;
 pub(super) struct Instance {
     pub(super) local: PeerId,
     pub(super) raft: Raft<TypeConfig, RaftStateMachine>,
+    pub(super) proposer: Proposer,
     pub(super) spool: Spool,
     pub(super) progress: watch::Receiver<Option<LogPosition>>,
 }

@@ -344,7 +344,7 @@ impl RaftNode {
         let id = ClusterId::random();
         tracing::info!(target: "raft", cluster = %id, "assigning an ID to the new Raft cluster");
         // Ignore a failed proposal: this peer or the next leader will soon propose an ID again.
-        let _ = instance.propose(ProposalBytes(id.founding().into())).await;
+        let _ = instance.proposer.propose(ProposalBytes(id.founding().into())).await;
     }
 }
 

@@ -5,6 +5,7 @@ use super::{
         MachineParts, RaftLogStore, RaftStateMachine, StateMachineError, backend::RaftInput, network::Network,
     },
     Instance, NodeId, RaftNode, StartRaftError,
+    proposing::Proposer,
 };
 use cluster_runtime::{Pinset, WorkerThread};
 use openraft::Raft;
@@ -39,7 +40,8 @@ impl Running {
         let local = node.config.local;
         let network = Network { caller: node.caller.clone(), log: log.clone() };
         let raft = Raft::new(NodeId::from(local), node.settings.clone(), network, log, machine).await?;
-        let instance = Arc::new(Instance { local, raft, spool, progress });
+        let proposer = Proposer::start(raft.clone());
+        let instance = Arc::new(Instance { local, raft, proposer, spool, progress });
         Ok(Self { instance, log: thread, stopping })
     }
 

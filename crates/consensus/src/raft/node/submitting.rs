@@ -105,7 +105,7 @@ impl RaftNode {
         until: Instant,
     ) -> Attempt {
         let answer = if leader == self.config.local {
-            timeout_at(until, instance.propose(bytes)).await.ok()
+            timeout_at(until, instance.proposer.propose(bytes)).await.ok()
         } else {
             let limit = until.saturating_duration_since(Instant::now());
             match self.caller.call(leader, &Request::Propose(bytes.0.to_vec()), limit).await {
@@ -141,7 +141,7 @@ impl RaftNode {
     /// Returns the timestamp for a new proposal: the local time, corrected if it is far ahead of the other members'
     /// clocks.
     pub(super) fn fair_now(&self, instance: &Instance) -> UnixMillis {
-        let members: Vec<PeerId> = instance.roles().into_iter().map(|(peer, _)| peer).collect();
-        self.clocks.fair(cluster_runtime::now(), &members, self.config.local)
+        let members = || instance.roles().into_iter().map(|(peer, _)| peer).collect();
+        self.clocks.fair(cluster_runtime::now(), members, self.config.local)
     }
 }
