@@ -4,6 +4,7 @@ use crate::{TextCache, Timestamp, json::to_compact};
 use cluster_core::{
     UnixMillis,
     ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer},
+    with_cid_text,
 };
 use serde::Serialize;
 
@@ -50,7 +51,7 @@ impl StatusLines {
     /// Appends the line of one pin. Its peers must be sorted by the text of their IDs.
     pub fn push(&mut self, status: &GlobalPinStatus, out: &mut Vec<u8>) {
         let (pin, options) = (&status.pin, &status.pin.options);
-        push_plain(out, r#"{"cid":"#, pin.cid.to_string().as_bytes());
+        with_cid_text(&pin.cid, |cid| push_plain(out, r#"{"cid":"#, cid.as_bytes()));
         push(out, r#","name":"#, &options.name);
         push(out, r#","allocations":"#, &self.texts.peers(&pin.allocations));
         push(out, r#","origins":"#, &self.texts.addresses(&options.origins));

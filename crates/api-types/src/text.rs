@@ -2,12 +2,12 @@
 //! client can show whatever a server sent. Cloning is cheap: it copies no bytes.
 
 use crate::convert::{ConvertError, ConvertProblem};
-use cluster_core::{Cid, Multiaddr, PeerId, parse_cid};
+use cluster_core::{Cid, Multiaddr, PeerId, parse_cid, with_cid_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{borrow::Borrow, fmt, ops::Deref, sync::Arc};
 
 macro_rules! text {
-    ($(#[$meta:meta])* $name:ident, $domain:ty, $problem:ident, $read:expr) => {
+    ($(#[$meta:meta])* $name:ident, $domain:ty, $problem:ident, $read:expr, $write:expr) => {
         $(#[$meta])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(Arc<str>);
@@ -73,7 +73,7 @@ macro_rules! text {
 
         impl From<&$domain> for $name {
             fn from(value: &$domain) -> Self {
-                Self(Arc::from(value.to_string()))
+                $write(value)
             }
         }
     };
@@ -81,15 +81,15 @@ macro_rules! text {
 
 text!(
     /// A CID as a string. An undefined CID is empty and serializes as `null`.
-    CidText, Cid, NotACid, parse_cid
+    CidText, Cid, NotACid, parse_cid, |cid| with_cid_text(cid, |text| CidText::from(text))
 );
 text!(
     /// A libp2p peer ID as a string.
-    PeerText, PeerId, NotAPeerId, str::parse::<PeerId>
+    PeerText, PeerId, NotAPeerId, str::parse::<PeerId>, |peer: &PeerId| peer.to_string().into()
 );
 text!(
     /// A multiaddress as a string.
-    AddrText, Multiaddr, NotAnAddress, str::parse::<Multiaddr>
+    AddrText, Multiaddr, NotAnAddress, str::parse::<Multiaddr>, |address: &Multiaddr| address.to_string().into()
 );
 
 impl CidText {

@@ -41,7 +41,7 @@ pub use multiaddr::Multiaddr;
 pub use named::Named;
 pub use pin::{
     Metadata, NotACid, Pin, PinDecodeError, PinDepth, PinKey, PinKind, PinKindFilter, PinMode, PinOptions,
-    ReplicationFactors, ReplicationPolicy, parse_cid,
+    ReplicationFactors, ReplicationPolicy, parse_cid, with_cid_text,
 };
 pub use secret::ClusterSecret;
 pub use status::{StatusFilter, TrackerStatus};

@@ -1,6 +1,7 @@
 //! The pin type, its options and its serialization.
 
 mod codec;
+mod common_cid;
 mod depth;
 pub(crate) mod not_a_cid;
 mod options;
@@ -9,6 +10,7 @@ mod pin_kind;
 mod replication;
 
 pub use codec::PinDecodeError;
+pub use common_cid::with_cid_text;
 pub use depth::{PinDepth, PinMode};
 pub use not_a_cid::{NotACid, parse_cid};
 pub use options::{Metadata, PinOptions};

@@ -1,6 +1,7 @@
 //! The `Peer` type: its settings, its dependencies, and the pinset access shared by its APIs.
 
 mod adding;
+mod allocated;
 mod anti_entropy;
 mod browse;
 mod calls;
@@ -142,6 +143,11 @@ impl Peer {
     /// Returns a handle for calls to a member. Calls to this peer itself do not use the network.
     fn calls(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
         if peer == self.config().id { Arc::new(self.clone()) } else { self.parts().rpc.peer(peer) }
+    }
+
+    /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.
+    fn is_of_this_suite(&self, peer: &PeerId) -> bool {
+        *peer == self.config().id || self.parts().network.runs_this_suite(peer) == Some(true)
     }
 
     /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower

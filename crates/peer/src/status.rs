@@ -85,6 +85,11 @@ pub(crate) fn on_peer(
     }
 }
 
+/// Makes the status of a CID that a peer does not track.
+pub(crate) fn unpinned(template: &PinStatusOnPeer) -> PinStatusOnPeer {
+    PinStatusOnPeer { status: TrackerStatus::Unpinned, ..template.clone() }
+}
+
 /// Makes the status of a tracked pin.
 pub(crate) fn of_tracked(
     template: &PinStatusOnPeer,

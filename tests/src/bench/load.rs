@@ -192,9 +192,11 @@ impl Running {
                 Err(_) => {}
             }
         }
-        // Also detect a stall between the last response and the end of the run.
-        let end = self.shared.end.unwrap_or_else(Instant::now).min(Instant::now());
-        self.shared.note_answer(end);
+        // Also detect a stall between the last response and the end of a timed run. A counted run ends with its last
+        // response, however late it is collected.
+        if let Some(end) = self.shared.end {
+            self.shared.note_answer(end.min(Instant::now()));
+        }
         Ok(gather(&self.shared, shares))
     }
 }

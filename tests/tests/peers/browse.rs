@@ -3,7 +3,7 @@
 
 use cluster_client::{
     Client, Lines, Scope, Search,
-    api_types::{BulkAction, BulkChange, CidText, Event, PinOptions},
+    api_types::{BulkAction, BulkChange, CidText, Event, GlobalPinInfo, PinOptions},
 };
 use cluster_tests::{cluster::Cluster, one_peer::made_up_cid};
 use serde::de::DeserializeOwned;
@@ -116,6 +116,49 @@ async fn bulk_changes_pages_searches_and_totals() {
     let refused =
         cluster.ctl(1, &["status", "--name", "fifth", &cid(0).to_string()]).unwrap_err().to_string();
     assert!(refused.contains("CIDs cannot be combined with --name"), "{refused}");
+}
+
+#[tokio::test]
+async fn a_search_of_statuses_says_of_each_pin_what_its_own_status_says() {
+    let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    for copies in 1..=3 {
+        let cid = cluster.add(0, 1000 * copies as u64).unwrap();
+        let options = PinOptions {
+            name: format!("copies-{copies}"),
+            replication_factor_min: copies,
+            replication_factor_max: copies,
+            ..PinOptions::default()
+        };
+        cluster.pin(0, &cid, &options).await.unwrap();
+    }
+    let search = Search { name_prefix: Some("copies-".to_owned()), ..Search::default() };
+    let page = async |client: &Client| client.page_of_statuses(&search, Scope::Cluster, 10, None).await;
+    let count = |statuses: &[GlobalPinInfo], wanted: &str| -> Vec<usize> {
+        let of_pin = |pin: &GlobalPinInfo| pin.peers().filter(|(_, on)| on.status.name() == wanted).count();
+        statuses.iter().map(of_pin).collect()
+    };
+    cluster
+        .converge("all copies", async |member| {
+            let found = page(&member.client).await?.entries;
+            Ok((count(&found, "pinned") == [1, 2, 3], format!("{found:?}")))
+        })
+        .await
+        .unwrap();
+    let client = cluster.members[1].client.clone();
+    let found = page(&client).await.unwrap().entries;
+    assert_eq!(count(&found, "remote"), [2, 1, 0]);
+    let without_times = |mut pin: GlobalPinInfo| {
+        pin.peer_map.iter_mut().flatten().for_each(|(_, on)| on.timestamp = pin.created);
+        pin
+    };
+    for pin in found {
+        let alone = client.status(&pin.cid.parse("cid").unwrap(), Scope::Cluster).await.unwrap();
+        assert_eq!(without_times(pin), without_times(alone));
+    }
+
+    cluster.members[2].peer.kill().unwrap();
+    let found = page(&client).await.unwrap().entries;
+    assert_eq!((count(&found, "pinned")[2], count(&found, "cluster_error")[2]), (2, 1), "{found:?}");
 }
 
 /// Reads up to `limit` existing events after a cursor.

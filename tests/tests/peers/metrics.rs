@@ -119,9 +119,12 @@ async fn raft_has_metrics_of_its_own() {
     assert!(holds_within(Duration::from_secs(30), is_ready).await, "{}", peer.log_text());
     let (health, numbers) = (client.raft_health().await.unwrap(), scrape(port_of(&address)));
     let number = |name: &str| numbers[&format!("ipfscluster_raft_{name}")];
-    assert_eq!((number("leader"), number("ready"), number("lag")), (1.0, 1.0, 0.0));
+    assert_eq!((number("leader"), number("ready")), (1.0, 1.0));
+    assert_eq!(number("lag"), number("committed_index") - number("applied_index"));
     assert_eq!(number("term"), health.term as f64);
-    assert_eq!(Some(number("applied_index")), health.applied_index.map(|index| index as f64));
+    // A new leader may still apply entries of its own.
+    let applied = health.applied_index..=client.raft_health().await.unwrap().applied_index;
+    assert!(applied.contains(&Some(number("applied_index") as u64)), "{applied:?} {numbers:?}");
     assert!(number("log_entries") >= 1.0 && number("committed_index") >= number("applied_index"));
 }
 

@@ -68,7 +68,7 @@ where
     W: FnMut(&T, &mut Vec<u8>) + Send + Unpin + 'static,
 {
     let lines =
-        Lines { pages, page: first.into_iter(), write, buffer: Vec::new(), errors, state: State::Pages };
+        Lines { pages, page: first, written: 0, write, buffer: Vec::new(), errors, state: State::Pages };
     announced(Response::new(Body::new(lines)))
 }
 
@@ -89,7 +89,9 @@ pub(crate) fn push_line<T: serde::Serialize>(value: &T, lines: &mut Vec<u8>) {
 /// page and one frame.
 struct Lines<T, S, W> {
     pages: S,
-    page: std::vec::IntoIter<T>,
+    page: Vec<T>,
+    /// Number of items of `page` that are written. They stay in place, because moving them out would copy them.
+    written: usize,
     write: W,
     buffer: Vec<u8>,
     errors: Vec<HeaderValue>,
@@ -113,18 +115,20 @@ where
     /// Serializes items into the buffer until it holds a full frame, or the source stream is pending or exhausted.
     fn fill(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         loop {
-            for item in self.page.by_ref() {
+            for item in &self.page[self.written..] {
+                self.written += 1;
                 if self.buffer.capacity() == 0 {
                     self.buffer.reserve(FRAME + 4096);
                 }
-                (self.write)(&item, &mut self.buffer);
+                (self.write)(item, &mut self.buffer);
                 if self.buffer.len() >= FRAME {
                     return Poll::Ready(());
                 }
             }
+            (self.page, self.written) = (Vec::new(), 0);
             match self.pages.poll_next_unpin(cx) {
                 Poll::Pending => return Poll::Pending,
-                Poll::Ready(Some(Ok(page))) => self.page = page.into_iter(),
+                Poll::Ready(Some(Ok(page))) => self.page = page,
                 Poll::Ready(Some(Err(error))) => {
                     tracing::warn!(
                         target: "restapi", error = %ErrorChain(&error),

@@ -172,7 +172,7 @@ impl RaftStateMachine {
             proposals.iter().map(|(_, nonce)| *nonce).cycle().skip(turn).take(proposals.len()).collect();
         for ((place, _), nonce) in proposals.into_iter().zip(nonces) {
             if let Some(Outcome::Submit(answer)) = outcomes.get_mut(place).and_then(Option::take) {
-                self.shared.waiters.answer(nonce, answer);
+                self.shared.waiters.answer(nonce, answer.map(|applied| *applied));
             }
         }
         self.shared.waiters.reach(self.applied.last.map_or(0, |last| last.term));

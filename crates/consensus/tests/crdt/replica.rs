@@ -56,7 +56,7 @@ impl Replica {
         self.writer.stage(Input::Submit(Box::new(Operation::new(kind))), self.now);
         let mut committed = self.commit();
         let Outcome::Submit(result) = committed.outcomes.remove(0).1 else { panic!() };
-        (result, committed.outputs)
+        (result.map(|applied| *applied), committed.outputs)
     }
 
     pub(crate) fn pin(&mut self, cid: &Cid, name: &str) -> Vec<CrdtOutput> {

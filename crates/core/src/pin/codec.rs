@@ -98,7 +98,12 @@ impl Pin {
     /// # Errors
     /// When `value` is not a protobuf-encoded pin.
     pub fn decode(key: &PinKey, value: &[u8]) -> Result<Self, PinDecodeError> {
-        let message = PinMessage::decode(value).map_err(PinDecodeError)?;
+        // The first field is normally the CID, which prost would copy twice.
+        let rest = match value {
+            [0x0a, length @ ..0x80, rest @ ..] => rest.get(usize::from(*length)..),
+            _ => None,
+        };
+        let message = PinMessage::decode(rest.unwrap_or(value)).map_err(PinDecodeError)?;
         let options = message.options.unwrap_or_default();
         let mut metadata: Metadata = options.old_metadata;
         metadata.extend(options.metadata.into_iter().map(|m| (m.key, m.value)));

@@ -18,6 +18,9 @@ pub struct NotACid {
 /// # Errors
 /// When the text is not a CID. The error quotes it.
 pub fn parse_cid(text: &str) -> Result<Cid, NotACid> {
+    if let Some(cid) = super::common_cid::from_text(text) {
+        return Ok(cid);
+    }
     let fail = |cause: String| NotACid { text: text.to_owned(), cause };
     // The `cid` crate would accept a path: it ignores everything up to and including `/ipfs/`.
     if text.contains('/') {

@@ -1,6 +1,7 @@
 //! The key of a pin in the pinset and in every index.
 
-use cid::{Cid, multihash::Multihash};
+use super::common_cid;
+use cid::Cid;
 
 /// A pin's key in the pinset: its binary CID. The CIDv0 and CIDv1 of the same content are different keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -20,7 +21,10 @@ pub enum PinKeyError {
 impl PinKey {
     /// Returns the key of `cid`.
     pub fn from_cid(cid: &Cid) -> Self {
-        Self(cid.to_bytes().into_boxed_slice())
+        let mut bytes = Vec::with_capacity(cid.encoded_len());
+        // Writing to a vector cannot fail.
+        let _ = cid.write_bytes(&mut bytes);
+        Self(bytes.into_boxed_slice())
     }
 
     /// Reads a key back from stored bytes.
@@ -59,7 +63,7 @@ impl PinKey {
     /// Returns the CID.
     pub fn cid(&self) -> Cid {
         // The constructors checked the bytes, so the fallback is never used.
-        short_cid(&self.0).or_else(|| Cid::try_from(&*self.0).ok()).unwrap_or_default()
+        common_cid::from_bytes(&self.0).or_else(|| Cid::try_from(&*self.0).ok()).unwrap_or_default()
     }
 }
 
@@ -69,26 +73,9 @@ impl TryFrom<Vec<u8>> for PinKey {
 
     fn try_from(bytes: Vec<u8>) -> Result<Self, PinKeyError> {
         // `Cid::try_from` accepts trailing bytes; a key may not have any.
-        let is_cid = short_cid(&bytes).is_some()
+        let is_cid = common_cid::from_bytes(&bytes).is_some()
             || Cid::try_from(bytes.as_slice()).is_ok_and(|cid| cid.encoded_len() == bytes.len());
         if is_cid { Ok(Self(bytes.into())) } else { Err(PinKeyError::NotACid) }
-    }
-}
-
-/// Parses a CID in which each number takes one byte, as in nearly all CIDs. Listings parse the key of every pin, and the
-/// general parser is slow.
-#[inline]
-fn short_cid(bytes: &[u8]) -> Option<Cid> {
-    match *bytes {
-        [0x12, 32, ref digest @ ..] if digest.len() == 32 => {
-            Cid::new_v0(Multihash::wrap(0x12, digest).ok()?).ok()
-        }
-        [1, codec @ ..0x80, hash @ ..0x80, length @ ..0x80, ref digest @ ..]
-            if digest.len() == usize::from(length) =>
-        {
-            Some(Cid::new_v1(codec.into(), Multihash::wrap(hash.into(), digest).ok()?))
-        }
-        _ => None,
     }
 }
 

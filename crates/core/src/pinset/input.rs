@@ -47,10 +47,9 @@ pub enum Input<B> {
 
 /// The pinset writer's result for one input.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly all of them are submissions")]
 pub enum Outcome {
-    /// The result of a submitted pin or unpin operation.
-    Submit(Result<Applied, SubmitError>),
+    /// The result of a submitted pin or unpin operation. Boxed, because a batch may hold thousands of the other outcomes.
+    Submit(Result<Box<Applied>, SubmitError>),
     /// The result of the tracker's request to update a pin's state.
     Tracker(TrackerOutcome),
     /// The result of an input from the consensus backend. `Err` holds the store's error message.

@@ -57,23 +57,18 @@ pub fn untagged_pins(snapshot: &dyn Snapshot, keys: &[PinKey]) -> Result<Vec<Opt
 /// When the store fails.
 pub fn tracked_pins(snapshot: &dyn Snapshot, keys: Vec<PinKey>) -> Result<Vec<Tracked>, StoreError> {
     let pins = untagged_pins(snapshot, &keys)?;
-    with_states(snapshot, keys, pins)
+    let rows = tracker_rows(snapshot, &keys)?;
+    let all = keys.into_iter().zip(pins).zip(rows);
+    Ok(all.filter_map(|((key, pin), row)| Some(Tracked { key, pin, row: row? })).collect())
 }
 
-/// Like [`tracked_pins`], for `pins` that the caller has already read.
+/// Like [`tracker_row`] for each of `keys`, but faster for many.
 ///
 /// # Errors
 /// When the store fails.
-pub fn with_states(
-    snapshot: &dyn Snapshot,
-    keys: Vec<PinKey>,
-    pins: impl IntoIterator<Item = Option<Pin>>,
-) -> Result<Vec<Tracked>, StoreError> {
+pub fn tracker_rows(snapshot: &dyn Snapshot, keys: &[PinKey]) -> Result<Vec<Option<TrackerRow>>, StoreError> {
     let rows = snapshot.get_many(Tree::Tracker, &Vec::from_iter(keys.iter().map(PinKey::as_bytes)))?;
-    let all = keys.into_iter().zip(pins).zip(rows);
-    Ok(all
-        .filter_map(|((key, pin), row)| Some(Tracked { key, pin, row: TrackerRow::decode(&row?)? }))
-        .collect())
+    Ok(rows.into_iter().map(|row| TrackerRow::decode(&row?)).collect())
 }
 
 /// Reads the tracker row (this peer's pinning state) for `key`.

@@ -5,19 +5,27 @@
 //! by the full query.
 
 use super::{
+    counters::{Counter, Counters},
     indexing::{self, IndexState},
     search_index::{self, SearchIndex},
     stored_pin,
 };
 use crate::{
-    Pin, PinKey, PinKindFilter, UnixMillis,
+    Pin, PinKey, PinKind, PinKindFilter, UnixMillis,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree, prefix_end},
 };
 use sha2::{Digest, Sha256};
 use std::ops::Bound;
 
-/// Maximum number of rows scanned per page of results. If few rows match, the page may be shorter than requested.
-const MAX_LOOKED_AT: usize = 16_384;
+/// Maximum number of rows examined per page of results. If few rows match, the page may be shorter than requested.
+const MAX_ROWS: usize = 16_384;
+
+/// The same for the rows of an index, if the pinset is large. The pin of each row must then be read from the disk, which
+/// takes as long as scanning sixteen pins.
+const MAX_INDEX_ROWS: usize = 1_024;
+
+/// A pinset with more pins than this is too large to stay in the store's cache.
+const LARGE: u64 = 16_384;
 
 /// A query. A pin matches when it meets every condition that is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -175,10 +183,12 @@ pub fn page(
     let mut found = FoundPins { pins: Vec::new(), next: None };
     let mut looked_at = 0;
     let limit = limit.max(1);
+    let is_large = Counters::read(snapshot, Counter::Kind(PinKind::Data.stored()))? > LARGE;
+    let max_rows = if rows.lead.is_some() && is_large { MAX_INDEX_ROWS.max(limit + 1) } else { MAX_ROWS };
     loop {
         // Start with just enough rows to fill the page if they all match. If that falls short, matches may be sparse,
         // so switch to the largest reads allowed.
-        let want = if looked_at == 0 { limit + 1 } else { MAX_PAGE };
+        let want = if looked_at == 0 { limit + 1 } else { max_rows - looked_at };
         let batch = rows.read(want.min(MAX_PAGE))?;
         let is_last = batch.is_empty();
         for (position, pin) in batch {
@@ -193,7 +203,7 @@ pub fn page(
             found.next = None;
             return Ok(found);
         }
-        if looked_at >= MAX_LOOKED_AT {
+        if looked_at >= max_rows {
             return Ok(found);
         }
     }
@@ -266,6 +276,6 @@ fn ready(snapshot: &dyn Snapshot, index: SearchIndex) -> Result<(), SearchError>
         IndexState::Clearing(_) => 0,
         IndexState::Building { done, .. } => done,
     };
-    let pins = super::counters::Counters::load(snapshot)?.pins();
+    let pins = Counters::load(snapshot)?.pins();
     Err(SearchError::NotReady { index: index.name(), done, pins })
 }

@@ -205,6 +205,11 @@ impl<B: Backend> Writer<B> {
         self.staged.bytes() >= BATCH_BYTES
     }
 
+    /// Counts the inputs that wait for the next commit.
+    pub fn staged_inputs(&self) -> usize {
+        self.outcomes.len()
+    }
+
     /// Returns the sequence number of the most recent batch.
     pub fn batch(&self) -> u64 {
         self.position.batch

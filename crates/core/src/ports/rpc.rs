@@ -102,6 +102,10 @@ pub trait PeerCalls: Send + Sync + 'static {
         after: PinKey,
     ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
+    /// Returns the status of each of `keys`, in the same order. The pins in the statuses have only their CIDs, and the
+    /// IPFS daemon is not asked. Go peers and older releases do not support this.
+    fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
+
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;
 

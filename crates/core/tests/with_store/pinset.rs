@@ -51,7 +51,7 @@ impl Fixture {
             Err(failed) => failed.outcomes,
         };
         match outcomes.into_iter().find(|(t, _)| *t == ticket).unwrap().1 {
-            Outcome::Submit(result) => result,
+            Outcome::Submit(result) => result.map(|applied| *applied),
             other => panic!("{other:?}"),
         }
     }

@@ -180,6 +180,14 @@ fn a_search_with_few_matches_returns_short_pages_and_misses_nothing() {
     let first = search::page(&*world.store.snapshot().unwrap(), &by_kind, None, 1000).unwrap();
     assert!(first.pins.is_empty() && first.next.is_some());
     assert_eq!(world.search(&by_kind, 1000), []);
+    // Looking up pins from an index costs more than scanning them, so a page examines fewer.
+    let (mut after, mut pages) = (None, 0);
+    let by_both = PinSearch { name_prefix: Some("o".to_owned()), ..by_kind };
+    while pages == 0 || after.is_some() {
+        after = search::page(&*world.store.snapshot().unwrap(), &by_both, after, 10).unwrap().next;
+        pages += 1;
+    }
+    assert_eq!(pages, 40);
 }
 
 /// Downgrades a store to format 3, which predates search indexes, and leaves stray index rows of an unknown version.

@@ -6,7 +6,7 @@ use fjall::{
     compaction::Leveled,
     config::{
         BlockSizePolicy, BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry,
-        PartitioningPolicy,
+        PartitioningPolicy, RestartIntervalPolicy,
     },
 };
 use std::sync::Arc;
@@ -14,13 +14,16 @@ use std::sync::Arc;
 /// Returns the settings of a new keyspace. fjall stores them, so a keyspace keeps the settings that it was made with.
 pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptions {
     let memtable = budget.memtable(space);
-    // A search looks up a thousand pins and tracker rows that lie far apart, and decompresses a block for each.
-    let block_size = if matches!(space, Space::Pins | Space::Tracker) { 4 * 1024 } else { 8 * 1024 };
+    // A search looks up a thousand pins and tracker rows that lie far apart, and decompresses a block for each. Their
+    // keys are hashes, so prefix compression would save little, and cost a listing an allocation for each key.
+    let (block_size, whole_key_every) =
+        if matches!(space, Space::Pins | Space::Tracker) { (4 * 1024, 1) } else { (8 * 1024, 16) };
     let options = KeyspaceCreateOptions::default()
         // Disable fjall's automatic memtable rotation, which can deadlock. `Engine::hand_over_full_buffers` enforces
         // the size limit instead.
         .max_memtable_size(u64::MAX)
         .data_block_size_policy(BlockSizePolicy::all(block_size))
+        .data_block_restart_interval_policy(RestartIntervalPolicy::all(whole_key_every))
         .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
         // Split the filter and the index of each table into small blocks. With millions of pins they outgrow the cache,
         // and each lookup would read them whole. The first level is no exception: its tables move down unchanged if the

@@ -11,8 +11,9 @@ use crate::{
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
-    PinDepth,
+    PinDepth, parse_cid,
     ports::ipfs_connector::{IpfsError, PinProgress, PinRequest, ProgressSink},
+    with_cid_text,
 };
 use futures_util::future::{Either, select};
 use std::time::Duration;
@@ -156,7 +157,6 @@ async fn until_stored(stored: &mut broadcast::Receiver<Cid>, cid: &Cid) {
 /// Builds the `pin/add` request path, with the same arguments as Go IPFS Cluster plus `fast-provide-wait`
 /// (reference/behaviour.md#calls-to-ipfs).
 fn pin_add_path(request: &PinRequest) -> String {
-    let cid = request.cid;
     let depth = match request.depth {
         PinDepth::DIRECT => "recursive=false".to_owned(),
         PinDepth(depth) if depth > 0 => format!("max-depth={depth}&recursive=true"),
@@ -164,7 +164,8 @@ fn pin_add_path(request: &PinRequest) -> String {
     };
     // Kubo can be configured to block until it has announced the content to the network. It reports no progress
     // meanwhile, which would look like a stall, so disable the wait with `fast-provide-wait=false`.
-    format!("pin/add?arg={cid}&{depth}&progress=true&fast-provide-wait=false")
+    let options = "&progress=true&fast-provide-wait=false";
+    with_cid_text(&request.cid, |cid| ["pin/add?arg=", cid, "&", &depth, options].concat())
 }
 
 /// Drains the response of a successful `pin/add` so that the connection can be reused. A late error from the daemon
@@ -207,7 +208,7 @@ impl Watch {
                 return Err(answer.api(message));
             }
             if let Some(pins) = object.pins {
-                let ours = |text: &String| text.parse().is_ok_and(|pin: Cid| pin.hash() == cid.hash());
+                let ours = |text: &String| parse_cid(text).is_ok_and(|pin| pin.hash() == cid.hash());
                 return if pins.iter().any(ours) {
                     Ok(Seen::Pinned)
                 } else {

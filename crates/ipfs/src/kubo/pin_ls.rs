@@ -9,11 +9,12 @@ use crate::{
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
-    PinDepth,
+    PinDepth, parse_cid,
     ports::{
         BoxStream,
         ipfs_connector::{IpfsError, IpfsPin, IpfsPinStatus},
     },
+    with_cid_text,
 };
 use futures_util::stream;
 use tokio::sync::SemaphorePermit;
@@ -29,7 +30,7 @@ impl Kubo {
         deadline: Deadline,
     ) -> Result<IpfsPinStatus, IpfsError> {
         let kind = if depth == PinDepth::DIRECT { "direct" } else { "recursive" };
-        let path = format!("pin/ls?stream=true&arg={cid}&type={kind}");
+        let path = with_cid_text(&cid, |cid| ["pin/ls?stream=true&arg=", cid, "&type=", kind].concat());
         let _turn = self.enter(Lane::Query, &path, deadline).await?;
         match self.read_pin_status(&path, &cid, deadline).await {
             Err(IpfsError::Api { message, .. }) if message.trim_end().ends_with(NOT_PINNED) => {
@@ -98,7 +99,7 @@ fn read_line(answer: &Answer<'_>, line: &Bytes) -> Result<IpfsPin, IpfsError> {
     }
     let cid = line
         .cid
-        .and_then(|text| text.parse().ok())
+        .and_then(|text| parse_cid(&text).ok())
         .ok_or_else(|| answer.bad("a line has no readable CID"))?;
     let status = match line.kind.as_deref() {
         Some("recursive") => IpfsPinStatus::Recursive,

@@ -12,7 +12,8 @@ use cluster_core::{
         rpc::CallError,
     },
 };
-use futures_util::StreamExt;
+use futures_util::{StreamExt, stream};
+use std::convert::identity;
 
 fn failed(error: impl std::fmt::Display) -> CallError {
     CallError::Failed { message: error.to_string() }
@@ -62,7 +63,7 @@ impl PeerCalls for Peer {
     }
 
     fn status_all(&self, filter: StatusFilter) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
-        Box::pin(self.local_statuses(filter, None).map(|page| page.map_err(failed)))
+        Box::pin(self.local_statuses(filter, None, identity).map(|page| page.map_err(failed)))
     }
 
     fn statuses_after(
@@ -70,7 +71,12 @@ impl PeerCalls for Peer {
         filter: StatusFilter,
         after: PinKey,
     ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
-        Box::pin(self.local_statuses(filter, Some(after)).map(|page| page.map_err(failed)))
+        Box::pin(self.local_statuses(filter, Some(after), identity).map(|page| page.map_err(failed)))
+    }
+
+    fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        let peer = self.clone();
+        Box::pin(stream::once(async move { peer.local_statuses_of(keys).await.map_err(failed) }))
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

@@ -3,14 +3,14 @@
 use super::Peer;
 use crate::{
     pages::stream,
-    status::{bare, of_tracked, on_peer, states_of},
+    status::{bare, of_tracked, on_peer, states_of, unpinned},
 };
 use cluster_core::{
-    Pin, PinKey, StatusFilter, TrackerStatus,
+    Pin, PinKey, StatusFilter,
     pinset::{TrackedState, TrackerInput, TrackerOutcome, TrackerRow, read},
     ports::{
         BoxStream,
-        cluster_api::{ApiError, LocalPinStatus, PinStatusOnPeer},
+        cluster_api::{ApiError, LocalPinStatus},
     },
 };
 use cluster_runtime::now;
@@ -79,16 +79,34 @@ impl Peer {
         let created = pin.as_ref().and_then(|p| p.timestamp).map_or_else(now, |t| t.millis());
         let on_peer = match &row {
             Some(row) => on_peer(&template, row, request.as_ref()),
-            None => PinStatusOnPeer { status: TrackerStatus::Unpinned, ..template },
+            None => unpinned(&template),
         };
         Ok(LocalPinStatus { pin: pin.unwrap_or_else(|| bare(key)), created, on_peer })
     }
 
-    pub(super) fn local_statuses(
+    /// Reads the stored states of `keys`. The caller has the pins already, so they are not looked up.
+    pub(super) async fn local_statuses_of(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
+        let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
+        self.read(move |store| {
+            let running = in_flight.all();
+            let rows = read::tracker_rows(&*store.snapshot()?, &keys)?;
+            let status = |(key, row): (&PinKey, Option<TrackerRow>)| {
+                let on_peer =
+                    row.map_or_else(|| unpinned(&template), |row| on_peer(&template, &row, running.get(key)));
+                LocalPinStatus { pin: bare(key), created: on_peer.timestamp, on_peer }
+            };
+            Ok(keys.iter().zip(rows).map(status).collect())
+        })
+        .await
+    }
+
+    /// Streams the statuses that pass `filter`. `shape` converts each as it is made, which saves copying them all again.
+    pub(super) fn local_statuses<T: Send + 'static>(
         &self,
         filter: StatusFilter,
         after: Option<PinKey>,
-    ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, ApiError>> {
+        shape: impl Fn(LocalPinStatus) -> T + Send + 'static,
+    ) -> BoxStream<'static, Result<Vec<T>, ApiError>> {
         let (store, in_flight) = (self.parts().store.clone(), self.parts().in_flight.clone());
         let template = self.template(self.config().id);
         let mut limit = FIRST_PAGE;
@@ -104,11 +122,15 @@ impl Peer {
             if page.is_empty() {
                 return Ok(None);
             }
-            // Statuses are large: filter them in place, so that the vector need not grow and copy them.
-            let mut statuses: Vec<_> =
-                page.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect();
-            statuses.retain(|status| filter.matches(status.on_peer.status));
-            limit = next_limit(&statuses);
+            let (mut statuses, mut bytes) = (Vec::with_capacity(page.len()), 0);
+            for tracked in page {
+                let status = of_tracked(&template, tracked, &running);
+                if filter.matches(status.on_peer.status) {
+                    bytes += size_in_memory(&status);
+                    statuses.push(shape(status));
+                }
+            }
+            limit = next_limit(statuses.len(), bytes);
             Ok(Some(statuses))
         })
     }
@@ -151,7 +173,7 @@ impl Peer {
             let tracked = read::tracked_pins(&*store.snapshot()?, applied)?;
             let recovered: Vec<_> =
                 tracked.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect();
-            limit = next_limit(&recovered);
+            limit = next_limit(recovered.len(), recovered.iter().map(size_in_memory).sum());
             Ok(Some(recovered))
         })
     }
@@ -169,10 +191,9 @@ pub(super) fn tracked(
     }
 }
 
-/// Estimates how many statuses fit in the next page, from the average size of `statuses`.
-fn next_limit(statuses: &[LocalPinStatus]) -> usize {
-    let bytes: usize = statuses.iter().map(size_in_memory).sum();
-    (PAGE_BYTES * statuses.len()).checked_div(bytes).unwrap_or(PAGE).clamp(1, PAGE)
+/// Estimates how many statuses fit in the next page. The last page had `statuses`, which took `bytes` together.
+fn next_limit(statuses: usize, bytes: usize) -> usize {
+    (PAGE_BYTES * statuses).checked_div(bytes).unwrap_or(PAGE).clamp(1, PAGE)
 }
 
 /// Estimates the memory used by a status: the struct itself and its user-supplied strings.

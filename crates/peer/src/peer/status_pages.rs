@@ -1,17 +1,13 @@
 //! Paginated pin statuses: local, cluster-wide, and for search results.
 
-use super::{
-    Peer,
-    cluster_api::{PinCall, alone},
-    local_status::tracked,
-};
+use super::{Peer, allocated::PinCall, cluster_api::alone, local_status::tracked};
 use crate::{
     gather::{Source, merge},
     status::of_tracked,
 };
 use cluster_core::{
-    Pin, PinKey, StatusFilter,
-    pinset::{read, search::FoundPins},
+    Pin, PinKey, StatusFilter, TrackerStatus,
+    pinset::search::FoundPins,
     ports::{
         BoxStream,
         browse_api::FoundStatuses,
@@ -19,10 +15,7 @@ use cluster_core::{
         rpc::CallError,
     },
 };
-use futures_util::{StreamExt, TryStreamExt, stream};
-
-/// Maximum number of concurrent status requests for search results.
-const STATUSES_AT_ONCE: usize = 32;
+use futures_util::TryStreamExt;
 
 impl Peer {
     /// Reads a page of this peer's statuses.
@@ -67,8 +60,7 @@ impl Peer {
         limit: usize,
     ) -> Result<FoundStatuses, ApiError> {
         let sources = self.peers_to_call().into_iter().map(|peer| {
-            let is_ours =
-                peer == self.config().id || self.parts().network.runs_this_suite(&peer) == Some(true);
+            let is_ours = self.is_of_this_suite(&peer);
             let calls = self.calls(peer);
             let pages = match &after {
                 None => calls.status_all(statuses),
@@ -104,31 +96,23 @@ impl Peer {
         let local = self.config().id;
         // A peer to which a pin is allocated is called even while it is not a member.
         let is_allocated_away = |pin: &Pin| pin.allocations.iter().any(|peer| *peer != local);
-        let all: Vec<GlobalPinStatus> = match scope {
+        let all = match scope {
             Scope::Cluster if self.peers_to_call() != [local] || found.pins.iter().any(is_allocated_away) => {
-                let statuses = found.pins.into_iter().map(|pin| {
-                    let (peer, key) = (self.clone(), pin.key());
-                    async move { peer.call_members(key, PinCall::Status).await }
-                });
-                stream::iter(statuses).buffered(STATUSES_AT_ONCE).try_collect().await?
+                self.call_allocated_for(found.pins, PinCall::ListedStatus).await
             }
             Scope::Local | Scope::Cluster => {
-                self.local_rows(found.pins).await?.into_iter().map(alone).collect()
+                let statuses = self.local_statuses_of(found.pins.iter().map(Pin::key).collect()).await?;
+                let with_pin = |(pin, status): (Pin, LocalPinStatus)| {
+                    let created = pin.timestamp.map_or(status.created, |time| time.millis());
+                    GlobalPinStatus { pin, created, peers: vec![status.on_peer] }
+                };
+                // A pin may have been removed since it was found.
+                let is_tracked =
+                    |(_, status): &(Pin, LocalPinStatus)| status.on_peer.status != TrackerStatus::Unpinned;
+                found.pins.into_iter().zip(statuses).filter(is_tracked).map(with_pin).collect()
             }
         };
         Ok(FoundStatuses { statuses: all.into_iter().filter(passes).collect(), next: found.next })
-    }
-
-    /// Reads this peer's stored states of the given pins.
-    async fn local_rows(&self, pins: Vec<Pin>) -> Result<Vec<LocalPinStatus>, ApiError> {
-        let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
-        self.read(move |store| {
-            let running = in_flight.all();
-            let keys = pins.iter().map(Pin::key).collect();
-            let tracked = read::with_states(&*store.snapshot()?, keys, pins.into_iter().map(Some))?;
-            Ok(tracked.into_iter().map(|tracked| of_tracked(&template, tracked, &running)).collect())
-        })
-        .await
     }
 }
 

@@ -111,6 +111,10 @@ impl PeerCalls for Receiver {
         unexpected()
     }
 
+    fn statuses_of(&self, _: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        unexpected()
+    }
+
     fn recover(&self, _: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
         unexpected()
     }

@@ -22,7 +22,8 @@ use tokio::{
 };
 use unsynced::Unsynced;
 
-/// Maximum number of commands taken from the queue at a time.
+/// Maximum number of commands taken from the queue at a time. A batch with this many inputs is committed, because a
+/// larger one would only need more memory.
 const MAX_COMMANDS: usize = 1024;
 
 /// Back-off for reopening the store after a failed write.
@@ -125,7 +126,7 @@ impl<B: Backend> Worker<B> {
             let now = clock::now();
             for command in group.drain(..) {
                 self.stage(command, now);
-                if self.writer.is_full() {
+                if self.writer.is_full() || self.writer.staged_inputs() >= MAX_COMMANDS {
                     self.commit(now);
                 }
             }
@@ -350,7 +351,9 @@ impl<B: Backend> Worker<B> {
         for (ticket, outcome) in outcomes {
             // If the caller has stopped waiting, the reply is lost, but the change is kept.
             match (outcome, self.replies.remove(&ticket)) {
-                (Outcome::Submit(result), Some(Reply::Submit(reply))) => drop(reply.send(result)),
+                (Outcome::Submit(result), Some(Reply::Submit(reply))) => {
+                    drop(reply.send(result.map(|applied| *applied)))
+                }
                 (Outcome::Tracker(outcome), Some(Reply::Tracker(reply))) => later.push((reply, outcome)),
                 _ => {}
             }

@@ -215,6 +215,11 @@ impl PeerCalls for FakePeer {
         self.stream(format!("status_all {}", filter.bits()), std::slice::from_ref(&self.statuses))
     }
 
+    fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        let statuses = keys.iter().map(|key| self.status_of(key)).collect();
+        self.stream(format!("statuses_of {} keys", keys.len()), &[statuses])
+    }
+
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
         self.answer(format!("recover {key}"), &self.status_of(&key))
     }

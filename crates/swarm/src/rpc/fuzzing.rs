@@ -81,6 +81,7 @@ pub(crate) fn reply(bytes: &[u8]) {
             Method::TrackerStatusAllAfter => {
                 calls.statuses_after(StatusFilter::ALL, key).for_each(|_| ready(())).await;
             }
+            Method::TrackerStatusOf => calls.statuses_of(vec![key]).for_each(|_| ready(())).await,
             Method::ClusterRepoGcLocal => drop(calls.collect_garbage().await),
             Method::TrackerStatus => drop(calls.status(key).await),
             Method::TrackerRecover => drop(calls.recover(key).await),
@@ -203,6 +204,10 @@ impl PeerCalls for Fails {
         _: StatusFilter,
         _: PinKey,
     ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        Self::many()
+    }
+
+    fn statuses_of(&self, _: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         Self::many()
     }
 

@@ -1,5 +1,7 @@
 //! How large a msgpack value from the network may be.
 
+use cluster_core::ports::datastore::MAX_PAGE;
+
 /// How deep the arrays and maps in a value may be nested.
 pub(super) const MAX_DEPTH: usize = 16;
 
@@ -17,6 +19,8 @@ impl Limits {
     pub(super) const SERVICE_ID: Self = Self { bytes: 1 << 10, elements: 16 };
     /// Limits for an argument that is a CID, a peer ID, a number or empty.
     pub(super) const SMALL_ARGUMENT: Self = Self { bytes: 1 << 10, elements: 16 };
+    /// Limits for an argument that lists the CIDs of one page.
+    pub(super) const CIDS: Self = Self { bytes: 1 << 20, elements: MAX_PAGE };
     /// Limits for a pin argument. The pinset would not store a larger pin anyway.
     pub(super) const PIN: Self = Self { bytes: 1 << 20, elements: 1 << 16 };
     /// Limits for a content block argument.

@@ -89,6 +89,7 @@ methods! {
     TrackerStatus = "PinTracker" "Status" Unary,
     TrackerStatusAll = "PinTracker" "StatusAll" Streaming,
     TrackerStatusAllAfter = "PinTracker" "StatusAllAfter" Streaming,
+    TrackerStatusOf = "PinTracker" "StatusOf" Streaming,
     TrackerTrack = "PinTracker" "Track" Unary,
     TrackerUntrack = "PinTracker" "Untrack" Unary,
     IpfsBlockGet = "IPFSConnector" "BlockGet" Unary,
@@ -132,6 +133,7 @@ impl Method {
             | Self::TrackerStatus
             | Self::TrackerStatusAll
             | Self::TrackerStatusAllAfter
+            | Self::TrackerStatusOf
             | Self::IpfsBlockStream
             | Self::IpfsRepoStat
             | Self::IpfsSwarmPeers
@@ -180,7 +182,7 @@ impl Method {
 
     /// Returns whether the method is an ipfs-cluster-rs extension that Go peers lack.
     pub(super) fn is_own(self) -> bool {
-        matches!(self, Self::CrdtExchangeHeads | Self::TrackerStatusAllAfter)
+        matches!(self, Self::CrdtExchangeHeads | Self::TrackerStatusAllAfter | Self::TrackerStatusOf)
     }
 
     /// Returns the service and method names used on the wire.
@@ -216,6 +218,7 @@ impl Method {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
             Self::CrdtExchangeHeads => Limits::VALUE,
             Self::IpfsBlockStream => Limits::BLOCK,
+            Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,
         }
     }

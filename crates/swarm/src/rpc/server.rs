@@ -123,6 +123,9 @@ impl RpcServer {
                 let statuses = self.calls.statuses_after(filter, after);
                 send_items(Method::TrackerStatusAllAfter, statuses, stream).await
             }
+            Request::StatusOf(keys) => {
+                send_items(Method::TrackerStatusOf, self.calls.statuses_of(keys), stream).await
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use super::{
     decoder::{DecodeError, Decoder},
     encoder::Encoder,
 };
-use cluster_core::PeerId;
+use cluster_core::{PeerId, PinKey};
 
 /// A type that can be encoded as an RPC argument or reply.
 pub(super) trait Wire: Sized {
@@ -52,6 +52,22 @@ impl Wire for Vec<PeerId> {
 
     fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         from.peers()
+    }
+}
+
+impl Wire for Vec<PinKey> {
+    fn write(&self, to: &mut Encoder) {
+        to.array(self.len());
+        self.iter().for_each(|key| to.raw(key.as_bytes()));
+    }
+
+    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let mut keys = Vec::new();
+        from.array(|element| {
+            keys.push(PinKey::from_cid(&element.cid()?.ok_or(DecodeError::Missing { what: "cid" })?));
+            Ok(())
+        })?;
+        Ok(keys)
     }
 }
 

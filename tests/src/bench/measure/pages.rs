@@ -38,22 +38,37 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         (Figure::PageStatus, "/pins?local=true&filter=pinned", count),
         (Figure::PageName, "/allocations?name-prefix=bench-0", count),
         (Figure::PageStatusByName, "/pins?local=true&name-prefix=bench-0", count),
+        (Figure::PageOther, "/pins?filter=pinned", count),
+        (Figure::PageOther, "/allocations?order=newest", count),
+        (Figure::PageOther, "/pins?created-from=2000-01-01T00:00:00Z", count),
+        // These examine as many pins as a page may, and find none.
+        (Figure::PageOther, "/allocations?filter=meta-pin", 0),
+        (Figure::PageOther, "/allocations?name-prefix=bench-0&filter=meta-pin", 0),
+        (Figure::PageOther, "/pins?name-prefix=bench-0&filter=error", 0),
     ];
     if described {
-        searches.push((Figure::PageMetadata, "/allocations?meta-group=bench", count.div_ceil(DESCRIBED)));
+        let found = count.div_ceil(DESCRIBED);
+        searches.push((Figure::PageMetadata, "/allocations?meta-group=bench", found));
+        searches.push((Figure::PageOther, "/pins?meta-group=bench&name-prefix=bench-0", found));
     }
+    let mut slowest: f64 = 0.0;
     for (figure, path, found) in searches {
         let times = pages(api, path, found).await?;
-        results.record(side, figure, times.quantile_ms(0.99));
+        match figure {
+            Figure::PageOther => slowest = slowest.max(times.quantile_ms(0.99)),
+            figure => results.record(side, figure, times.quantile_ms(0.99)),
+        }
         results.note(
             side,
             &format!(
-                "GET {path}&limit={PAGE}: p50 {:.1}, max {:.1} ms",
+                "GET {path}&limit={PAGE}: p50 {:.1}, p99 {:.1}, max {:.1} ms",
                 times.quantile_ms(0.5),
+                times.quantile_ms(0.99),
                 times.max_ms()
             ),
         );
     }
+    results.record(side, Figure::PageOther, slowest);
 
     let timing = lines(api, "/allocations", LIMIT, |_| ()).await?;
     ensure!(timing.lines == count, "GET /allocations named {} of {count} pins", timing.lines);

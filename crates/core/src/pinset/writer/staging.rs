@@ -61,7 +61,7 @@ impl<B: Backend> Writer<B> {
             }
             Input::Import(pin) => {
                 self.has_flushed_input = true;
-                Outcome::Submit(self.import(&pin, now).map_err(|error| {
+                Outcome::Submit(self.import(&pin, now).map(Box::new).map_err(|error| {
                     self.on_read_failed(&error);
                     SubmitError::Busy { cause: error.to_string() }
                 }))
@@ -105,7 +105,7 @@ impl<B: Backend> Writer<B> {
             (Err(error), _) => Err(SubmitError::Busy { cause: error.to_string() }),
             // The rejection may rest on the rows of an input that failed half-way.
             (Ok(Err(_)), Some(cause)) => Err(SubmitError::Busy { cause: cause.clone() }),
-            (Ok(result), _) => result.map_err(SubmitError::Rejected),
+            (Ok(result), _) => result.map(Box::new).map_err(SubmitError::Rejected),
         })
     }
 

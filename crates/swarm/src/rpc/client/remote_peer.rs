@@ -310,6 +310,10 @@ impl PeerCalls for RemotePeer {
         self.statuses(Call::new(Method::TrackerStatusAllAfter, |to| argument.write(to)))
     }
 
+    fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        self.statuses(Call::new(Method::TrackerStatusOf, |to| keys.write(to)))
+    }
+
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
         let call = Call::new(Method::TrackerRecover, |to| to.raw(key.as_bytes()));
         self.call_about_itself(call, ANSWER_LIMIT, |status: &LocalPinStatus| &status.on_peer.peer).boxed()

@@ -87,7 +87,10 @@ fn kinds_and_policies_match_the_reference() {
         .iter()
         .filter(|method| !rows.iter().any(|row| row.starts_with(method.full_name())))
         .collect();
-    assert_eq!(unlisted, [&Method::TrackerStatusAllAfter, &Method::CrdtExchangeHeads]);
+    assert_eq!(
+        unlisted,
+        [&Method::TrackerStatusAllAfter, &Method::TrackerStatusOf, &Method::CrdtExchangeHeads]
+    );
     assert!(unlisted.iter().all(|method| method.is_own()));
 }
 

@@ -31,6 +31,8 @@ pub(super) enum Request {
     StatusAll(Option<StatusFilter>),
     /// `PinTracker.StatusAllAfter`
     StatusAllAfter(StatusFilter, PinKey),
+    /// `PinTracker.StatusOf`
+    StatusOf(Vec<PinKey>),
 }
 
 /// Why a call is not run.
@@ -66,33 +68,31 @@ pub(super) async fn read_request(
         Method::ClusterPeers => return Ok(Request::Peers),
         Method::ClusterRecoverAllLocal => return Ok(Request::RecoverAll),
         Method::IpfsBlockStream => return Ok(Request::Blocks),
-        Method::TrackerStatusAll | Method::TrackerStatusAllAfter => None,
+        Method::TrackerStatusAll | Method::TrackerStatusAllAfter | Method::TrackerStatusOf => None,
         // Report unimplemented methods as an authorization error, which callers ignore. Any other error would make them
         // report this peer as failed.
         _ => Some(UnaryCall::reader(method).ok_or_else(forbid)?),
     };
-    let bad = |error: &DecodeError| refuse(&error.to_string(), ErrorType::Server);
     let argument = match stream.read_value(method.argument_limits()).await {
         Ok(argument) => argument,
         Err(ReadError::Broken(error)) => return Err(Refusal::Broken(error)),
         Err(error) => return Err(refuse(&error.to_string(), ErrorType::Server)),
     };
-    if method == Method::TrackerStatusAllAfter {
-        let argument = argument.ok_or_else(|| bad(&DecodeError::Truncated))?;
-        let wanted = StatusesAfter::read(&mut Decoder::new(argument)).map_err(|error| bad(&error))?;
-        return Ok(match filter_of(wanted.filter) {
-            Some(filter) => Request::StatusAllAfter(filter, PinKey::from_cid(&wanted.after)),
-            None => Request::StatusAll(None),
-        });
-    }
-    let Some(read_argument) = read_argument else {
+    let request = match (method, argument.map(Decoder::new), read_argument) {
         // A Go peer may close the stream without sending a filter. Treat that as filter 0, which matches every status.
-        let bits = argument.map_or(Ok(0), |argument| Decoder::new(argument).int());
-        return Ok(Request::StatusAll(filter_of(bits.map_err(|error| bad(&error))?)));
+        (Method::TrackerStatusAll, None, _) => Ok(Request::StatusAll(filter_of(0))),
+        (_, None, _) => Err(DecodeError::Truncated),
+        (_, Some(mut from), Some(read)) => read(&mut from).map(|call| Request::Unary(method, call)),
+        (Method::TrackerStatusOf, Some(mut from), None) => Wire::read(&mut from).map(Request::StatusOf),
+        (Method::TrackerStatusAllAfter, Some(mut from), None) => {
+            StatusesAfter::read(&mut from).map(|wanted| match filter_of(wanted.filter) {
+                Some(filter) => Request::StatusAllAfter(filter, PinKey::from_cid(&wanted.after)),
+                None => Request::StatusAll(None),
+            })
+        }
+        (_, Some(mut from), None) => from.int().map(|bits| Request::StatusAll(filter_of(bits))),
     };
-    let argument = argument.ok_or_else(|| bad(&DecodeError::Truncated))?;
-    let call = read_argument(&mut Decoder::new(argument)).map_err(|error| bad(&error))?;
-    Ok(Request::Unary(method, call))
+    request.map_err(|error| refuse(&error.to_string(), ErrorType::Server))
 }
 
 /// Reads the service and method names. If they cannot be decoded, replies with two errors, as Go does: the decoding

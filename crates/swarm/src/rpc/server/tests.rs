@@ -494,3 +494,19 @@ async fn damaged_calls_end_and_every_reply_is_valid_msgpack() {
     assert!(good > 300, "{good}");
     assert_eq!(server.dropped_calls(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn statuses_of_many_keys_need_one_call() {
+    let peer = Arc::new(FakePeer::new());
+    let server = RpcServer::new(peer.clone(), Arc::new(|_| true), false);
+    let ask = async |keys: usize| {
+        let mut argument = Encoder::default();
+        vec![cluster_core::PinKey::from_cid(&"bafkqaaa".parse().unwrap()); keys].write(&mut argument);
+        let request = call("PinTracker.StatusOf", &data_encoding::HEXLOWER.encode(argument.bytes()));
+        exchange(&server, OUR_PROTOCOL, &request, true).await
+    };
+    // Each status comes after a header.
+    assert_eq!(Plain::read_all_of(&ask(4096).await).len(), 2 * 4096);
+    assert!(!error_of(&ask(4097).await).0.is_empty());
+    assert_eq!(*peer.calls.lock().unwrap(), ["statuses_of 4096 keys"]);
+}

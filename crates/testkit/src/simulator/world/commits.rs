@@ -149,6 +149,7 @@ impl World {
                 Item::Request { ticket, request, at } => {
                     let expected = self.replicas[peer].model.operate(&request.operation, at);
                     let Some(Outcome::Submit(answer)) = outcomes.remove(&ticket) else { continue };
+                    let answer = answer.map(|applied| *applied);
                     ensure!(
                         expected.fits(&answer),
                         "{:?} is answered with {answer:?}, but the right answer is {expected:?}",

@@ -1,0 +1,130 @@
+//! Asks the peers to which pins are allocated for their statuses. Other members are reported as `remote` without being
+//! contacted (reference/rest-api.md#endpoints).
+
+use super::Peer;
+use crate::{gather::failed, status::unpinned};
+use cluster_core::{
+    PeerId, Pin, PinKey, TrackerStatus,
+    ports::{
+        cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
+        rpc::CallError,
+    },
+};
+use cluster_runtime::now;
+use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
+use std::collections::BTreeSet;
+
+/// Maximum number of concurrent calls to a peer that answers for only one pin at a time.
+const CALLS_AT_ONCE: usize = 32;
+
+/// What to ask of a peer about each pin.
+#[derive(Clone, Copy)]
+pub(super) enum PinCall {
+    /// The status, which the peer may check with its IPFS daemon.
+    Status,
+    /// The status as in a listing. One call is enough for all pins.
+    ListedStatus,
+    /// Retries the pin if it has failed, and returns the status.
+    Recover,
+}
+
+type Answer = Result<LocalPinStatus, CallError>;
+
+impl Peer {
+    /// Makes `call` for one CID, which need not be in the pinset.
+    pub(super) async fn call_allocated(
+        &self,
+        key: PinKey,
+        call: PinCall,
+    ) -> Result<GlobalPinStatus, ApiError> {
+        let pins = self.pin_of(key.clone()).await?.map(|(pin, _)| pin).into_iter().collect();
+        match self.call_allocated_for(pins, call).await.pop() {
+            Some(status) => Ok(status),
+            None => self.unpinned_everywhere(&key).await,
+        }
+    }
+
+    /// Makes `call` for each of `pins`, and returns their statuses in the same order.
+    pub(super) async fn call_allocated_for(&self, pins: Vec<Pin>, call: PinCall) -> Vec<GlobalPinStatus> {
+        let members = self.peers_to_call();
+        let mut peers = BTreeSet::from_iter(&members);
+        if !self.config().follower {
+            // Call all allocated peers, even those that are not members at the moment.
+            peers.extend(pins.iter().filter(|pin| !pin.is_everywhere()).flat_map(|pin| &pin.allocations));
+        }
+        let mut peers: Vec<PeerId> = peers.into_iter().copied().collect();
+        peers.sort_by_cached_key(|peer| peer.to_base58());
+        let is_allocated = |pin: &Pin, peer: &PeerId| {
+            if pin.is_everywhere() { members.contains(peer) } else { pin.allocations.contains(peer) }
+        };
+        let answers = peers.iter().map(|peer| {
+            let keys = pins.iter().filter(|pin| is_allocated(pin, peer)).map(Pin::key).collect();
+            self.call_peer(*peer, keys, call)
+        });
+        let answers = join_all(answers).await;
+
+        let mut statuses: Vec<_> = pins
+            .into_iter()
+            .map(|pin| {
+                let created = pin.timestamp.map_or_else(now, |time| time.millis());
+                GlobalPinStatus { pin, created, peers: Vec::with_capacity(members.len()) }
+            })
+            .collect();
+        for (peer, answers) in peers.iter().zip(answers) {
+            let (template, is_member, mut answers) =
+                (self.template(*peer), members.contains(peer), answers.into_iter());
+            for status in &mut statuses {
+                let answer = if is_allocated(&status.pin, peer) { answers.next() } else { None };
+                status.peers.extend(match answer {
+                    Some(Ok(local)) => Some(local.on_peer),
+                    Some(Err(CallError::Refused { .. })) => None,
+                    Some(Err(error)) => Some(failed(&template, &error.to_string())),
+                    None => is_member
+                        .then(|| PinStatusOnPeer { status: TrackerStatus::Remote, ..template.clone() }),
+                });
+            }
+        }
+        statuses
+    }
+
+    /// Makes `call` to one peer, and returns one answer for each of `keys`.
+    async fn call_peer(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
+        let calls = self.calls(peer);
+        if matches!(call, PinCall::ListedStatus) && !keys.is_empty() && self.is_of_this_suite(&peer) {
+            match calls.statuses_of(keys.clone()).try_concat().await {
+                Ok(statuses) if statuses.len() == keys.len() => {
+                    return statuses.into_iter().map(Ok).collect();
+                }
+                // An older release does not have the method. Any other failure shows again for the pins that it affects.
+                Ok(_) | Err(CallError::Failed { .. }) => {}
+                Err(error) => return vec![Err(error); keys.len()],
+            }
+        }
+        let count = keys.len();
+        let running = keys.into_iter().map(|key| match call {
+            PinCall::Status | PinCall::ListedStatus => calls.status(key),
+            PinCall::Recover => calls.recover(key),
+        });
+        let (mut running, mut answers) = (stream::iter(running).buffered(CALLS_AT_ONCE), Vec::new());
+        while let Some(answer) = running.next().await {
+            // Do not wait for a peer that is down once for every pin.
+            if let Err(CallError::Unreachable { .. } | CallError::Timeout { .. }) = answer {
+                answers.resize(count, answer);
+                break;
+            }
+            answers.push(answer);
+        }
+        answers
+    }
+
+    /// Builds the status of a CID that is not in the pinset. Other members are reported as unpinned without being
+    /// contacted. The local status is looked up, because this peer may still be unpinning the CID.
+    async fn unpinned_everywhere(&self, key: &PinKey) -> Result<GlobalPinStatus, ApiError> {
+        let local = self.local_status(key).await?;
+        let others = self.peers_to_call().into_iter().filter(|peer| *peer != self.config().id);
+        let mut peers: Vec<PinStatusOnPeer> = others.map(|peer| unpinned(&self.template(peer))).collect();
+        peers.push(local.on_peer);
+        peers.sort_by_cached_key(|status| status.peer.to_base58());
+        Ok(GlobalPinStatus { pin: local.pin, created: local.created, peers })
+    }
+}
