@@ -25,7 +25,7 @@ mod submit;
 use super::{
     backend::Backend,
     counters::Counters,
-    events::Change,
+    events::{self, Change},
     fingerprint::Fingerprint,
     indexing,
     input::{Outcome, Ticket},
@@ -141,10 +141,11 @@ impl<B: Backend> Writer<B> {
     /// When the store fails.
     pub fn reload(&mut self) -> Result<(), StoreError> {
         self.mark_stale(|| "its rows are being read again".to_owned());
-        self.oldest_event = 0;
         self.clear_batch();
         self.staged.rebase(self.store.snapshot()?);
         let snapshot = self.store.snapshot()?;
+        // Starting at 0 would step over every pruned batch that the engine has not merged away: seconds in a large store.
+        self.oldest_event = events::trimmed(&*snapshot)?;
         self.counters = Counters::load(&*snapshot)?;
         self.fingerprint = Fingerprint::load(&*snapshot)?;
         self.position = Position::load(&*snapshot)?;
