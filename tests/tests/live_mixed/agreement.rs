@@ -7,7 +7,6 @@ use cluster_client::{
     api_types::{AddrText, CidText, GlobalPinInfo, PeerText, Pin, PinOptions, Timestamp},
 };
 use cluster_tests::{
-    cluster::statuses,
     mixed::{Family, LIMIT, MixedCluster, MixedPeer, Plan, same_json, same_text},
     one_peer::identity_cid,
 };
@@ -48,7 +47,7 @@ async fn agree(go: usize, ours: usize) {
     cluster.until_equal(LIMIT, |pins| pins.len() == entries).await.unwrap();
     until_settled(&cluster).await.unwrap();
     commands_agree(&cluster);
-    searches_agree(&cluster).await;
+    searches_agree(&cluster, entries).await;
     unpinned_by_the_others(&cluster).await;
     assert!(cluster.stop_and_compare().unwrap() > 0);
 }
@@ -201,17 +200,18 @@ async fn real_content(cluster: &MixedCluster) -> usize {
     2
 }
 
-/// Searches the statuses on each of our peers, which must ask the Go peers pin by pin. The list of all must say the same.
-async fn searches_agree(cluster: &MixedCluster) {
-    let by_cid = |pins: Vec<GlobalPinInfo>| {
-        let on_peers =
-            |pin: &GlobalPinInfo| Vec::from_iter(pin.peers().map(|(id, on)| (id.clone(), on.status)));
-        BTreeMap::from_iter(pins.iter().map(|pin| (pin.cid.clone(), on_peers(pin))))
-    };
+/// Searches the statuses on each of our peers, which must ask the Go peers pin by pin. The status of each single CID
+/// must say the same.
+async fn searches_agree(cluster: &MixedCluster, entries: usize) {
+    let on_peers = |pin: &GlobalPinInfo| Vec::from_iter(pin.peers().map(|(id, on)| (id.clone(), on.status)));
     let search = Search { order: Some(Order::Oldest), ..Search::default() };
     for peer in cluster.peers.iter().filter(|peer| peer.family == Family::Ours) {
         let found = peer.client.page_of_statuses(&search, Scope::Cluster, 1000, None).await.unwrap();
-        assert_eq!(by_cid(found.entries), by_cid(statuses(&peer.client, "").await.unwrap()));
+        assert_eq!(found.entries.len(), entries);
+        for pin in found.entries {
+            let alone = peer.client.status(&pin.cid.parse("cid").unwrap(), Scope::Cluster).await.unwrap();
+            assert_eq!(on_peers(&pin), on_peers(&alone), "{}", pin.cid);
+        }
     }
 }
 
