@@ -4,6 +4,7 @@ mod cluster;
 mod connection;
 mod control;
 mod figures;
+mod file_cache;
 mod histogram;
 mod import_file;
 mod limits;

@@ -8,6 +8,7 @@ mod fjall_snapshot;
 mod journal;
 mod latest_rows;
 mod layout;
+mod many_keys;
 mod memory_budget;
 mod remains;
 mod rows;

@@ -9,19 +9,25 @@ use std::path::Path;
 /// One in this many pins has metadata.
 pub(crate) const DESCRIBED: u64 = 10;
 
-/// Writes `count` pins generated from `seed`, one JSON object per line. Every tenth has the metadata `group=bench`.
+/// This many pins have the same time of creation.
+const PER_SECOND: u64 = 100;
+
+/// Writes `count` pins generated from `seed`, one JSON object per line. Every tenth has the metadata `group=bench`. As
+/// in a real pinset, the order of their names and times has nothing to do with the order of their CIDs.
 pub(crate) fn write(path: &Path, seed: u64, count: u64) -> Result<()> {
     let file = File::create(path).with_context(|| format!("creating {}", path.display()))?;
     let mut out = BufWriter::with_capacity(1 << 20, file);
     for index in 0..count {
         let metadata = if index.is_multiple_of(DESCRIBED) { "{\"group\":\"bench\"}" } else { "null" };
+        let age = index / PER_SECOND;
+        let (day, hour, minute, second) = (age / 86_400 % 31 + 1, age / 3600 % 24, age / 60 % 60, age % 60);
         writeln!(
             out,
             "{{\"replication_factor_min\":-1,\"replication_factor_max\":-1,\"name\":\"bench-{index:010}\",\
              \"mode\":\"recursive\",\"shard_size\":0,\"user_allocations\":null,\
              \"expire_at\":\"0001-01-01T00:00:00Z\",\"metadata\":{metadata},\"pin_update\":null,\"origins\":[],\
              \"cid\":\"{}\",\"type\":\"pin\",\"allocations\":[],\"max_depth\":-1,\"reference\":null,\
-             \"timestamp\":\"2026-01-01T00:00:00Z\"}}",
+             \"timestamp\":\"2026-01-{day:02}T{hour:02}:{minute:02}:{second:02}Z\"}}",
             cids::as_str(&cids::text(seed, index))
         )?;
     }

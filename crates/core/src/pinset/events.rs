@@ -9,7 +9,7 @@ use crate::{
     PinKey, UnixMillis,
     ports::{
         consensus::Etag,
-        datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
+        datastore::{Batch, Datastore, Durability, Row, Snapshot, StoreError, Tree},
     },
 };
 use std::{ops::Bound, time::Duration};
@@ -174,7 +174,8 @@ pub fn trim(
     now: UnixMillis,
 ) -> Result<u64, StoreError> {
     let mut gone = 0;
-    for (key, row) in staged.range_from(Tree::Events, &[], &self::key(*oldest), TRIM_ROWS)? {
+    for _ in 0..TRIM_ROWS {
+        let Some((key, row)) = first_from(staged, *oldest)? else { break };
         let (time, count) = EventBatch::head(&row).unwrap_or_default();
         *oldest = super::row_codec::read_be(&key).unwrap_or(*oldest);
         if *oldest > newest || (total <= MAX_CHANGES && now.since(time) <= MAX_AGE) {
@@ -182,10 +183,21 @@ pub fn trim(
         }
         staged.put(Tree::Meta, TRIMMED.to_vec(), key.clone());
         staged.delete(Tree::Events, key);
+        *oldest += 1;
         total = total.saturating_sub(count);
         gone += count;
     }
     Ok(gone)
+}
+
+/// Reads the row of the batch `sequence`, or else of the next batch that has one. A row can have hundreds of kilobytes,
+/// so this scans only if it must: a scan reads several rows ahead.
+fn first_from(staged: &Staged, sequence: u64) -> Result<Option<Row>, StoreError> {
+    let key = key(sequence);
+    match staged.get(Tree::Events, &key)? {
+        Some(row) => Ok(Some((key, row))),
+        None => Ok(staged.range_from(Tree::Events, &[], &key, 1)?.pop()),
+    }
 }
 
 #[cfg(test)]

@@ -18,6 +18,8 @@ pub(super) struct Listing {
     max_look_ups: u64,
     /// Number of pins queued since the last listing of the daemon's pins started.
     queued: u64,
+    /// Whether a pin was queued since the last call of [`Listing::begin`].
+    are_arriving: bool,
     /// When the current listing of the daemon's pins started; `None` if no listing is in progress.
     began: Option<UnixMillis>,
     /// CIDs unpinned since the current listing began, which the listing may still report as pinned.
@@ -32,6 +34,7 @@ impl Listing {
         Self {
             max_look_ups,
             queued: u64::MAX,
+            are_arriving: false,
             began: None,
             removed: HashSet::new(),
             not_before: UnixMillis(0),
@@ -40,6 +43,7 @@ impl Listing {
 
     pub(super) fn on_queued(&mut self) {
         self.queued = self.queued.saturating_add(1);
+        self.are_arriving = true;
     }
 
     /// Records that row updates from the writer were lost, so an unknown number of pins may have been queued.
@@ -55,10 +59,13 @@ impl Listing {
     }
 
     /// Returns whether a listing should start now and, if so, marks it as started. `waiting` is the number of queued
-    /// pins, and `pinned` an estimate of the number of pins on the daemon.
+    /// pins, and `pinned` an estimate of the number of pins on the daemon. Called once per tick.
     pub(super) fn begin(&mut self, waiting: u64, pinned: u64, now: UnixMillis) -> bool {
         let is_worth_it = waiting.min(self.queued) > self.max_look_ups.max(pinned / LINES_PER_LOOK_UP);
-        if self.began.is_some() || now < self.not_before || !is_worth_it {
+        // If most of the queue is older than the last listing, that listing found little. While pins keep arriving,
+        // as when a new peer fetches the pinset, ever longer listings would follow each other without a pause.
+        let is_too_soon = std::mem::take(&mut self.are_arriving) && self.queued < waiting / 2;
+        if self.began.is_some() || now < self.not_before || !is_worth_it || is_too_soon {
             return false;
         }
         (self.queued, self.began) = (0, Some(now));
@@ -94,6 +101,27 @@ mod tests {
         assert!(begins(1001, 64_000));
         assert!(!begins(1001, 1_000_000));
         assert!(begins(100_000, 1_000_000));
+    }
+
+    #[test]
+    fn arriving_pins_cause_few_listings_unless_the_daemon_has_them() {
+        let listings = |is_held: bool| {
+            let (mut listing, mut waiting, mut ticks) = (Listing::new(1000), 0, Vec::new());
+            for tick in 1..=105 {
+                if tick <= 100 {
+                    (0..2000).for_each(|_| listing.on_queued());
+                    waiting += 2000;
+                }
+                if listing.begin(waiting, 0, UnixMillis(tick)) {
+                    ticks.push(tick);
+                    waiting = if is_held { 0 } else { waiting };
+                    listing.on_end(true, UnixMillis(tick));
+                }
+            }
+            ticks
+        };
+        assert_eq!(listings(false), [1, 2, 4, 8, 16, 32, 64, 101], "the last one is for the rest");
+        assert_eq!(listings(true), Vec::from_iter(1..=100));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Tests of the parts that work on a store.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+mod change_feed;
 mod newly_queued;
 mod pinset;
 mod search;

@@ -3,26 +3,11 @@
 use super::engine::Engine;
 use super::failure::translate;
 use super::layout::Space;
+use super::many_keys;
 use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
 use fjall::Readable as _;
 use std::ops::Bound;
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
-
-/// `get_many` gives each thread this many keys. In a large store nearly every key costs a read of a file and the
-/// decompression of a block, so that this many take much longer than starting a thread.
-const KEYS_PER_THREAD: usize = 256;
-
-/// The same if the files are not in the operating system's cache. A disk serves many reads at once.
-const KEYS_PER_THREAD_FROM_DISK: usize = 48;
-
-/// Limit on the threads of one `get_many`.
-const MAX_THREADS: usize = 24;
-
-/// `get_many` first reads this many keys alone. If that takes longer than [`FROM_DISK`], it had to wait for the disk.
-const SAMPLE: usize = 16;
-const FROM_DISK: Duration = Duration::from_micros(700);
 
 /// A read view of the database as of one commit, shared by all snapshots taken before the next commit.
 pub(super) struct View {
@@ -102,27 +87,7 @@ impl Snapshot for FjallSnapshot {
     }
 
     fn get_many(&self, tree: Tree, keys: &[&[u8]]) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
-        let read = |keys: &[&[u8]]| keys.iter().map(|key| self.get(tree, key)).collect::<Result<Vec<_>, _>>();
-        let (sample, keys) = keys.split_at(keys.len().min(SAMPLE));
-        let began = Instant::now();
-        let mut values = read(sample)?;
-        let per_thread =
-            if began.elapsed() > FROM_DISK { KEYS_PER_THREAD_FROM_DISK } else { KEYS_PER_THREAD };
-        let mut parts = keys.chunks(keys.len().div_ceil(MAX_THREADS).max(per_thread));
-        let own = parts.next().unwrap_or_default();
-        thread::scope(|scope| {
-            let start = |part| (part, thread::Builder::new().spawn_scoped(scope, move || read(part)));
-            let others: Vec<_> = parts.map(start).collect();
-            values.extend(read(own)?);
-            for (part, thread) in others {
-                values.extend(match thread {
-                    Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
-                    // The system has no thread to spare.
-                    Err(_) => read(part)?,
-                });
-            }
-            Ok(values)
-        })
+        many_keys::read(keys, |key| self.get(tree, key))
     }
 
     fn page(

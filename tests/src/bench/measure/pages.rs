@@ -2,6 +2,7 @@
 
 use crate::bench::connection::{Connection, get};
 use crate::bench::figures::{Figure, Results};
+use crate::bench::file_cache;
 use crate::bench::histogram::Histogram;
 use crate::bench::import_file::DESCRIBED;
 use crate::bench::load::{Load, Until};
@@ -32,8 +33,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let (rest, template) = (stage.settings.rest(), stage.load_template());
     let described = stage.settings.seed_by == SeedBy::Import;
     let (daemon, large) = stage.start_large(results).await?;
-    let (api, count) = (large.peer.api(), large.count);
+    let (api, count, folder) = (large.peer.api(), large.count, large.peer.data());
     tokio::time::sleep(rest).await;
+    file_cache::fill(&folder)?;
     let mut searches = vec![
         (Figure::PageStatus, "/pins?local=true&filter=pinned", count),
         (Figure::PageName, "/allocations?name-prefix=bench-0", count),
@@ -51,8 +53,12 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         searches.push((Figure::PageMetadata, "/allocations?meta-group=bench", found));
         searches.push((Figure::PageOther, "/pins?meta-group=bench&name-prefix=bench-0", found));
     }
+    searches.push((Figure::PageFromDisk, "/pins?name-prefix=bench-0", count));
     let mut slowest: f64 = 0.0;
     for (figure, path, found) in searches {
+        if figure == Figure::PageFromDisk {
+            file_cache::empty(&folder)?;
+        }
         let times = pages(api, path, found).await?;
         match figure {
             Figure::PageOther => slowest = slowest.max(times.quantile_ms(0.99)),
@@ -69,6 +75,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         );
     }
     results.record(side, Figure::PageOther, slowest);
+    file_cache::fill(&folder)?;
 
     let timing = lines(api, "/allocations", LIMIT, |_| ()).await?;
     ensure!(timing.lines == count, "GET /allocations named {} of {count} pins", timing.lines);
