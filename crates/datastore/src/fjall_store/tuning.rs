@@ -2,7 +2,7 @@
 
 use super::{MemoryBudget, layout::Space};
 use fjall::{
-    KeyspaceCreateOptions,
+    CompressionType, KeyspaceCreateOptions,
     compaction::Leveled,
     config::{
         BlockSizePolicy, BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry,
@@ -18,20 +18,30 @@ pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptio
     // keys are hashes, so prefix compression would save little, and cost a listing an allocation for each key.
     let (block_size, whole_key_every) =
         if matches!(space, Space::Pins | Space::Tracker) { (4 * 1024, 1) } else { (8 * 1024, 16) };
+    // The rows of these keyspaces come in no order, so merging their tables is most of the engine's work in a large
+    // store. Larger merges into levels that grow more slowly write each row fewer times. The others are looked up for
+    // every pin, which favours few tables.
+    let (tables_per_merge, level_growth) =
+        if matches!(space, Space::Indexes | Space::Blocks) { (8, 5.0) } else { (4, 10.0) };
+    // An index row is mostly a hash. Compression would save a ninth, and take its time again at every merge.
+    let compression = if space == Space::Indexes { CompressionType::None } else { CompressionType::Lz4 };
     let options = KeyspaceCreateOptions::default()
         // Disable fjall's automatic memtable rotation, which can deadlock. `Engine::hand_over_full_buffers` enforces
         // the size limit instead.
         .max_memtable_size(u64::MAX)
         .data_block_size_policy(BlockSizePolicy::all(block_size))
         .data_block_restart_interval_policy(RestartIntervalPolicy::all(whole_key_every))
-        .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
+        .data_block_compression_policy(CompressionPolicy::all(compression))
         // Split the filter and the index of each table into small blocks. With millions of pins they outgrow the cache,
         // and each lookup would read them whole. The first level is no exception: its tables move down unchanged if the
         // rows come in key order, as in an import.
         .filter_block_partitioning_policy(PartitioningPolicy::all(true))
         .index_block_partitioning_policy(PartitioningPolicy::all(true))
         .compaction_strategy(Arc::new(
-            Leveled::default().with_l0_threshold(4).with_table_target_size(memtable.max(4 * 1024 * 1024)),
+            Leveled::default()
+                .with_l0_threshold(tables_per_merge)
+                .with_level_ratio_policy(vec![level_growth])
+                .with_table_target_size(memtable.max(4 * 1024 * 1024)),
         ));
     match space {
         // Most lookups in these keyspaces are misses (such as checking whether a new CID is pinned), which Bloom
