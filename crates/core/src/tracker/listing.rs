@@ -132,6 +132,7 @@ mod tests {
         listing.on_end(true, UnixMillis(3));
         assert!(!listing.begin(5000, 0, UnixMillis(4)), "nothing new");
         (0..1001).for_each(|_| listing.on_queued());
+        assert!(!listing.begin(6000, 0, UnixMillis(5)), "more may come");
         assert!(listing.begin(6000, 0, UnixMillis(5)));
         listing.on_end(false, UnixMillis(6));
         assert!(!listing.begin(6000, 0, UnixMillis(7)), "at once again");
