@@ -100,7 +100,7 @@ figures! {
     PageStatusByName: "page of 1,000 statuses by name prefix, p99", "ms", Bar::AtMost(50.0);
     PageMetadata: "page of 1,000 by metadata, p99", "ms", Bar::AtMost(20.0);
     PageOther: "page of 1,000 by the slowest of the other filters, p99", "ms", Bar::AtMost(50.0);
-    PageFromDisk: "page of 1,000 statuses by name prefix, no file cached at first, p99", "ms", Bar::None;
+    PageFromDisk: "page of 1,000 statuses by name prefix, no file cached at first, p99", "ms", Bar::AtMost(50.0);
     ListRate: "all pins streamed", "1/s", Bar::AtLeast(300_000.0);
     ListGrowth: "RSS growth while listing during 5,000 writes", "MiB", Bar::AtMost(64.0);
     ListWrong: "pins listed twice or not at all during these writes", "", Bar::AtMost(0.0);
