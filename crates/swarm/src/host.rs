@@ -9,6 +9,7 @@ mod counters;
 mod descriptors;
 mod dnsaddr;
 mod domains;
+mod driven_muxer;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;

@@ -2,6 +2,7 @@
 
 use super::{
     counters::SwarmCounters,
+    driven_muxer::DrivenMuxer,
     error::SwarmError,
     link_error::{HANDSHAKE_TIMEOUT, LinkError},
     multiplexer::Multiplexer,
@@ -105,7 +106,9 @@ where
         .upgrade(Version::V1)
         .authenticate(security)
         .multiplex(Multiplexer(muxer))
-        .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
+        .map(move |(peer, muxer), _| {
+            counters.bandwidth.count_connection(peer, StreamMuxerBox::new(DrivenMuxer::spawn(muxer)))
+        })
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,
             other => LinkError::handshake_failed(other),

@@ -150,8 +150,11 @@ impl Lane {
         queue.in_flight_bytes -= bytes;
         queue.answered = true;
         queue.pause.end();
+        let has_waiting = !queue.waiting.is_empty();
         drop(queue);
-        self.sendable.notify_one();
+        if has_waiting {
+            self.sendable.notify_one();
+        }
         // This fails only if the caller has stopped waiting.
         let _ = reply.send(result);
         true
