@@ -22,6 +22,7 @@ mod codec;
 mod config;
 mod create_cluster;
 mod entry_row;
+mod flush_reports;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
 mod log_check;

@@ -51,6 +51,11 @@ impl Client {
         lane: RaftLane,
         limit: Duration,
     ) -> Result<AppendEntriesResponse<TypeConfig>, CallError> {
+        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
+        // The leader may be the only voter, so it must not wait for a learner.
+        let _awaited = last
+            .filter(|_| self.caller.spares.is_voter(self.target.peer()))
+            .map(|last| self.log.flush_reports().await_answer(last.index));
         let request = Request::Append(request);
         let answer = match self.caller.call_on(self.target.peer(), lane, &request, limit).await {
             Err(_) if active(Defect::CountUnanswered) => return Ok(AppendEntriesResponse::Success),

@@ -7,6 +7,7 @@
 use super::{
     codec::{self, position},
     entry_row,
+    flush_reports::FlushReports,
     log_check::{CheckedLog, check_log},
     log_tail::LogTail,
     log_worker::{Done, LogCommand, LogWorker, UnwrittenCommit},
@@ -51,6 +52,7 @@ struct Shared {
     memory: Mutex<Memory>,
     /// Sequence number of the last flushed append; `None` once an append has failed.
     flushed: watch::Sender<Option<u64>>,
+    reports: FlushReports,
 }
 
 impl Shared {
@@ -116,6 +118,7 @@ impl RaftLogStore {
                     unwritten,
                     memory,
                     flushed: watch::Sender::new(Some(0)),
+                    reports: FlushReports::default(),
                 }),
             },
             thread,
@@ -148,6 +151,10 @@ impl RaftLogStore {
             Ok(Some(_)) => Ok(()),
             Ok(None) | Err(_) => Err(io::Error::other("Raft's log cannot be written")),
         }
+    }
+
+    pub(super) fn flush_reports(&self) -> &FlushReports {
+        &self.shared.reports
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
@@ -322,12 +329,13 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
             rows.push((items.last().map_or(0, |(at, _, _)| at.index), row));
         }
         let append = self.memory().tail.append(items);
-        let shared = Arc::downgrade(&self.shared);
+        let (shared, first) = (Arc::downgrade(&self.shared), rows.first().map_or(0, |(index, _)| *index));
         let done: Done = Box::new(move |result| {
-            if let Some(shared) = shared.upgrade() {
-                shared.on_appended(append, &result);
+            let shared = shared.upgrade().inspect(|shared| shared.on_appended(append, &result));
+            match shared.filter(|_| result.is_ok()) {
+                Some(shared) => shared.reports.on_flushed(first, || callback.io_completed(result)),
+                None => callback.io_completed(result),
             }
-            callback.io_completed(result);
         });
         self.send(LogCommand::Append { rows, done }).await
     }

@@ -31,6 +31,10 @@ impl Spares {
         *self.voters() = others.map(|peer| Voter { peer, stored: None, rests_until: None }).collect();
     }
 
+    pub(super) fn is_voter(&self, peer: PeerId) -> bool {
+        self.voters().iter().any(|voter| voter.peer == peer)
+    }
+
     /// Records that `peer` has acknowledged the entries up to `stored`. If it can be spared, it rests until `until`,
     /// which is then returned.
     pub(super) fn on_stored(
