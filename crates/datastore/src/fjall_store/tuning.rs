@@ -23,6 +23,9 @@ pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptio
     // every pin, which favours few tables.
     let (tables_per_merge, level_growth) =
         if matches!(space, Space::Indexes | Space::Blocks) { (8, 5.0) } else { (4, 10.0) };
+    // The size of the first level is a multiple of this. The whole change feed must fit into that level, or pruned rows
+    // sink to deeper ones, where they stay until these are full.
+    let table_size = memtable.max(if space == Space::Events { 32 } else { 4 } * 1024 * 1024);
     // An index row is mostly a hash. Compression would save a ninth, and take its time again at every merge.
     let compression = if space == Space::Indexes { CompressionType::None } else { CompressionType::Lz4 };
     let options = KeyspaceCreateOptions::default()
@@ -41,7 +44,7 @@ pub(super) fn options(space: Space, budget: MemoryBudget) -> KeyspaceCreateOptio
             Leveled::default()
                 .with_l0_threshold(tables_per_merge)
                 .with_level_ratio_policy(vec![level_growth])
-                .with_table_target_size(memtable.max(4 * 1024 * 1024)),
+                .with_table_target_size(table_size),
         ));
     match space {
         // Most lookups in these keyspaces are misses (such as checking whether a new CID is pinned), which Bloom
