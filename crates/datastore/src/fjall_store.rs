@@ -10,6 +10,7 @@ mod latest_rows;
 mod layout;
 mod many_keys;
 mod memory_budget;
+mod merger;
 mod remains;
 mod rows;
 mod table_check;

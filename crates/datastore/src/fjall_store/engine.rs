@@ -6,6 +6,7 @@ use super::failure::{BACKGROUND_FAILURE, translate};
 use super::journal;
 use super::latest_rows::LatestRows;
 use super::layout::Space;
+use super::merger::Merger;
 use super::table_check;
 use super::tuning;
 use crate::folder_lock::FolderLock;
@@ -38,6 +39,8 @@ const REST_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The open fjall database in the store's `db` folder. Dropping the last reference stops fjall's background threads.
 pub(super) struct Engine {
+    // Must be dropped before the database; fields are dropped in order.
+    merger: Merger,
     pub(super) database: Database,
     pub(super) latest: LatestRows,
     pub(super) keys: KeyForm,
@@ -67,7 +70,10 @@ impl Engine {
             let detail = "the engine panicked while it opened its files; the log has details".to_owned();
             Err(StoreError::Damaged { path: folder.to_owned(), detail })
         })?;
+        let merger = Merger::start(database.clone(), spaces.clone())
+            .map_err(|error| StoreError::io("start a thread for", folder, error))?;
         let mut engine = Self {
+            merger,
             database,
             latest: LatestRows::new(),
             keys,
@@ -161,9 +167,10 @@ impl Engine {
         }
     }
 
-    /// Returns whether a fjall background thread has failed, after which fjall rejects all writes.
+    /// Returns whether a background thread has failed, after which the database must be opened again.
     pub(super) fn is_poisoned(&self) -> bool {
-        matches!(self.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned))
+        self.merger.has_failed()
+            || matches!(self.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned))
     }
 
     /// Queues each full memtable to be flushed to an SSTable in the background.
@@ -184,7 +191,9 @@ impl Engine {
     /// hanging if the background threads have died.
     pub(super) fn wait_for_room(&self) -> Result<(), StoreError> {
         let has_room = |space: &Keyspace| {
-            space.sealed_memtable_count() <= WAITING_BUFFERS && space.tree.l0_run_count() < UNMERGED_TABLES
+            let unmerged = space.tree.l0_run_count();
+            self.merger.note_unmerged(unmerged);
+            space.sealed_memtable_count() <= WAITING_BUFFERS && unmerged < UNMERGED_TABLES
         };
         while !self.spaces.iter().all(has_room) {
             if self.is_poisoned() {

@@ -88,3 +88,26 @@ fn a_store_with_keys_of_both_forms_does_not_open_as_half_of_itself() {
     let refused = FjallStore::open(folder.path(), 16 << 20).map(drop).unwrap_err();
     assert!(refused.to_string().contains("two different forms"), "{refused}");
 }
+
+#[test]
+fn commits_go_on_when_tables_have_piled_up_and_fjall_has_no_compaction_queued() {
+    use fjall::AbstractTree as _;
+    let folder = tempfile::tempdir().unwrap();
+    let store = FjallStore::open(folder.path(), 16 << 20).unwrap();
+    let (done, ended) = std::sync::mpsc::channel();
+    let writing = std::thread::spawn(move || {
+        for number in 0..100_u8 {
+            let mut batch = Batch::new();
+            // The key ranges of all tables overlap.
+            batch.put(Tree::ByName, [0, number], vec![]);
+            batch.put(Tree::ByName, [1, number], vec![]);
+            store.commit(batch, Durability::Lazy).unwrap();
+            // Unlike fjall's own flush, this one is not followed by a compaction.
+            store.engine().unwrap().space(Space::Indexes).tree.flush_active_memtable(0).unwrap();
+        }
+        done.send(()).unwrap();
+        store.snapshot().unwrap().prefix(Tree::ByName, b"", 4096).unwrap().len()
+    });
+    ended.recv_timeout(std::time::Duration::from_secs(120)).expect("the commits end");
+    assert_eq!(writing.join().unwrap(), 200);
+}
