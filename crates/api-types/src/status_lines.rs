@@ -7,6 +7,7 @@ use cluster_core::{
     with_cid_text,
 };
 use serde::Serialize;
+use std::sync::Arc;
 
 /// Writes the same bytes as [`GlobalPinInfo`](crate::GlobalPinInfo), but faster. Most of a line describes the peers and
 /// their IPFS daemons, and is the same in every line. This text is made once and then copied.
@@ -41,10 +42,15 @@ impl Described {
 
     fn fits(&self, status: &PinStatusOnPeer) -> bool {
         self.source.peer == status.peer
-            && self.source.peername == status.peername
+            && same(&self.source.peername, &status.peername)
             && self.source.ipfs_peer_id == status.ipfs_peer_id
-            && self.source.ipfs_peer_addresses == status.ipfs_peer_addresses
+            && same(&self.source.ipfs_peer_addresses, &status.ipfs_peer_addresses)
     }
+}
+
+/// `Arc` compares strings and slices by their contents, even if they are shared.
+fn same<T: PartialEq + ?Sized>(a: &Arc<T>, b: &Arc<T>) -> bool {
+    Arc::ptr_eq(a, b) || a == b
 }
 
 impl StatusLines {

@@ -91,6 +91,7 @@ pub(crate) fn unpinned(template: &PinStatusOnPeer) -> PinStatusOnPeer {
 }
 
 /// Makes the status of a tracked pin.
+#[inline]
 pub(crate) fn of_tracked(
     template: &PinStatusOnPeer,
     tracked: Tracked,

@@ -80,9 +80,8 @@ impl Connections {
         let max_head = max_header_bytes.saturating_add(HEADER_SLACK);
         let (mut http1, mut http2) = (http1::Builder::new(), http2::Builder::new(TokioExecutor::new()));
         // Disable hyper's header read timeout, which would also close idle connections; the `Reaper` task enforces all
-        // timeouts instead. Disable `writev` because responses are small, so copying the headers and body into one
-        // buffer is cheaper.
-        http1.header_read_timeout(None).half_close(true).writev(false);
+        // timeouts instead.
+        http1.header_read_timeout(None).half_close(true);
         http1.max_header_size(max_head).max_buf_size(max_head.max(MAX_BUFFER));
         // Write header names like Go IPFS Cluster (`Content-Type`), because scripts search for that spelling.
         http1.title_case_headers(true);

@@ -19,6 +19,14 @@ const LAST_CHUNK: &[u8] = b"0\r\n\r\n";
 /// Length of the empty line that follows the trailers.
 const EMPTY_LINE: usize = 2;
 
+/// Returns the parts of a vectored write, without the one that ends a chunked body.
+pub(crate) fn before_last_chunk<'a, 'b>(slices: &'a [IoSlice<'b>]) -> &'a [IoSlice<'b>] {
+    match slices.split_last() {
+        Some((last, before)) if **last == *LAST_CHUNK => before,
+        _ => slices,
+    }
+}
+
 /// Trailers that still have to be inserted into the current response of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct ForcedTrailers(Mutex<Option<Bytes>>);

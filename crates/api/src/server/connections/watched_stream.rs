@@ -1,6 +1,9 @@
 //! A stream that keeps the [`Activity`] of its connection up to date, and inserts trailers that hyper would drop.
 
-use crate::server::activity::{Activity, forced_trailers::Insertion};
+use crate::server::activity::{
+    Activity,
+    forced_trailers::{Insertion, before_last_chunk},
+};
 use std::{
     io,
     pin::Pin,
@@ -11,6 +14,9 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
 /// The first bytes that a client of HTTP/2 sends.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/// Up to this many bytes, copying the parts of a write into one buffer is cheaper than a vectored write.
+const SMALL_WRITE: usize = 4096;
 
 #[derive(Debug)]
 pub(super) struct WatchedStream<S> {
@@ -78,13 +84,19 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
         self.noted(result)
     }
 
-    // No need to insert trailers here: vectored writes are only used for HTTP/2, where hyper always sends trailers.
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let result = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
+        let length = slices.iter().map(|slice| slice.len()).sum();
+        if length <= SMALL_WRITE {
+            let mut joined = Vec::with_capacity(length);
+            slices.iter().for_each(|slice| joined.extend_from_slice(slice));
+            return self.poll_write(cx, &joined);
+        }
+        // The last chunk is left for a small write, which inserts the trailers.
+        let result = Pin::new(&mut self.inner).poll_write_vectored(cx, before_last_chunk(slices));
         self.noted(result)
     }
 
