@@ -147,6 +147,22 @@ impl Cluster {
         .await
     }
 
+    /// Waits until every running member can allocate pins to all members. The metrics that this needs may arrive after
+    /// the members see each other.
+    ///
+    /// # Errors
+    /// On timeout.
+    pub async fn until_all_can_allocate(&self) -> Result<()> {
+        self.converge("metrics of all members", async |member| {
+            let mut seen = Vec::new();
+            for name in ["ping", "freespace", "tag:group"] {
+                seen.push((name, member.client.metrics(name).await?.len()));
+            }
+            Ok((seen.iter().all(|(_, count)| *count == self.members.len()), format!("{seen:?}")))
+        })
+        .await
+    }
+
     /// Waits until `look` returns `true` for every running member. `look` also returns a description of the member's
     /// state, for the error message.
     ///

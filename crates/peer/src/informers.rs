@@ -22,15 +22,19 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-/// Minimum interval between bursts (unscheduled broadcasts of all metrics). Requests made during the interval are
-/// coalesced into one burst at its end.
+/// Minimum interval between bursts (unscheduled broadcasts of all metrics) of one kind. Requests made during the
+/// interval are coalesced into one burst at its end.
 const BURST_GAP: Duration = Duration::from_secs(2);
 
 /// A handle for requesting a *burst*: an unscheduled broadcast of all metrics. Its methods never block, and all clones
 /// notify the same worker.
 #[derive(Debug, Clone)]
 pub struct Informers {
-    bursts: Arc<watch::Sender<()>>,
+    /// Requests caused by this peer's own events.
+    bursts: watch::Sender<()>,
+    /// Requests caused by new listeners. They have their own [`BURST_GAP`]: a starting peer makes its first burst before
+    /// anybody listens, and others cannot allocate pins to it until they hear one.
+    greetings: watch::Sender<()>,
     /// A burst is requested after this many calls of [`Informers::on_pin_event`]; never if this is 0.
     every_pins: u64,
     pins: Arc<AtomicU64>,
@@ -40,7 +44,8 @@ impl Informers {
     /// Creates the handle. If `informer_trigger` is 0, [`Informers::on_pin_event`] never triggers a broadcast.
     pub fn new(informer_trigger: u64) -> Self {
         Self {
-            bursts: Arc::new(watch::Sender::new(())),
+            bursts: watch::Sender::new(()),
+            greetings: watch::Sender::new(()),
             every_pins: informer_trigger,
             pins: Arc::new(AtomicU64::new(0)),
         }
@@ -54,7 +59,7 @@ impl Informers {
     /// Broadcasts all metrics when another peer subscribes to the metrics topic.
     pub fn on_peer(&self, event: PeerEvent) {
         if let PeerEvent::ListensToMetrics(_) = event {
-            self.publish_all_now();
+            self.greetings.send_replace(());
         }
     }
 
@@ -121,12 +126,13 @@ impl InformersWorker {
 
     async fn keep_broadcasting(&self, gauge: Option<Gauge<'_>>) {
         let Some(gauge) = gauge else { return };
-        let mut bursts = self.informers.bursts.subscribe();
-        let mut next_burst = Instant::now();
+        let mut bursts = Requests::of(&self.informers.bursts);
+        let mut greetings = Requests::of(&self.informers.greetings);
         let mut failing = false;
         loop {
             // Clear pending broadcast requests: the measurement below satisfies them too.
-            bursts.mark_unchanged();
+            bursts.receiver.mark_unchanged();
+            greetings.receiver.mark_unchanged();
             let pause = match gauge.read(&self.parts).await {
                 Ok(readings) => {
                     failing = false;
@@ -146,7 +152,8 @@ impl InformersWorker {
             };
             tokio::select! {
                 () = sleep(pause) => {}
-                () = burst(&mut bursts, next_burst) => next_burst = Instant::now() + BURST_GAP,
+                () = bursts.next() => {}
+                () = greetings.next() => {}
             }
         }
     }
@@ -167,10 +174,23 @@ impl InformersWorker {
     }
 }
 
-/// Waits for a request to broadcast all metrics, then sleeps until `not_before` to limit the rate.
-async fn burst(bursts: &mut watch::Receiver<()>, not_before: Instant) {
-    // This never fails, because the worker itself holds a sender.
-    if bursts.changed().await.is_ok() {
-        sleep_until(not_before).await;
+/// The requests for bursts of one kind.
+struct Requests {
+    receiver: watch::Receiver<()>,
+    not_before: Instant,
+}
+
+impl Requests {
+    fn of(sender: &watch::Sender<()>) -> Self {
+        Self { receiver: sender.subscribe(), not_before: Instant::now() }
+    }
+
+    /// Waits for a request, and until [`BURST_GAP`] has passed since the last one was granted.
+    async fn next(&mut self) {
+        // This never fails, because the worker itself holds a sender.
+        if self.receiver.changed().await.is_ok() {
+            sleep_until(self.not_before).await;
+        }
+        self.not_before = Instant::now() + BURST_GAP;
     }
 }

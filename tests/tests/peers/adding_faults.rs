@@ -18,6 +18,8 @@ const COPIES: usize = 2;
 /// Maximum delay from the start of an add to the kill, in milliseconds. Most adds take a few hundred milliseconds.
 const HIT_WITHIN: u64 = 600;
 
+const ENVIRONMENT: [(&str, &str); 1] = [("CLUSTER_MONITORPINGINTERVAL", "500ms")];
+
 #[tokio::test(flavor = "multi_thread")]
 async fn acknowledged_adds_survive_kills_and_garbage_collection() {
     adds_survive(8).await;
@@ -30,12 +32,13 @@ async fn two_hundred_acknowledged_adds_survive() {
 }
 
 async fn adds_survive(adds: u64) {
-    let environment = [("CLUSTER_MONITORPINGINTERVAL", "500ms"), ("CLUSTER_PEERWATCHINTERVAL", "500ms")];
-    let mut cluster = Cluster::start(3, &environment).await.unwrap();
+    let mut cluster = Cluster::start(3, &ENVIRONMENT).await.unwrap();
     let seed = u64::from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos());
     println!("seed {seed}");
-    let (mut dice, mut acknowledged, mut failed) = (Dice::new(seed), BTreeMap::new(), 0);
+    let (mut dice, mut acknowledged, mut failed) = (Dice::new(seed), BTreeMap::new(), Vec::new());
     for number in 0..adds {
+        // Otherwise the add could be refused before it sends a block, and the kill would test nothing.
+        cluster.until_all_can_allocate().await.unwrap();
         let content: Vec<u8> = (0..1500 + dice.below(3000)).flat_map(|_| dice.bytes::<1024>()).collect();
         let file = cluster.path("content");
         fs::write(&file, &content).unwrap();
@@ -72,15 +75,15 @@ async fn adds_survive(adds: u64) {
             cluster.start_again(victim).await.unwrap();
         }
         match root(&output) {
-            Some(root) => {
+            Ok(root) => {
                 let holders = holders(&cluster, &root, &content);
                 assert!(holders >= COPIES, "add {number}: {root} is whole on {holders} peers");
                 acknowledged.insert(root, content);
             }
-            None => failed += 1,
+            Err(error) => failed.push(error),
         }
     }
-    println!("{} adds succeeded, {failed} failed", acknowledged.len());
+    println!("{} adds succeeded, {} failed: {failed:#?}", acknowledged.len(), failed.len());
     assert!(acknowledged.len() as u64 >= adds / 4, "too few adds succeeded to prove anything");
 
     // Every acknowledged file is still there, and no failed add has left a pin.
@@ -108,9 +111,10 @@ fn start_add(cluster: &Cluster, file: &str) -> Child {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
 }
 
-/// Returns the root CID printed by `cluster-ctl add`, or `None` if the command failed.
-fn root(output: &Output) -> Option<String> {
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+/// Returns the root CID printed by `cluster-ctl add`, or all that it printed if it failed.
+fn root(output: &Output) -> Result<String, String> {
+    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    if output.status.success() { Ok(printed.trim().to_owned()) } else { Err(format!("{printed}{errors}")) }
 }
 
 /// Counts the peers whose IPFS daemon holds the complete file.

@@ -121,6 +121,7 @@ async fn bulk_changes_pages_searches_and_totals() {
 #[tokio::test]
 async fn a_search_of_statuses_says_of_each_pin_what_its_own_status_says() {
     let mut cluster = Cluster::start(3, &[]).await.unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
     for copies in 1..=3 {
         let cid = cluster.add(0, 1000 * copies as u64).unwrap();
         let options = PinOptions {

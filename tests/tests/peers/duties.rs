@@ -81,13 +81,7 @@ async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
     ];
     let mut cluster = Cluster::start(4, &environment).await.unwrap();
     make_follower(&mut cluster, 2).await;
-    cluster
-        .converge("metrics of all", async |member| {
-            let seen = member.client.metrics("freespace").await?.len();
-            Ok((seen == 4 && member.client.metrics("tag:group").await?.len() == 4, format!("{seen}")))
-        })
-        .await
-        .unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
     let twice = PinOptions { replication_factor_min: 2, replication_factor_max: 2, ..PinOptions::default() };
     let enough = PinOptions { replication_factor_min: 1, ..twice.clone() };
     let lost = cluster.members[3].peer.id().to_owned();

@@ -39,13 +39,7 @@ async fn a_pin_with_two_allocations_moves_when_a_peer_is_forgotten() {
         Cluster::start(3, &[("CLUSTER_TAGS_METRICTTL", "4s"), ("CLUSTER_DISK_METRICTTL", "4s")])
             .await
             .unwrap();
-    cluster
-        .converge("metrics of all", async |member| {
-            let seen = member.client.metrics("freespace").await?.len();
-            Ok((seen == 3 && member.client.metrics("tag:group").await?.len() == 3, format!("{seen}")))
-        })
-        .await
-        .unwrap();
+    cluster.until_all_can_allocate().await.unwrap();
     let cid = cluster.add(0, 1 << 20).unwrap();
     let twice = PinOptions { replication_factor_min: 2, replication_factor_max: 2, ..PinOptions::default() };
     let pin = cluster.pin(0, &cid, &twice).await.unwrap();

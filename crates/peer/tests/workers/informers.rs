@@ -392,6 +392,18 @@ async fn a_new_listener_gets_all_metrics_and_many_listeners_share_a_burst() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_burst_that_nobody_heard_does_not_delay_the_one_for_a_new_listener() {
+    let mut r = Running::start(only_ping(), 0);
+    r.next(PING).await;
+    advance(Duration::from_millis(10)).await;
+    r.informers.publish_all_now();
+    assert_eq!(r.next(PING).await.0, 10);
+    advance(Duration::from_millis(30)).await;
+    r.informers.on_peer(PeerEvent::ListensToMetrics(PeerId::random()));
+    assert_eq!(r.next(PING).await.0, 40);
+}
+
+#[tokio::test(start_paused = true)]
 async fn every_nth_pin_triggers_a_burst() {
     let mut r = Running::start(only_ping(), 3);
     r.next(PING).await;
