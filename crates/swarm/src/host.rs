@@ -9,7 +9,6 @@ mod counters;
 mod descriptors;
 mod dnsaddr;
 mod domains;
-mod driven_muxer;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;

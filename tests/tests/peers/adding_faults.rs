@@ -1,7 +1,11 @@
 //! Adds files while receiving peers or their IPFS daemons are killed and garbage collection runs. Every acknowledged
 //! file must be complete on the requested number of peers, and nothing else may be pinned.
 
-use cluster_testkit::{dice::Dice, kubo::Kubo, service::Programs};
+use cluster_testkit::{
+    dice::Dice,
+    kubo::Kubo,
+    service::{Programs, Service},
+};
 use cluster_tests::cluster::{Cluster, pinset};
 use std::{
     collections::BTreeMap,
@@ -29,6 +33,32 @@ async fn acknowledged_adds_survive_kills_and_garbage_collection() {
 #[ignore = "takes minutes: cargo add-faults"]
 async fn two_hundred_acknowledged_adds_survive() {
     adds_survive(200).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_ends_before_it_has_stored_the_blocks_is_no_copy() {
+    let mut cluster = Cluster::start(COPIES, &ENVIRONMENT).await.unwrap();
+    let file = cluster.path("content");
+    fs::write(&file, "content").unwrap();
+    for end in [Service::kill, Service::stop] {
+        cluster.until_all_can_allocate().await.unwrap();
+        let kept = cluster.members[1].peer.base().join("kept-blocks");
+        let uploads = || fs::read_dir(&kept).map_or(0, Iterator::count);
+        let before = uploads();
+        cluster.members[1].ipfs.pause().unwrap();
+        let add = start_add(&cluster, file.to_str().unwrap());
+        // The peer records a small upload when it has received all of it.
+        cluster
+            .converge("the blocks arrive", async |_| Ok((uploads() > before, String::new())))
+            .await
+            .unwrap();
+        end(&mut cluster.members[1].peer).unwrap();
+        let error = root(&add.wait_with_output().unwrap()).unwrap_err();
+        assert!(error.contains("failed to put block on all destinations"), "{error}");
+        assert_eq!(pinset(&cluster.members[0].client).await.unwrap(), BTreeMap::new());
+        cluster.members[1].ipfs.resume().unwrap();
+        cluster.start_again(1).await.unwrap();
+    }
 }
 
 async fn adds_survive(adds: u64) {

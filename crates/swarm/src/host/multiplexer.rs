@@ -1,112 +1,63 @@
-//! Yamux, with fewer flushes while it sends much data.
-//!
-//! Yamux cuts large writes into frames of 16 KiB, and flushes after each one. Every flush costs a Noise message and a
-//! system call, although one message has room for about four frames.
+//! Runs many streams on one connection, with yamux (reference/wire-protocol.md#connections).
 
+mod coalescing;
+mod driven_muxer;
+mod frames;
+mod stream_ends;
+
+#[cfg(test)]
+mod tests;
+
+use coalescing::Coalescing;
+use driven_muxer::DrivenMuxer;
 use futures_util::{
-    future::Ready,
+    future::{Ready, ok},
     io::{AsyncRead, AsyncWrite},
 };
-use libp2p::{
-    core::upgrade::{InboundConnectionUpgrade, OutboundConnectionUpgrade, UpgradeInfo},
-    yamux,
-};
-use std::{
-    io,
-    pin::Pin,
-    task::{Context, Poll},
-};
+use libp2p::core::upgrade::{InboundConnectionUpgrade, OutboundConnectionUpgrade, UpgradeInfo};
+use std::convert::Infallible;
+use stream_ends::StreamEnds;
+use yamux::{Config, Connection, Mode};
 
-/// The largest frame that yamux writes, in bytes.
-const FULL_FRAME: usize = 16 << 10;
+/// Limit on the streams of one connection. If a peer opens more, the connection is closed.
+const MAX_STREAMS: usize = 1024;
 
-/// The upgrade that runs yamux on a [`Coalescing`] connection.
+/// The upgrade that starts yamux on a connection.
 #[derive(Clone)]
-pub(super) struct Multiplexer(pub(super) yamux::Config);
+pub(super) struct Multiplexer;
 
 impl UpgradeInfo for Multiplexer {
-    type Info = <yamux::Config as UpgradeInfo>::Info;
-    type InfoIter = <yamux::Config as UpgradeInfo>::InfoIter;
+    type Info = &'static str;
+    type InfoIter = [&'static str; 1];
 
     fn protocol_info(&self) -> Self::InfoIter {
-        self.0.protocol_info()
+        ["/yamux/1.0.0"]
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> InboundConnectionUpgrade<S> for Multiplexer {
-    type Output = yamux::Muxer<Coalescing<S>>;
-    type Error = io::Error;
-    type Future = Ready<io::Result<Self::Output>>;
+    type Output = DrivenMuxer;
+    type Error = Infallible;
+    type Future = Ready<Result<DrivenMuxer, Infallible>>;
 
-    fn upgrade_inbound(self, inner: S, info: Self::Info) -> Self::Future {
-        self.0.upgrade_inbound(Coalescing { inner, expects_more: false }, info)
+    fn upgrade_inbound(self, socket: S, _: Self::Info) -> Self::Future {
+        ok(start(socket, Mode::Server))
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> OutboundConnectionUpgrade<S> for Multiplexer {
-    type Output = yamux::Muxer<Coalescing<S>>;
-    type Error = io::Error;
-    type Future = Ready<io::Result<Self::Output>>;
+    type Output = DrivenMuxer;
+    type Error = Infallible;
+    type Future = Ready<Result<DrivenMuxer, Infallible>>;
 
-    fn upgrade_outbound(self, inner: S, info: Self::Info) -> Self::Future {
-        self.0.upgrade_outbound(Coalescing { inner, expects_more: false }, info)
+    fn upgrade_outbound(self, socket: S, _: Self::Info) -> Self::Future {
+        ok(start(socket, Mode::Client))
     }
 }
 
-/// A connection that postpones the flush after a full frame by one poll, so that yamux can write the next frame first.
-pub(super) struct Coalescing<S> {
-    inner: S,
-    /// Whether a full frame was written since the last attempt to flush.
-    expects_more: bool,
-}
-
-impl<S: AsyncRead + Unpin> AsyncRead for Coalescing<S> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: &mut [u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.inner).poll_read(cx, buffer)
-    }
-}
-
-impl<S: AsyncWrite + Unpin> AsyncWrite for Coalescing<S> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
-        // A blocked write must not count: yamux would retry it at each wake-up of `poll_flush`, in a busy loop.
-        self.expects_more |= written.is_ready() && bytes.len() >= FULL_FRAME;
-        written
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if std::mem::take(&mut self.expects_more) {
-            cx.waker().wake_by_ref();
-            return Poll::Pending;
-        }
-        Pin::new(&mut self.inner).poll_flush(cx)
-    }
-
-    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.inner).poll_close(cx)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use futures_util::{AsyncWriteExt, FutureExt, io::BufWriter};
-
-    #[tokio::test]
-    async fn only_the_flush_of_a_full_frame_is_postponed() {
-        let inner = BufWriter::with_capacity(4 * FULL_FRAME, Vec::new());
-        let mut stream = Coalescing { inner, expects_more: false };
-        stream.write_all(&[0]).await.unwrap();
-        stream.flush().now_or_never().unwrap().unwrap();
-        stream.write_all(&[0; FULL_FRAME]).await.unwrap();
-        assert!(stream.flush().now_or_never().is_none());
-        assert_eq!(stream.inner.get_ref().len(), 1);
-        stream.write_all(&[0; FULL_FRAME]).await.unwrap();
-        stream.flush().await.unwrap();
-        assert_eq!(stream.inner.get_ref().len(), 1 + 2 * FULL_FRAME);
-    }
+fn start(socket: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, mode: Mode) -> DrivenMuxer {
+    let mut config = Config::default();
+    config.set_max_num_streams(MAX_STREAMS);
+    let ends = StreamEnds::default();
+    DrivenMuxer::spawn(Connection::new(ends.watch(Coalescing::new(socket)), config, mode), ends)
 }

@@ -2,7 +2,6 @@
 
 use super::{
     counters::SwarmCounters,
-    driven_muxer::DrivenMuxer,
     error::SwarmError,
     link_error::{HANDSHAKE_TIMEOUT, LinkError},
     multiplexer::Multiplexer,
@@ -27,12 +26,9 @@ use libp2p::{
     identity::Keypair,
     noise, relay,
     swarm::derive_prelude::Either as Layered,
-    websocket, yamux,
+    websocket,
 };
 use std::{fmt::Display, sync::Arc, time::Duration};
-
-/// Limit on the streams of one connection. If a peer opens more, the connection is closed.
-const MAX_STREAMS_PER_CONNECTION: usize = 1024;
 
 /// Builds the transport, which can also connect through relays, and the behaviour that libp2p needs for relays.
 pub(super) fn build(
@@ -88,8 +84,6 @@ where
         .map_err(|error| SwarmError::Setup { part: "encryption", cause: error.to_string() })?;
     let secret = secret.cloned();
     let base = base.map_err(LinkError::unreachable);
-    let mut muxer = yamux::Config::default();
-    muxer.set_max_num_streams(MAX_STREAMS_PER_CONNECTION);
 
     let secured = TransportTimeout::new(base, dial_timeout)
         .map_err(|error| timeout_or(error, LinkError::unreachable("no answer in time")))
@@ -105,10 +99,8 @@ where
         .map_err(Layered::into_inner)
         .upgrade(Version::V1)
         .authenticate(security)
-        .multiplex(Multiplexer(muxer))
-        .map(move |(peer, muxer), _| {
-            counters.bandwidth.count_connection(peer, StreamMuxerBox::new(DrivenMuxer::spawn(muxer)))
-        })
+        .multiplex(Multiplexer)
+        .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,
             other => LinkError::handshake_failed(other),

@@ -1,0 +1,197 @@
+//! Tells a stream that was closed from one that broke off (reference/wire-protocol.md#ends-of-calls).
+//!
+//! A streaming call has succeeded if its stream is closed without an error message. The yamux crate blurs that in both
+//! directions: it reports a reset or a lost connection as an ordinary end, and it closes a dropped stream if the other
+//! side has closed its half. So a peer that died while it stored blocks would seem to have stored them. This module
+//! watches the frames to put both right.
+
+use super::frames::{Frames, Header};
+use futures_util::{
+    io::{AsyncRead, AsyncWrite},
+    task::AtomicWaker,
+};
+use std::{
+    collections::{HashMap, HashSet},
+    io,
+    pin::Pin,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    task::{Context, Poll, ready},
+};
+
+/// Records which streams of one connection were closed. Clones share the record.
+#[derive(Clone, Default)]
+pub(super) struct StreamEnds(Arc<Mutex<Record>>);
+
+#[derive(Default)]
+struct Record {
+    /// The streams that have not been dropped, by ID.
+    inputs: HashMap<u32, Arc<Input>>,
+    /// The stream that the other side closed last. The frame that opens a stream may also close it, and that happens
+    /// before the stream is in `inputs`.
+    closed_last: Option<u32>,
+    /// The streams that this side has closed, until the frame that says so is written.
+    closing: HashSet<u32>,
+}
+
+/// The half of a stream that this side reads.
+struct Input {
+    is_closed: AtomicBool,
+    reader: AtomicWaker,
+}
+
+impl StreamEnds {
+    /// Wraps the socket that yamux is to use.
+    pub(super) fn watch<S>(&self, inner: S) -> Watched<S> {
+        Watched {
+            inner,
+            ends: self.clone(),
+            read: Frames::default(),
+            written: Frames::default(),
+            reset: None,
+        }
+    }
+
+    /// Wraps a new stream. Call this before yamux reads another frame.
+    pub(super) fn track(&self, inner: yamux::Stream) -> Stream {
+        let (id, mut record) = (inner.id().val(), self.lock());
+        let is_closed = AtomicBool::new(record.closed_last == Some(id));
+        let input = Arc::new(Input { is_closed, reader: AtomicWaker::new() });
+        record.inputs.insert(id, input.clone());
+        Stream { inner, ends: self.clone(), input, is_output_closed: false }
+    }
+
+    /// Wakes the readers of all streams. Yamux does that when the connection fails, but not when this side closes it.
+    pub(super) fn wake_readers(&self) {
+        self.lock().inputs.values().for_each(|input| input.reader.wake());
+    }
+
+    fn on_read(&self, header: Header) {
+        let Some(id) = header.closed_stream() else { return };
+        let mut record = self.lock();
+        record.closed_last = Some(id);
+        if let Some(input) = record.inputs.get(&id) {
+            input.is_closed.store(true, Ordering::Release);
+        }
+    }
+
+    /// Returns a reset to write instead of `header`, if `header` would close a stream that was only dropped.
+    fn reset_instead_of(&self, header: Header) -> Option<Header> {
+        let id = header.closed_stream()?;
+        (!self.lock().closing.contains(&id)).then(|| header.into_reset())
+    }
+
+    fn on_written(&self, header: Header) {
+        if let Some(id) = header.closed_stream() {
+            self.lock().closing.remove(&id);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Record> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A stream that reads to an end only if the other side has closed it; otherwise reading fails. Dropping it before it
+/// is closed resets it.
+pub(in crate::host) struct Stream {
+    inner: yamux::Stream,
+    ends: StreamEnds,
+    input: Arc<Input>,
+    is_output_closed: bool,
+}
+
+impl Drop for Stream {
+    fn drop(&mut self) {
+        self.ends.lock().inputs.remove(&self.inner.id().val());
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut [u8],
+    ) -> Poll<io::Result<usize>> {
+        self.input.reader.register(cx.waker());
+        let count = ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
+        if count == 0 && !self.input.is_closed.load(Ordering::Acquire) {
+            let cause = "the other peer reset the stream, or the connection to it was lost";
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionReset, cause)));
+        }
+        Poll::Ready(Ok(count))
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.inner).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_flush(cx)
+    }
+
+    fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let this = self.get_mut();
+        if !this.is_output_closed && !this.inner.is_closed() {
+            // The lock keeps the frame from being written before it is recorded.
+            let mut record = this.ends.lock();
+            ready!(Pin::new(&mut this.inner).poll_close(cx))?;
+            record.closing.insert(this.inner.id().val());
+            this.is_output_closed = true;
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+/// The socket below yamux.
+pub(super) struct Watched<S> {
+    inner: S,
+    ends: StreamEnds,
+    read: Frames,
+    written: Frames,
+    /// What is written instead of the current frame, which has no body.
+    reset: Option<Header>,
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        let this = self.get_mut();
+        let count = ready!(Pin::new(&mut this.inner).poll_read(cx, buffer))?;
+        this.read.advance(&buffer[..count], |header| this.ends.on_read(header));
+        Poll::Ready(Ok(count))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        let this = self.get_mut();
+        if this.written.passed() == 0 {
+            this.reset = bytes.first_chunk().and_then(|header| this.ends.reset_instead_of(Header(*header)));
+        }
+        let bytes =
+            this.reset.as_ref().and_then(|reset| reset.0.get(this.written.passed()..)).unwrap_or(bytes);
+        let count = ready!(Pin::new(&mut this.inner).poll_write(cx, bytes))?;
+        this.written.advance(&bytes[..count], |header| this.ends.on_written(header));
+        Poll::Ready(Ok(count))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_flush(cx)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_close(cx)
+    }
+}
+
+#[cfg(test)]
+impl StreamEnds {
+    pub(super) fn is_empty(&self) -> bool {
+        let record = self.lock();
+        record.inputs.is_empty() && record.closing.is_empty()
+    }
+}
