@@ -121,12 +121,24 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
     }
     assert_eq!(pinset(&go.client).await.unwrap(), pinset(&ours.client).await.unwrap());
 
-    // Files that are added through one peer are streamed to the other, whose IPFS daemon need not fetch any block.
+    for side in sides {
+        for metric in ["ping", "freespace", "tag:group"] {
+            // Metrics of the Go peer come every 15 s.
+            let has_both = async || side.client.metrics(metric).await.unwrap().len() == 2;
+            let came = holds_within(LIMIT, has_both).await;
+            let shown = side.ctl(&["health", "metrics", metric]);
+            assert!(came, "{}: {shown}", side.name);
+        }
+    }
+
+    // Files that are added through one peer are streamed to the other, which counts as a copy. Its IPFS daemon need not
+    // fetch any block.
     for (from, to) in [(&go, &ours), (&ours, &go)] {
         let file = folder.path().join("added");
         write_random(&file, 5 << 20).unwrap();
         let before = to.blocks_fetched();
-        let added = from.ctl(&["add", "--quieter", "--name", "added", file.to_str().unwrap()]);
+        let added =
+            from.ctl(&["add", "-Q", "--name", "added", "--rmin=2", "--rmax=2", file.to_str().unwrap()]);
         let added: Cid = added.trim().parse().unwrap();
         for side in sides {
             side.until_status(&added, pinned).await;
@@ -147,13 +159,6 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
         assert_eq!(all.matches(": PINNED").count(), 4, "{all}");
         assert!(!all.contains("ERROR"), "{all}");
         assert_eq!(side.ctl(&["pin", "ls"]).lines().count(), 2);
-        for metric in ["ping", "freespace"] {
-            // Metrics of the Go peer come every 15 s.
-            let has_both = async || side.client.metrics(metric).await.unwrap().len() == 2;
-            let came = holds_within(LIMIT, has_both).await;
-            let shown = side.ctl(&["health", "metrics", metric]);
-            assert!(came, "{}: {shown}", side.name);
-        }
         side.ctl(&["health", "graph"]);
         side.ctl(&["recover"]);
         let gc = side.ctl(&["ipfs", "gc"]);
