@@ -8,6 +8,8 @@ mod stream_ends;
 #[cfg(test)]
 mod tests;
 
+pub(super) use stream_ends::make_strict;
+
 use coalescing::Coalescing;
 use driven_muxer::DrivenMuxer;
 use futures_util::{

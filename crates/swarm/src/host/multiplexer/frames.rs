@@ -21,15 +21,23 @@ pub(super) struct Header(pub(super) [u8; HEADER]);
 impl Header {
     /// Returns the ID of the stream that this frame closes, if it closes one.
     pub(super) fn closed_stream(&self) -> Option<u32> {
-        let [_, kind, _, flags, a, b, c, d, ..] = self.0;
-        let closes = matches!(kind, DATA | WINDOW_UPDATE) && flags & (FIN | RST) == FIN;
-        closes.then(|| u32::from_be_bytes([a, b, c, d]))
+        self.stream().filter(|_| self.0[FLAGS] & (FIN | RST) == FIN)
+    }
+
+    /// Returns the ID of the stream that this frame resets, if it resets one.
+    pub(super) fn reset_stream(&self) -> Option<u32> {
+        self.stream().filter(|_| self.0[FLAGS] & RST != 0)
     }
 
     /// Makes a frame that closes its stream reset it instead.
     pub(super) fn into_reset(mut self) -> Self {
         self.0[FLAGS] = self.0[FLAGS] & !FIN | RST;
         self
+    }
+
+    fn stream(&self) -> Option<u32> {
+        let [_, kind, _, _, a, b, c, d, ..] = self.0;
+        matches!(kind, DATA | WINDOW_UPDATE).then(|| u32::from_be_bytes([a, b, c, d]))
     }
 
     fn body_length(&self) -> usize {

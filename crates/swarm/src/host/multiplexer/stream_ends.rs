@@ -3,7 +3,7 @@
 //! A streaming call has succeeded if its stream is closed without an error message. The yamux crate blurs that in both
 //! directions: it reports a reset or a lost connection as an ordinary end, and it closes a dropped stream if the other
 //! side has closed its half. So a peer that died while it stored blocks would seem to have stored them. This module
-//! watches the frames to put both right.
+//! watches the frames to put both right, for the streams that ask for it with [`make_strict`].
 
 use super::frames::{Frames, Header};
 use futures_util::{
@@ -18,8 +18,15 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    task::{Context, Poll, ready},
+    task::{Context, Poll, Waker, ready},
 };
+
+/// Makes `stream` *strict*: reading it fails unless the other side ends it with a close, and dropping it before it is
+/// closed resets it. The streams of libp2p's own protocols must not be strict: Kademlia closes one by dropping it.
+pub(in crate::host) fn make_strict(stream: &mut (impl AsyncWrite + Unpin)) {
+    // libp2p wraps a `Stream` in types that hide it. An empty write reaches it, and has no other use.
+    let _ = Pin::new(stream).poll_write(&mut Context::from_waker(Waker::noop()), &[]);
+}
 
 /// Records which streams of one connection were closed. Clones share the record.
 #[derive(Clone, Default)]
@@ -32,8 +39,8 @@ struct Record {
     /// The stream that the other side closed last. The frame that opens a stream may also close it, and that happens
     /// before the stream is in `inputs`.
     closed_last: Option<u32>,
-    /// The streams that this side has closed, until the frame that says so is written.
-    closing: HashSet<u32>,
+    /// The strict streams that were dropped without a close, until either side has reset them.
+    abandoned: HashSet<u32>,
 }
 
 /// The half of a stream that this side reads.
@@ -60,7 +67,7 @@ impl StreamEnds {
         let is_closed = AtomicBool::new(record.closed_last == Some(id));
         let input = Arc::new(Input { is_closed, reader: AtomicWaker::new() });
         record.inputs.insert(id, input.clone());
-        Stream { inner, ends: self.clone(), input, is_output_closed: false }
+        Stream { inner, ends: self.clone(), input, is_strict: false, is_output_closed: false }
     }
 
     /// Wakes the readers of all streams. Yamux does that when the connection fails, but not when this side closes it.
@@ -69,6 +76,7 @@ impl StreamEnds {
     }
 
     fn on_read(&self, header: Header) {
+        self.forget_if_reset(header);
         let Some(id) = header.closed_stream() else { return };
         let mut record = self.lock();
         record.closed_last = Some(id);
@@ -77,15 +85,15 @@ impl StreamEnds {
         }
     }
 
-    /// Returns a reset to write instead of `header`, if `header` would close a stream that was only dropped.
+    /// Returns a reset to write instead of `header`, if `header` would close an abandoned stream.
     fn reset_instead_of(&self, header: Header) -> Option<Header> {
         let id = header.closed_stream()?;
-        (!self.lock().closing.contains(&id)).then(|| header.into_reset())
+        self.lock().abandoned.contains(&id).then(|| header.into_reset())
     }
 
-    fn on_written(&self, header: Header) {
-        if let Some(id) = header.closed_stream() {
-            self.lock().closing.remove(&id);
+    fn forget_if_reset(&self, header: Header) {
+        if let Some(id) = header.reset_stream() {
+            self.lock().abandoned.remove(&id);
         }
     }
 
@@ -94,18 +102,22 @@ impl StreamEnds {
     }
 }
 
-/// A stream that reads to an end only if the other side has closed it; otherwise reading fails. Dropping it before it
-/// is closed resets it.
+/// A stream of yamux that can be made [strict](make_strict).
 pub(in crate::host) struct Stream {
     inner: yamux::Stream,
     ends: StreamEnds,
     input: Arc<Input>,
+    is_strict: bool,
     is_output_closed: bool,
 }
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        self.ends.lock().inputs.remove(&self.inner.id().val());
+        let (id, mut record) = (self.inner.id().val(), self.ends.lock());
+        record.inputs.remove(&id);
+        if self.is_strict && !self.is_output_closed && !self.inner.is_closed() {
+            record.abandoned.insert(id);
+        }
     }
 }
 
@@ -117,7 +129,7 @@ impl AsyncRead for Stream {
     ) -> Poll<io::Result<usize>> {
         self.input.reader.register(cx.waker());
         let count = ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
-        if count == 0 && !self.input.is_closed.load(Ordering::Acquire) {
+        if count == 0 && self.is_strict && !self.input.is_closed.load(Ordering::Acquire) {
             let cause = "the other peer reset the stream, or the connection to it was lost";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionReset, cause)));
         }
@@ -127,6 +139,10 @@ impl AsyncRead for Stream {
 
 impl AsyncWrite for Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        if bytes.is_empty() {
+            self.is_strict = true;
+            return Poll::Ready(Ok(0));
+        }
         Pin::new(&mut self.inner).poll_write(cx, bytes)
     }
 
@@ -134,15 +150,9 @@ impl AsyncWrite for Stream {
         Pin::new(&mut self.inner).poll_flush(cx)
     }
 
-    fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
-        if !this.is_output_closed && !this.inner.is_closed() {
-            // The lock keeps the frame from being written before it is recorded.
-            let mut record = this.ends.lock();
-            ready!(Pin::new(&mut this.inner).poll_close(cx))?;
-            record.closing.insert(this.inner.id().val());
-            this.is_output_closed = true;
-        }
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        ready!(Pin::new(&mut self.inner).poll_close(cx))?;
+        self.is_output_closed = true;
         Poll::Ready(Ok(()))
     }
 }
@@ -175,7 +185,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
         let bytes =
             this.reset.as_ref().and_then(|reset| reset.0.get(this.written.passed()..)).unwrap_or(bytes);
         let count = ready!(Pin::new(&mut this.inner).poll_write(cx, bytes))?;
-        this.written.advance(&bytes[..count], |header| this.ends.on_written(header));
+        this.written.advance(&bytes[..count], |header| this.ends.forget_if_reset(header));
         Poll::Ready(Ok(count))
     }
 
@@ -192,6 +202,6 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
 impl StreamEnds {
     pub(super) fn is_empty(&self) -> bool {
         let record = self.lock();
-        record.inputs.is_empty() && record.closing.is_empty()
+        record.inputs.is_empty() && record.abandoned.is_empty()
     }
 }

@@ -20,12 +20,15 @@ fn connected() -> (DrivenMuxer, DrivenMuxer) {
 
 async fn open(end: &mut DrivenMuxer, first_byte: u8) -> Stream {
     let mut stream = poll_fn(|cx| end.poll_outbound_unpin(cx)).await.unwrap();
+    make_strict(&mut stream);
     stream.write_all(&[first_byte]).await.unwrap();
     stream
 }
 
 async fn accept(end: &mut DrivenMuxer) -> Stream {
-    poll_fn(|cx| end.poll_inbound_unpin(cx)).await.unwrap()
+    let mut stream = poll_fn(|cx| end.poll_inbound_unpin(cx)).await.unwrap();
+    make_strict(&mut stream);
+    stream
 }
 
 async fn next_byte(stream: &mut Stream) -> u8 {
@@ -115,6 +118,16 @@ async fn a_stream_that_is_dropped_without_a_close_is_reset() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_stream_that_is_not_strict_is_closed_by_dropping_it() {
+    let (mut near, mut far) = connected();
+    let mut caller = open(&mut near, 1).await;
+    caller.close().await.unwrap();
+    settle().await;
+    drop(poll_fn(|cx| far.poll_inbound_unpin(cx)).await.unwrap());
+    assert_eq!(rest(&mut caller).await, (vec![], Ok(())));
+}
+
+#[tokio::test(start_paused = true)]
 async fn closing_a_dead_connection_ends_the_wait_of_its_readers() {
     let (near, _unread) = tokio::io::duplex(PIPE);
     let mut near = start(near.compat(), Mode::Client);
@@ -141,16 +154,18 @@ async fn nothing_is_remembered_of_streams_that_are_over() {
     let connection = Connection::new(ends.watch(far.compat()), Config::default(), Mode::Server);
     let (mut near, mut far) =
         (start(near.compat(), Mode::Client), DrivenMuxer::spawn(connection, ends.clone()));
-    for closes in 0..3 {
+    for closes in [true, false] {
         let (_caller, mut called) = call(&mut near, &mut far).await;
         assert!(!ends.is_empty());
-        for _ in 0..closes {
+        if closes {
             called.close().await.unwrap();
         }
     }
     drop(open(&mut near, 1).await);
     settle().await;
-    accept(&mut far).await.close().await.unwrap();
+    drop(accept(&mut far).await);
+    let _open = open(&mut near, 1).await;
+    drop(accept(&mut far).await);
     settle().await;
     assert!(ends.is_empty());
 }
