@@ -105,6 +105,12 @@ pub trait IpfsConnector: ContentBlocks {
     /// Returns the daemon's identity. Also serves as a liveness check.
     fn id(&self) -> BoxFuture<'_, Result<IpfsId, IpfsError>>;
 
+    /// Returns a random number that changes whenever the record of what is pinned is made anew, as on a new disk. `None`
+    /// if the daemon's ID says that, as Kubo's does. Does not block.
+    fn storage_id(&self) -> Option<u64> {
+        None
+    }
+
     /// Pins a CID, reporting progress from the start of the pin request until it completes or stalls. If the CID is
     /// already pinned, no pin request is sent: Kubo would remove the pin before re-adding it, exposing the content to
     /// garbage collection. The embedded node fetches nothing by itself, and fails with [`IpfsError::MissingBlock`].
