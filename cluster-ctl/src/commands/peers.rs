@@ -33,7 +33,10 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
             }
             Ok(())
         }
-        PeersCommand::Rm { peer, forget } => {
+        PeersCommand::Rm { peer, forget, force: true } => {
+            Ok(session.client.force_remove_peer(&parse_peer(&peer)?, forget).await?)
+        }
+        PeersCommand::Rm { peer, forget, force: false } => {
             Ok(session.client.remove_peer(&parse_peer(&peer)?, forget).await?)
         }
         PeersCommand::Promote { peer } => Ok(session.client.set_voter(&parse_peer(&peer)?, true).await?),

@@ -17,11 +17,15 @@ impl Text for GlobalPinInfo {
             if !status.error.is_empty() {
                 write!(out, ": {}", status.error)?;
             }
-            writeln!(
+            write!(
                 out,
                 " | {} | Attempts: {} | Priority: {}",
                 status.timestamp, status.attempt_count, status.priority_pin
             )?;
+            if !status.surplus.is_empty() {
+                write!(out, " | Surplus copy: {}", status.surplus)?;
+            }
+            writeln!(out)?;
         }
         Ok(())
     }

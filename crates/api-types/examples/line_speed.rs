@@ -34,6 +34,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 error: String::new(),
                 attempt_count: 0,
                 priority_pin: false,
+                surplus: String::new(),
             }],
         };
         let mut cache = TextCache::default();

@@ -32,6 +32,9 @@ pub struct PinInfoShort {
     /// Whether the pin has priority in the pinning queue.
     #[serde(default)]
     pub priority_pin: bool,
+    /// If the peer keeps a copy that the pinset no longer asks of it: what that copy waits for. Otherwise omitted.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub surplus: String,
 }
 
 /// Status of a pin on all contacted peers.

@@ -74,6 +74,9 @@ impl StatusLines {
             push(out, r#","error":"#, &on_peer.error);
             push(out, r#","attempt_count":"#, &on_peer.attempt_count);
             push(out, r#","priority_pin":"#, &on_peer.priority_pin);
+            if !on_peer.surplus.is_empty() {
+                push(out, r#","surplus":"#, &on_peer.surplus);
+            }
             out.push(b'}');
         }
         out.extend_from_slice(b"}}\n");
@@ -141,6 +144,7 @@ mod tests {
                 error: text(6),
                 attempt_count: number,
                 priority_pin: bit(7),
+                surplus: text(5),
             });
             let status = GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect() };
             let (mut written, mut expected) = (Vec::new(), Vec::new());

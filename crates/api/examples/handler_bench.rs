@@ -15,7 +15,7 @@ use cluster_core::{
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
             Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, MembershipApi, PeerInfo, PinWish,
-            RepoGc, Scope,
+            Removal, RepoGc, Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
@@ -49,7 +49,7 @@ impl MembershipApi for Instantly {
     fn add_peer(&self, _: PeerId, _: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>> {
         Box::pin(std::future::pending())
     }
-    fn remove_peer(&self, _: PeerId, _: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+    fn remove_peer(&self, _: PeerId, _: Removal) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(std::future::pending())
     }
     fn connect_graph(&self) -> BoxFuture<'_, Result<ConnectGraph, ApiError>> {

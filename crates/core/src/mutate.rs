@@ -84,6 +84,12 @@ defects! {
     NeverRebroadcast = "never-rebroadcast",
     /// A fetched block is accepted although its bytes do not have the requested hash.
     TrustBytes = "trust-bytes",
+    /// A surplus copy is released whatever the other peers answer.
+    ReleaseUnasked = "release-unasked",
+    /// A peer confirms a copy that is not allocated to it.
+    AnyHolderConfirms = "any-holder-confirms",
+    /// A surplus copy is released although its tracker row has changed since the other peers were asked.
+    ReleaseAfterChange = "release-after-change",
     ;
     raft:
     /// The leader counts an unresponsive member as having replicated the log entries.

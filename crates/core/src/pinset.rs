@@ -23,6 +23,7 @@ pub mod search;
 pub mod search_index;
 pub mod staged;
 pub mod stored_pin;
+pub mod successors;
 pub mod tracker_row;
 mod transition;
 pub mod writer;

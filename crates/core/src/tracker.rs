@@ -16,18 +16,28 @@
 //!
 //! After a failure the new row says when to try again; the tracker looks for such rows every second.
 //!
+//! A copy that is no longer allocated here, or whose pin was replaced, is *kept*. Only the release rule (`releases`) queues
+//! it to be unpinned.
+//!
 //! In memory, the tracker keeps only the running jobs and the next keys of each lane. After a restart, or when signals
 //! were lost, it finds everything that it needs in the rows.
 
+mod catching_up;
 mod config;
+mod confirmations;
 mod engine;
 mod in_flight;
 mod job;
 mod lanes;
 mod listing;
+mod messages;
+mod releases;
 mod retries;
 
 pub use config::TrackerConfig;
-pub use engine::{Tracker, TrackerCommand, TrackerEvent};
+pub use confirmations::{Confirmations, confirmable};
+pub use engine::Tracker;
 pub use in_flight::{InFlight, InFlightPin};
 pub use job::{Action, Job, JobResult};
+pub use messages::{TrackerCommand, TrackerEvent};
+pub use releases::Questions;

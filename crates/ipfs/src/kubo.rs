@@ -175,6 +175,10 @@ impl IpfsConnector for Kubo {
         Box::pin(self.query_pin_status(cid, depth, Deadline::within(self.request_timeout)))
     }
 
+    fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {
+        Box::pin(self.query_held(pins))
+    }
+
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
         self.list_pins(kind)
     }

@@ -187,6 +187,7 @@ pub(crate) fn template(
         error: String::new(),
         attempt_count: 0,
         priority_pin: false,
+        surplus: String::new(),
     }
 }
 

@@ -1,35 +1,74 @@
-//! Caches the IPFS daemon's identity, so that pin statuses can include it without calling the daemon.
+//! Watches the IPFS daemon: caches its identity for pin statuses, and notices when it may have lost its pins.
 
 use arc_swap::ArcSwap;
-use cluster_core::ports::{
-    IpfsConnector,
-    ipfs_connector::{IpfsError, IpfsId},
+use cluster_core::{
+    UnixMillis,
+    ports::{
+        IpfsConnector,
+        ipfs_connector::{IpfsError, IpfsId},
+    },
 };
 use cluster_runtime::Rounds;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
-/// How often a reachable daemon is queried for its ID.
-const INTERVAL: Duration = Duration::from_secs(30);
-
-/// How often a daemon that does not answer is queried again.
-const RETRY: Duration = Duration::from_secs(1);
+/// How often the daemon is queried for its ID. Often enough that a restart makes a query fail.
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// While the daemon does not answer, only the first failure and then one in this many is logged.
 const LOG_EVERY: u32 = 10;
 
-/// The IPFS daemon's most recently reported identity; `None` until its first reply.
+/// What is known of the IPFS daemon. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub struct IpfsWatch(Arc<ArcSwap<Option<IpfsId>>>);
+pub struct IpfsWatch(Arc<Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    id: ArcSwap<Option<IpfsId>>,
+    is_in_doubt: AtomicBool,
+    /// See [`IpfsWatch::lost_before`]; 0 for `None`.
+    lost_before: AtomicU64,
+}
 
 impl IpfsWatch {
     /// Returns the identity from the daemon's last answer; `None` if it has never answered.
     pub fn last(&self) -> Arc<Option<IpfsId>> {
-        self.0.load_full()
+        self.0.id.load_full()
     }
 
     /// Stores the identity that the daemon has just given.
     pub fn note(&self, id: IpfsId) {
-        self.0.store(Arc::new(Some(id)));
+        let now = id.id;
+        if let Some(before) = self.0.id.swap(Arc::new(Some(id))).as_ref()
+            && before.id != now
+        {
+            tracing::warn!(target: "ipfshttp", before = %before.id, %now, "the IPFS daemon has another ID");
+            self.doubt();
+        }
+    }
+
+    /// Notes that the daemon may have lost pins.
+    pub(crate) fn doubt(&self) {
+        self.0.is_in_doubt.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether [`IpfsWatch::doubt`] was called since the last call of this method.
+    pub(crate) fn take_doubt(&self) -> bool {
+        self.0.is_in_doubt.swap(false, Ordering::Relaxed)
+    }
+
+    /// Returns a time if the daemon seems to have lost all that was pinned before it, and the store does not say so yet.
+    pub(crate) fn lost_before(&self) -> Option<UnixMillis> {
+        Some(self.0.lost_before.load(Ordering::Relaxed)).filter(|time| *time > 0).map(UnixMillis)
+    }
+
+    pub(crate) fn set_lost_before(&self, time: Option<UnixMillis>) {
+        self.0.lost_before.store(time.map_or(0, |time| time.0), Ordering::Relaxed);
     }
 
     /// Returns the job that polls the IPFS daemon for its identity. `ready` is called when the daemon first responds.
@@ -54,7 +93,9 @@ impl<F: FnOnce(&IpfsId) + Send + 'static> Rounds for Querying<F> {
     async fn round(&mut self) -> Duration {
         match self.ipfs.id().await {
             Ok(id) => {
-                self.failures = 0;
+                if std::mem::take(&mut self.failures) > 0 {
+                    self.watch.doubt();
+                }
                 if let Some(ready) = self.ready.take() {
                     ready(&id);
                 }
@@ -64,7 +105,7 @@ impl<F: FnOnce(&IpfsId) + Send + 'static> Rounds for Querying<F> {
             Err(error) => {
                 log_failure(&error, self.failures);
                 self.failures += 1;
-                RETRY
+                INTERVAL
             }
         }
     }

@@ -7,13 +7,16 @@ mod browse;
 mod calls;
 mod changes;
 mod cluster_api;
+mod confirming;
 mod contested;
 mod forgetting;
 mod joining;
 mod local_status;
 mod membership;
+mod placing;
 mod reallocating;
 mod repinning;
+mod retiring;
 mod shortage;
 mod status_pages;
 mod totals;
@@ -23,7 +26,6 @@ pub use totals::count;
 use crate::{Informers, IpfsWatch, MetricsBoard, TrackerPort, status::RecentChecks};
 use cluster_core::{
     PeerId, Pin, PinKey, ReplicationFactors, ReplicationPolicy,
-    allocation::Placement,
     pinset::read,
     ports::{
         Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, PeerCalls, Rpc,
@@ -173,20 +175,10 @@ impl Peer {
         crate::gather::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))
     }
 
-    /// Ranks the peers that could take a pin, best first (reference/behaviour.md#allocation).
-    fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let placement = Placement { priority: wanted, blacklist: excluded };
-        let trust = &self.parts().trust;
-        let listed = self.listed_members();
-        self.parts().metrics.rank(&self.config().allocate_by, placement, |peer| {
-            match self.config().place_on {
-                _ if trust.is_forgotten(peer) => false,
-                _ if listed.as_ref().is_some_and(|members| !members.contains(peer)) => false,
-                PlaceOn::All => true,
-                PlaceOn::Trusted => trust.is_trusted(peer),
-                PlaceOn::Untrusted => !trust.is_trusted(peer),
-            }
-        })
+    /// Returns whether `peer` has not been removed.
+    fn is_admitted(&self, peer: &PeerId) -> bool {
+        !self.parts().trust.is_forgotten(peer)
+            && self.listed_members().is_none_or(|listed| listed.contains(peer))
     }
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
@@ -194,21 +186,16 @@ impl Peer {
         if self.config().follower {
             return Err(ApiError::FollowerMode);
         }
-        let (placed, ranked_candidates) = match &operation.kind {
-            OperationKind::Pin(pin) if !self.is_everywhere(pin) => {
-                (Some(pin.cid), self.candidates(&pin.options.user_allocations, &[]))
+        let applied = match &operation.kind {
+            OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
+                Box::pin(self.submit_placed(&pin.clone(), operation)).await?
             }
-            // These operations need no candidate peers: a pin-everywhere has no allocations, an update copies the
-            // existing allocations, and an unpin drops them.
+            // These operations need no candidate peers: the pin is on every peer or names its allocations, an update copies
+            // the existing allocations, and an unpin drops them.
             OperationKind::Pin(_) | OperationKind::PinUpdate { .. } | OperationKind::Unpin(_) => {
-                (None, Vec::new())
+                self.parts().consensus.submit(operation).await?
             }
         };
-        let submitted = self.parts().consensus.submit(Operation { ranked_candidates, ..operation }).await;
-        if let (Some(cid), Err(error)) = (placed, &submitted) {
-            self.explain(&cid, error);
-        }
-        let applied = submitted?;
         Ok((applied.pin, applied.etag))
     }
 

@@ -60,6 +60,13 @@ pub(crate) fn is_in_pinset(status: TrackerStatus) -> bool {
 /// The error text shown in a pin's status while garbage collection blocks its IPFS request.
 const WAITS: &str = "waiting: the IPFS daemon pins nothing while it collects garbage";
 
+/// Corrects a row that says *pinned* of something that the IPFS daemon has lost; see `IpfsWatch::lost_before`.
+pub(crate) fn correct(row: &mut TrackerRow, lost_before: Option<UnixMillis>) {
+    if lost_before.is_some_and(|time| row.state == TrackedState::Pinned && row.since < time) {
+        row.mark_lost();
+    }
+}
+
 /// Makes the status of one pin on this peer.
 pub(crate) fn on_peer(
     template: &PinStatusOnPeer,
@@ -74,8 +81,10 @@ pub(crate) fn on_peer(
         error: match current {
             Some((request, _)) if request.progress.waits_for_garbage_collection => WAITS.to_owned(),
             Some(_) => String::new(),
+            None if row.state.is_kept() => String::new(),
             None => row.error.clone(),
         },
+        surplus: if row.state.is_kept() { row.error.clone() } else { String::new() },
         attempt_count: row.attempts + u32::from(current.is_some()),
         priority_pin: row.state == TrackedState::PinQueuedPriority && status != TrackerStatus::Pinned,
         peer: template.peer,

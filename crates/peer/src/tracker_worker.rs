@@ -2,26 +2,30 @@
 //! pinset's writer thread.
 
 mod listing;
+mod parts;
+
+pub use parts::{TrackerParts, TrackerPort, Witnesses};
 
 use crate::Informers;
 use cluster_core::{
     Pin, PinKey, TrackerStatus,
     gathering::MAX_PAUSE,
     pinset::{
-        TrackedState, TrackerInput, TrackerOutcome, TrackerSignal,
+        TrackedState, TrackerInput, TrackerSignal,
         counters::{Counter, Counters},
         read,
     },
     ports::{
-        BoxFuture, Datastore, IpfsConnector,
+        Datastore, IpfsConnector,
         datastore::{Snapshot, StoreError},
         ipfs_connector::{PinProgress, PinRequest},
     },
     tracker::{
-        Action, InFlight, InFlightPin, Job, JobResult, Tracker, TrackerCommand, TrackerConfig, TrackerEvent,
+        Action, Confirmations, InFlight, InFlightPin, Job, JobResult, Tracker, TrackerCommand, TrackerConfig,
+        TrackerEvent,
     },
 };
-use cluster_runtime::{Feed, Pinset, WorkerThread, now, until};
+use cluster_runtime::{Feed, WorkerThread, now, until};
 use listing::Listing;
 use opentelemetry::{
     Context, KeyValue, global,
@@ -29,11 +33,14 @@ use opentelemetry::{
 };
 use std::{
     collections::{HashMap, VecDeque},
-    path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
-use tokio::{task::JoinError, time::Instant};
+use tokio::{
+    sync::watch,
+    task::{JoinError, JoinSet},
+    time::Instant,
+};
 use tokio_util::{sync::CancellationToken, task::JoinMap};
 
 /// How often the tracker looks for retries and checks that are due.
@@ -46,52 +53,16 @@ const OFFER_DELAY: Duration = Duration::from_millis(10);
 /// This many state transitions are sent to the writer without waiting for more.
 const OFFER_AT_ONCE: usize = 256;
 
-/// The tracker's interface to the pinset's writer thread.
-pub trait TrackerPort: Send + Sync + 'static {
-    /// Submits a pin's state transition, and waits until it is either visible in the store or discarded.
-    fn transition(&self, input: TrackerInput) -> BoxFuture<'static, TrackerOutcome>;
-
-    /// Submits a pin's state transition without waiting. The writer later signals the new state to the tracker. If the
-    /// store fails, that signal may be lost, and the tracker is told to reload all rows instead.
-    ///
-    /// # Errors
-    /// Returns `input` back if the writer's queue is full, so that the caller can retry.
-    fn try_transition(&self, input: TrackerInput) -> Result<(), TrackerInput>;
-}
-
-impl<I: Send + 'static> TrackerPort for Pinset<I> {
-    fn transition(&self, input: TrackerInput) -> BoxFuture<'static, TrackerOutcome> {
-        let pinset = self.clone();
-        Box::pin(async move { pinset.transition(input).await })
-    }
-
-    fn try_transition(&self, input: TrackerInput) -> Result<(), TrackerInput> {
-        self.try_transition(input)
-    }
-}
-
-/// The components that the tracker's worker depends on.
-pub struct TrackerParts {
-    /// The store with the pins and the tracker's rows.
-    pub store: Arc<dyn Datastore>,
-    /// The IPFS daemon.
-    pub ipfs: Arc<dyn IpfsConnector>,
-    /// A handle to the pinset's writer, which persists the tracker's state transitions.
-    pub port: Arc<dyn TrackerPort>,
-    /// The in-flight requests to the IPFS daemon. Updated by the worker and read by status queries.
-    pub in_flight: InFlight,
-    /// Notified whenever a pin operation starts or finishes, so that metrics can be rebroadcast.
-    pub informers: Informers,
-    /// The folder in which a long list of the pins of the IPFS daemon is sorted.
-    pub scratch: PathBuf,
-}
-
 /// Runs the tracker's state machine.
 pub struct TrackerWorker {
     tracker: Tracker,
     store: Arc<dyn Datastore>,
     jobs: Jobs,
     listing: Listing,
+    witnesses: Arc<dyn Witnesses>,
+    /// The question to other peers that is on its way, if any.
+    asking: JoinSet<Option<Confirmations>>,
+    ready: watch::Receiver<bool>,
     /// Pending events for the state machine. They accumulate while the store is unreadable.
     events: VecDeque<TrackerEvent>,
     /// Set when the store fails, and cleared once all rows have been reloaded.
@@ -114,6 +85,9 @@ impl TrackerWorker {
             tracker: Tracker::new(config),
             store: parts.store.clone(),
             listing: Listing::new(parts.ipfs.clone(), parts.scratch.clone()),
+            witnesses: parts.witnesses.clone(),
+            asking: JoinSet::new(),
+            ready: parts.ready.clone(),
             jobs: Jobs::new(parts),
             events: VecDeque::new(),
             failing: false,
@@ -143,6 +117,9 @@ impl TrackerWorker {
                 }
                 event = self.listing.next(), if self.listing.is_running() && self.tracker.has_room() => {
                     self.events.push_back(event);
+                }
+                Some(answers) = self.asking.join_next() => {
+                    self.events.push_back(TrackerEvent::Answered(answers.ok().flatten()));
                 }
                 () = until(self.jobs.offer_at) => {}
                 // Skip ticks while earlier events are still queued because the store is unreadable.
@@ -184,6 +161,7 @@ impl TrackerWorker {
     /// error.
     fn handle(&mut self) -> Result<(), StoreError> {
         let view = self.store.snapshot()?;
+        self.tracker.set_behind(!*self.ready.borrow());
         let mut result = Ok(());
         while let Some(event) = self.events.pop_front() {
             let is_resync = matches!(event, TrackerEvent::Resync);
@@ -197,9 +175,10 @@ impl TrackerWorker {
                     self.jobs.all_settled();
                     None
                 }
-                TrackerEvent::Listed(_) | TrackerEvent::ListingEnded { .. } | TrackerEvent::Tick { .. } => {
-                    None
-                }
+                TrackerEvent::Listed(_)
+                | TrackerEvent::ListingEnded { .. }
+                | TrackerEvent::Answered(_)
+                | TrackerEvent::Tick { .. } => None,
             };
             let mut commands = Vec::new();
             let handled = self.tracker.handle(event, now(), &*view, &mut commands);
@@ -224,6 +203,7 @@ impl TrackerWorker {
                     }
                     TrackerCommand::Transition(input) => self.jobs.transition(input),
                     TrackerCommand::List => self.listing.start(),
+                    TrackerCommand::Ask(questions) => drop(self.asking.spawn(self.witnesses.ask(questions))),
                 }
             }
             self.failing &= !(is_resync && handled.is_ok());

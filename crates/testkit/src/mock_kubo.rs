@@ -58,6 +58,11 @@ impl MockKubo {
         Ok(Self { address, shared, task: Mutex::new(Some(task)) })
     }
 
+    /// Returns the mock's peer ID.
+    pub fn id(&self) -> cluster_core::PeerId {
+        self.shared.state().id.0
+    }
+
     /// Waits until the mock is shut down.
     pub async fn serve(&self) {
         let task = self.task.lock().unwrap_or_else(PoisonError::into_inner).take();

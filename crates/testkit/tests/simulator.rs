@@ -12,8 +12,14 @@ fn a_seed_replays_exactly() {
     SIMULATION.check_replay(&[7]);
 }
 
-/// Tries two of the deliberate defects; `cargo simulate --mutations` tries all.
+/// Tries some of the deliberate defects; `cargo simulate --mutations` tries all.
 #[test]
 fn deliberate_defects_are_caught() {
     check_caught(env!("CARGO_BIN_EXE_simulate"), &["acknowledge-before-flush", "drop-tombstone"], 0);
+}
+
+#[test]
+fn the_release_rule_needs_each_of_its_halves() {
+    let defects = ["release-unasked", "any-holder-confirms", "release-after-change"];
+    check_caught(env!("CARGO_BIN_EXE_simulate"), &defects, 0);
 }

@@ -25,7 +25,12 @@ impl Request {
 
     /// Returns the first value of a query parameter, `%2F` and `%3A` decoded.
     pub(crate) fn parameter(&self, name: &str) -> Option<String> {
-        self.query.split('&').find_map(|pair| {
+        self.parameters(name).next()
+    }
+
+    /// Returns all values of a parameter that may be repeated.
+    pub(crate) fn parameters(&self, name: &str) -> impl Iterator<Item = String> {
+        self.query.split('&').filter_map(move |pair| {
             let (key, value) = pair.split_once('=')?;
             (key == name).then(|| value.replace("%2F", "/").replace("%2f", "/").replace("%3A", ":"))
         })

@@ -13,6 +13,7 @@ mod pins;
 use super::server::{Answer, Handler, Request, listen, serve};
 use anyhow::{Context, Result};
 use clap::Parser;
+use cluster_client::PeerId;
 use delay::DelayLine;
 use pins::{Mode, Pins};
 use std::collections::BTreeMap;
@@ -20,7 +21,6 @@ use std::io::Write;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-const PEER_ID: &str = "12D3KooWFmScHuvZzcdbvSLZ11Hov7NSmPbNqsgRn52XH2P51fND";
 /// Size of one chunk of a streamed pin list.
 const CHUNK: usize = 64 * 1024;
 
@@ -44,7 +44,7 @@ pub(crate) async fn run(arguments: &StubArguments) -> Result<()> {
     let (listener, address) = listen(arguments.port).await?;
     let delay = DelayLine::start(Duration::try_from_secs_f64(arguments.delay / 1e3)?)?;
     println!("listening on {address}");
-    serve(listener, Stub { state: Arc::default(), delay }).await
+    serve(listener, Stub { id: PeerId::random(), state: Arc::default(), delay }).await
 }
 
 #[derive(Debug, Default)]
@@ -55,6 +55,7 @@ struct State {
 
 #[derive(Debug, Clone)]
 struct Stub {
+    id: PeerId,
     state: Arc<Mutex<State>>,
     delay: DelayLine,
 }
@@ -111,7 +112,7 @@ impl Stub {
         let argument = request.parameter("arg").unwrap_or_default();
         let cid = argument.strip_prefix("/ipfs/").unwrap_or(&argument);
         match call {
-            "id" => answer.json("200 OK", identity().as_bytes()),
+            "id" => answer.json("200 OK", identity(self.id).as_bytes()),
             "version" => answer.json("200 OK", br#"{"Version":"0.40.0","Commit":"","Repo":"18","System":"amd64/linux","Golang":"go1.25"}"#),
             "config/show" => answer.json("200 OK", br#"{"Datastore":{"StorageMax":"100GB"},"Pinning":{}}"#),
             "repo/stat" => answer.json("200 OK", br#"{"RepoSize":0,"StorageMax":100000000000,"NumObjects":0,"RepoPath":"/stub","Version":"fs-repo@18"}"#),
@@ -133,25 +134,29 @@ impl Stub {
                     failure(answer, "not pinned or pinned indirectly")
                 }
             }
+            "block/stat" if self.state().pins.get(cid).is_some() => answer.json("200 OK", br#"{"Size":0}"#),
             "pin/ls" if cid.is_empty() => self.list(request, answer).await,
-            "pin/ls" => self.list_one(cid, request, answer),
+            "pin/ls" => self.look_up(request, answer),
             _ => answer.json("404 Not Found", b"404 page not found"),
         }
     }
 
-    fn list_one(&self, cid: &str, request: &Request, answer: &mut Answer) -> Result<()> {
+    fn look_up(&self, request: &Request, answer: &mut Answer) -> Result<()> {
         let wanted = request.parameter("type").and_then(|name| Mode::parse(&name));
-        let found = self.state().pins.get(cid).filter(|mode| wanted.is_none_or(|wanted| wanted == *mode));
-        let Some(mode) = found else {
-            return failure(answer, &format!("path '/ipfs/{cid}' is not pinned"));
-        };
-        let mode = mode.name();
-        let body = if request.parameter("stream").as_deref() == Some("true") {
-            format!("{{\"Cid\":\"{cid}\",\"Type\":\"{mode}\"}}\n")
-        } else {
-            format!("{{\"Keys\":{{\"{cid}\":{{\"Type\":\"{mode}\"}}}}}}\n")
-        };
-        answer.json("200 OK", body.as_bytes())
+        let mut body = Vec::new();
+        for argument in request.parameters("arg") {
+            let cid = argument.strip_prefix("/ipfs/").unwrap_or(&argument);
+            let found = self.state().pins.get(cid).filter(|mode| wanted.is_none_or(|wanted| wanted == *mode));
+            let Some(mode) = found.map(Mode::name) else {
+                return failure(answer, &format!("path '/ipfs/{cid}' is not pinned"));
+            };
+            if request.parameter("stream").as_deref() == Some("true") {
+                writeln!(body, "{{\"Cid\":\"{cid}\",\"Type\":\"{mode}\"}}")?;
+            } else {
+                writeln!(body, "{{\"Keys\":{{\"{cid}\":{{\"Type\":\"{mode}\"}}}}}}")?;
+            }
+        }
+        answer.json("200 OK", &body)
     }
 
     async fn list(&self, request: &Request, answer: &mut Answer) -> Result<()> {
@@ -179,9 +184,9 @@ fn failure(answer: &mut Answer, message: &str) -> Result<()> {
     answer.json("500 Internal Server Error", body.to_string().as_bytes())
 }
 
-fn identity() -> String {
+fn identity(id: PeerId) -> String {
     format!(
-        "{{\"ID\":\"{PEER_ID}\",\"PublicKey\":\"\",\"Addresses\":[\"/ip4/127.0.0.1/tcp/4001/p2p/{PEER_ID}\"],\
+        "{{\"ID\":\"{id}\",\"PublicKey\":\"\",\"Addresses\":[\"/ip4/127.0.0.1/tcp/4001/p2p/{id}\"],\
          \"AgentVersion\":\"kubo/0.40.0/\",\"Protocols\":[]}}\n"
     )
 }

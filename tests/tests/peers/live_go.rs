@@ -177,6 +177,38 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
     assert!(pinset(&go.client).await.unwrap().is_empty() && pinset(&ours.client).await.unwrap().is_empty());
 }
 
+#[tokio::test]
+async fn a_go_peer_confirms_its_copies_and_is_removed_without_a_loss() {
+    let Some(theirs) = GoPrograms::given() else { return };
+    let (programs, folder) = (Programs::build().unwrap(), tempfile::tempdir().unwrap());
+    let secret = random_secret().unwrap();
+    let go = side("go", &theirs.service, &theirs.ctl, folder.path(), &secret, None).await;
+    let ours = side("ours", &programs.service, &programs.ctl, folder.path(), &secret, Some(&go)).await;
+    for metric in ["ping", "freespace", "tag:group"] {
+        assert!(holds_within(LIMIT, async || ours.client.metrics(metric).await.unwrap().len() == 2).await);
+    }
+    let cid: Cid = ours.ipfs.add_random(1 << 20).unwrap().parse().unwrap();
+    let text = cid.to_string();
+    let content = ours.ipfs.read_offline(&text).unwrap();
+    let pin = |options: &[&str]| ours.ctl(&[&["pin", "add", "--no-status"], options, &[&text]].concat());
+    pin(&["--replication", "1", "--allocations", ours.peer.id(), "--wait"]);
+
+    go.ipfs.pause().unwrap();
+    pin(&["--replication", "2"]);
+    pin(&["--replication", "1", "--allocations", go.peer.id()]);
+    assert!(ours.ctl(&["status", "--local"]).contains("Surplus copy") && ours.holds(&cid));
+    go.ipfs.resume().unwrap();
+    assert!(go.ctl(&["status"]).contains("REMOTE"));
+    assert!(holds_within(LIMIT, async || !ours.holds(&cid)).await, "{}", ours.peer.log_text());
+    ours.ctl(&["ipfs", "gc"]);
+    assert!(go.ipfs.read_offline(&text).unwrap() == content);
+
+    ours.ctl(&["peers", "rm", "--forget", go.peer.id()]);
+    drop(go);
+    ours.ctl(&["ipfs", "gc", "--local"]);
+    assert!(ours.ipfs.read_offline(&text).unwrap() == content);
+}
+
 /// The number of pins in the test below. Each pin is written as a separate block, so the DAG becomes a long chain.
 const CHAIN: usize = 3000;
 

@@ -11,6 +11,7 @@ mod bad_input;
 mod browse;
 mod clients;
 mod conformance;
+mod copies;
 mod disagreement;
 mod duties;
 mod embedded;

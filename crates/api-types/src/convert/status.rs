@@ -39,6 +39,7 @@ impl PinInfoShort {
             error: status.error.clone(),
             attempt_count: status.attempt_count,
             priority_pin: status.priority_pin,
+            surplus: status.surplus.clone(),
         }
     }
 }

@@ -29,6 +29,7 @@ fn on_peer(peer: &str, ipfs: Option<&str>) -> PinStatusOnPeer {
         error: "a<b".into(),
         attempt_count: 2,
         priority_pin: false,
+        surplus: String::new(),
     }
 }
 

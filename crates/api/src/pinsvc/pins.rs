@@ -9,7 +9,7 @@ use axum::extract::State;
 use bytes::Bytes;
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    Pin, PinKey, PinKind, parse_cid,
+    Cid, Pin, PinKey, PinKind, parse_cid,
     ports::{
         ClusterApi,
         cluster_api::{ApiError, PinWish, Scope},
@@ -29,7 +29,7 @@ pub(super) async fn list_pins(State(service): Shared, uri: Uri) -> Answer {
 
 pub(super) async fn post_pin(State(service): Shared, body: Bytes) -> Answer {
     let pin = Requested::read(&body)?.pin();
-    request(&*service.cluster, pin).await
+    request(&*service.cluster, pin, None).await
 }
 
 pub(super) async fn get_pin(State(service): Shared, uri: Uri) -> Answer {
@@ -46,7 +46,7 @@ pub(super) async fn replace_pin(State(service): Shared, uri: Uri, body: Bytes) -
     let requested = Requested::read(&body)?;
     let old = find(api, key.clone()).await?;
     let is_other = requested.cid != old.cid;
-    let reply = request(api, requested.in_place_of(&old)).await?;
+    let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid)).await?;
     if is_other {
         match api.unpin(key, Precondition::None, None).await {
             // Another request may have removed the old pin already.
@@ -65,8 +65,9 @@ pub(super) async fn delete_pin(State(service): Shared, uri: Uri) -> Answer {
 }
 
 /// Submits `pin` to the cluster. The response always has status `queued`, even if the content is already pinned.
-async fn request(api: &dyn ClusterApi, pin: Pin) -> Answer {
-    let wish = PinWish { pin, expires_in: None, precondition: Precondition::None, request_id: None };
+async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>) -> Answer {
+    let wish =
+        PinWish { pin, expires_in: None, precondition: Precondition::None, request_id: None, replaces };
     let (pin, _) = api.pin(wish).await?;
     Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
 }

@@ -54,6 +54,7 @@ mod tests {
             error: String::new(),
             attempt_count: 0,
             priority_pin: false,
+            surplus: String::new(),
         };
         for (statuses, expected) in [
             (&[Pinned, Remote][..], Status::Pinned),

@@ -77,7 +77,7 @@ pub(super) fn wish(head: &Parts) -> Result<PinWish, ProxyError> {
     if let Some(name) = Arguments::of(&head.uri).text(&["pin-name"]) {
         name.clone_into(&mut pin.options.name);
     }
-    Ok(PinWish { pin, expires_in, precondition: Precondition::None, request_id: None })
+    Ok(PinWish { pin, expires_in, precondition: Precondition::None, request_id: None, replaces: None })
 }
 
 pub(super) fn of(wish: &PinWish, cid: Cid) -> PinWish {

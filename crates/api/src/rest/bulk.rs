@@ -191,7 +191,8 @@ impl Change {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
         match pin {
             Some(pin) => {
-                let (_, etag) = api.pin(PinWish { pin, expires_in, precondition, request_id }).await?;
+                let (_, etag) =
+                    api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await?;
                 Ok(Some(etag.to_string()))
             }
             None => api.unpin(key, precondition, request_id).await.map(|_| None),

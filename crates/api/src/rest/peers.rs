@@ -12,7 +12,10 @@ use bytes::Bytes;
 use cluster_api_types::{
     Id, PeerAddBody, PeerAddress, PeerAddressError, RaftHealth, Version, json, parse_peer_id,
 };
-use cluster_core::{Multiaddr, PeerId, ports::ClusterApi};
+use cluster_core::{
+    Multiaddr, PeerId,
+    ports::{ClusterApi, cluster_api::Removal},
+};
 use futures_util::StreamExt;
 use http::StatusCode;
 use std::sync::Arc;
@@ -54,9 +57,10 @@ pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Reply 
         Ok(peer) => peer,
         Err(reply) => return *reply,
     };
-    // Require exactly `forget=true`, so that a typo cannot revoke trust in the removed peer.
-    let forget = Query::parse(request.uri().query()).get("forget") == Some("true");
-    match api.remove_peer(peer, forget).await {
+    // Require exactly `true`, so that a typo can neither revoke trust in the removed peer nor lose its copies.
+    let query = Query::parse(request.uri().query());
+    let [forget, force] = ["forget", "force"].map(|name| query.get(name) == Some("true"));
+    match api.remove_peer(peer, Removal { forget, force }).await {
         Ok(()) => empty(StatusCode::NO_CONTENT),
         Err(error) => of_api(&error),
     }

@@ -104,7 +104,7 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Reply {
         Ok(conditions) => conditions,
         Err(message) => return bad_request(message),
     };
-    match api.pin(PinWish { pin, expires_in, precondition, request_id }).await {
+    match api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await {
         Ok((pin, etag)) => {
             let mut wire = Pin::from(&pin);
             // Empty metadata is `{}` in this response, but `null` in all others

@@ -11,7 +11,7 @@ use cluster_core::{
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
             Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, PeerInfo, PinStatusOnPeer, PinWish,
-            RepoGc, Scope,
+            Removal, RepoGc, Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
@@ -83,6 +83,7 @@ impl Pinset {
             error: if status == TrackerStatus::PinError { "no space".to_owned() } else { String::new() },
             attempt_count: 0,
             priority_pin: false,
+            surplus: String::new(),
         };
         let created = pin.timestamp.unwrap_or_default().millis();
         GlobalPinStatus { pin, created, peers: vec![on(1, status), on(2, TrackerStatus::Remote)] }
@@ -249,7 +250,7 @@ impl MembershipApi for Pinset {
         unreachable!()
     }
 
-    fn remove_peer(&self, _: PeerId, _: bool) -> BoxFuture<'_, Result<(), ApiError>> {
+    fn remove_peer(&self, _: PeerId, _: Removal) -> BoxFuture<'_, Result<(), ApiError>> {
         unreachable!()
     }
 

@@ -14,7 +14,7 @@ use cluster_core::{
         browse_api::{Event, EventPage, EventPosition, EventStart, FoundStatuses, Totals},
         cluster_api::{
             Alert, ApiError, ConnectGraph, GlobalPinStatus, IpfsPath, MembershipApi, PeerInfo,
-            PinStatusOnPeer, PinWish, RepoGc, Scope,
+            PinStatusOnPeer, PinWish, Removal, RepoGc, Scope,
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::{IpfsId, RepoStat},
@@ -142,6 +142,7 @@ pub(crate) fn status_of(cid: Cid) -> GlobalPinStatus {
             error: String::new(),
             attempt_count: 0,
             priority_pin: false,
+            surplus: String::new(),
         }],
     }
 }
@@ -199,8 +200,12 @@ impl MembershipApi for FakeApi {
         Box::pin(async { answer.map(|()| peer_info(2)) })
     }
 
-    fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>> {
-        let answer = self.called(format!("remove_peer {peer} {forget}"));
+    fn remove_peer(
+        &self,
+        peer: PeerId,
+        Removal { forget, force }: Removal,
+    ) -> BoxFuture<'_, Result<(), ApiError>> {
+        let answer = self.called(format!("remove_peer {peer} {forget} {force}"));
         Box::pin(async { answer })
     }
 

@@ -147,12 +147,17 @@ async fn a_peer_that_cannot_be_reached_is_500() {
 async fn a_peer_is_removed_and_forgotten_only_on_the_exact_request() {
     let server = TestServer::start().await;
     let id = peer(2);
-    for (query, forget) in
-        [("", false), ("?forget=true", true), ("?forget=1", false), ("?forget=TRUE", false), ("?x=y", false)]
-    {
+    for (query, forget, force) in [
+        ("", false, false),
+        ("?forget=true", true, false),
+        ("?force=true", false, true),
+        ("?forget=1&force=1", false, false),
+        ("?forget=TRUE", false, false),
+        ("?x=y", false, false),
+    ] {
         let answer = server.send(&format!("DELETE /peers/{id}{query}"), &[]).await;
         assert_eq!((answer.status, answer.body.as_str()), (204, ""), "{query}");
-        assert_eq!(server.api.calls(), [format!("remove_peer {id} {forget}")], "{query}");
+        assert_eq!(server.api.calls(), [format!("remove_peer {id} {forget} {force}")], "{query}");
     }
     for text in ["nope", "12D3KooWx", "%2Fip4%2F192.0.2.1"] {
         let answer = server.send(&format!("DELETE /peers/{text}"), &[]).await;

@@ -57,9 +57,23 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`]. In a cluster without Raft it is always code 500 unless `forget` is set, because there is no
-    /// list to remove a member from.
+    /// list to remove a member from. Code 412 if the peer is running and has copies that pins need, and these cannot be
+    /// made on other peers soon.
     pub async fn remove_peer(&self, peer: &PeerId, forget: bool) -> Result<(), ClientError> {
-        let query = forget.then_some(("forget", "true"));
+        self.delete_peer(peer, forget, false).await
+    }
+
+    /// Like [`Client::remove_peer`], but removes the peer even if it has the only copies of pins.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn force_remove_peer(&self, peer: &PeerId, forget: bool) -> Result<(), ClientError> {
+        self.delete_peer(peer, forget, true).await
+    }
+
+    async fn delete_peer(&self, peer: &PeerId, forget: bool, force: bool) -> Result<(), ClientError> {
+        let query =
+            forget.then_some(("forget", "true")).into_iter().chain(force.then_some(("force", "true")));
         self.nothing(Call::new(Method::DELETE, &format!("/peers/{peer}")).query(query)).await
     }
 }

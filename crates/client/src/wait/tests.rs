@@ -12,6 +12,7 @@ fn info(statuses: &[S]) -> GlobalPinInfo {
         error: "boom".into(),
         attempt_count: 0,
         priority_pin: false,
+        surplus: String::new(),
     };
     let peers = statuses.iter().enumerate().map(|(n, s)| (format!("p{n}").into(), short(*s))).collect();
     GlobalPinInfo { peer_map: Some(peers), ..GlobalPinInfo::default() }

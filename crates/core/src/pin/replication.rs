@@ -52,6 +52,11 @@ impl ReplicationFactors {
         self == Self::EVERYWHERE
     }
 
+    /// Returns how many complete copies must remain: the minimum, or one for a pin on every peer.
+    pub fn needed(self) -> usize {
+        usize::try_from(self.min).unwrap_or(0).max(1)
+    }
+
     /// Fills in each unset (zero) factor from `defaults`.
     #[must_use]
     pub fn or(self, defaults: Self) -> Self {

@@ -2,7 +2,7 @@
 //! memory.
 
 use super::{
-    TrackedState, TrackerRow,
+    TrackerRow,
     counters::{Counter, Counters},
     events::EventBatch,
     fingerprint::Fingerprint,
@@ -153,7 +153,7 @@ impl Checker<'_> {
             }
             match read::tracker_row(c.snapshot, &key)? {
                 None => c.report.add(Tree::Tracker, key.as_bytes(), "the row is missing or cannot be read"),
-                Some(row) if matches!(row.state, TrackedState::UnpinQueued | TrackedState::UnpinError) => {
+                Some(row) if row.state.is_removed() => {
                     c.report.add(
                         Tree::Tracker,
                         key.as_bytes(),
@@ -195,8 +195,7 @@ impl Checker<'_> {
                     "the row has a time for a retry that its state does not need, or lacks one that it needs",
                 );
             }
-            let unpins = matches!(row.state, TrackedState::UnpinQueued | TrackedState::UnpinError);
-            if !unpins && c.snapshot.get(Tree::Pins, key.as_bytes())?.is_none() {
+            if !row.state.is_removed() && c.snapshot.get(Tree::Pins, key.as_bytes())?.is_none() {
                 c.report.add(Tree::Tracker, key.as_bytes(), "the pin is not in the pinset");
             }
             Ok(())

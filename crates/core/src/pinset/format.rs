@@ -3,11 +3,13 @@
 pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 
 use super::{
-    indexing,
+    Staged, TrackedState, TrackerRow,
+    counters::{Counter, Counters},
+    indexing, read,
     row_codec::{RowReader, RowWriter},
 };
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
-use std::path::Path;
+use std::{ops::Bound, path::Path};
 
 /// The store format version that this release writes.
 ///
@@ -17,7 +19,8 @@ use std::path::Path;
 /// * 4: search indexes, each with a row that says how far it is built. They are built while the store is in use
 ///   (`indexing`).
 /// * 5: `by-status` may lack the pins that were queued last (`newly_queued`). A new fjall store shortens its keys.
-pub const FORMAT: u32 = 5;
+/// * 6: the tracker's states `Surplus` and `Replaced`, and the lists of `successors`.
+pub const FORMAT: u32 = 6;
 
 const VERSION: u8 = 1;
 const FORMAT_KEY: &[u8] = b"format";
@@ -32,7 +35,8 @@ pub type MigrationStep =
     fn(&dyn Datastore, Option<Vec<u8>>, &mut Batch) -> Result<Option<Vec<u8>>, StoreError>;
 
 /// The migrations between consecutive format versions, starting with 1 → 2.
-const MIGRATIONS: &[MigrationStep] = &[index_every_state, fold_totals, keep_rows, keep_rows];
+const MIGRATIONS: &[MigrationStep] =
+    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
     let row = store.snapshot()?.get(Tree::Meta, key)?;
@@ -102,8 +106,8 @@ fn index_every_state(
     }
     let rows = cursor.next_page(store, STEP)?;
     for (key, row) in &rows {
-        if let (Some(row), Ok(key)) = (super::TrackerRow::decode(row), crate::PinKey::from_bytes(key)) {
-            batch.put(Tree::ByStatus, super::TrackerRow::status_key(row.state, &key), Vec::new());
+        if let (Some(row), Ok(key)) = (TrackerRow::decode(row), crate::PinKey::from_bytes(key)) {
+            batch.put(Tree::ByStatus, TrackerRow::status_key(row.state, &key), Vec::new());
         }
     }
     Ok(if cursor.is_done() { None } else { rows.last().map(|(key, _)| key.clone()) })
@@ -123,4 +127,36 @@ fn fold_totals(
 /// are valid in format 5.
 fn keep_rows(_: &dyn Datastore, _: Option<Vec<u8>>, _: &mut Batch) -> Result<Option<Vec<u8>>, StoreError> {
     Ok(None)
+}
+
+/// Format 5 → 6: a copy that was about to be unpinned because its pin had moved becomes a surplus copy. Nobody had asked
+/// whether other peers hold the pin.
+fn keep_surplus_copies(
+    store: &dyn Datastore,
+    _: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let view = store.snapshot()?;
+    let (from, to) =
+        ([TrackedState::RemoteUnpinQueued.number()], [TrackedState::RemoteUnpinError.number() + 1]);
+    let page = view.page(Tree::ByStatus, Bound::Included(&from), Bound::Excluded(&to), STEP)?;
+    let keys = page.iter().filter_map(|(index, _)| crate::PinKey::from_bytes(index.get(1..)?).ok());
+    let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+    for (index, _) in &page {
+        staged.delete(Tree::ByStatus, index.clone());
+    }
+    for read::Tracked { key, pin, row: old } in read::tracked_pins(&*view, keys.collect())? {
+        let row =
+            TrackerRow::surplus(old.revision, &pin.unwrap_or_else(|| crate::Pin::new(key.cid())), old.since);
+        if let Some(at) = old.next_attempt {
+            staged.delete(Tree::ByNextAttempt, TrackerRow::time_key(at.0, &key));
+        }
+        staged.put(Tree::ByStatus, TrackerRow::status_key(row.state, &key), Vec::new());
+        staged.put(Tree::Tracker, key.as_bytes().to_vec(), row.encode());
+        counters.sub(Counter::State(old.state), 1);
+        counters.add(Counter::State(row.state), 1);
+    }
+    counters.stage(&mut staged);
+    *batch = staged.take();
+    Ok(page.last().map(|(index, _)| index.clone()))
 }

@@ -111,12 +111,12 @@ impl Mutation<'_> {
         }
         self.put_untracked(key, pin, value);
         // Without a pin, a key has a tracker row only while it waits to be unpinned. Mostly no key does.
-        let mut unpinning = [TrackedState::UnpinQueued, TrackedState::UnpinError].into_iter();
+        let mut unpinning = TrackedState::ALL.into_iter().filter(|state| state.is_removed());
         let may_have_row =
             before.is_some() || unpinning.any(|state| self.counters.get(Counter::State(state)) > 0);
         let old = if may_have_row { self.tracker_row(key)? } else { None };
         self.track(key, pin, old.as_ref(), before.map(|b| &b.pin));
-        Ok(())
+        pin.options.pin_update.map_or(Ok(()), |from| self.add_successor(&PinKey::from_cid(&from), key))
     }
 
     /// Like [`Mutation::put_pin`], for a key known to have no pin or tracker row yet. Skips all reads, which speeds up
@@ -141,7 +141,7 @@ impl Mutation<'_> {
         self.staged.delete(Tree::Pins, key.as_bytes().to_vec());
         self.unindex(key, &before.pin);
         self.changes.push(Change { key: key.clone(), kind: ChangeKind::Unpinned });
-        self.untrack(key)
+        self.untrack(key, &before.pin)
     }
 
     fn index(&mut self, key: &PinKey, pin: &Pin) {
@@ -186,10 +186,12 @@ impl Mutation<'_> {
         let state = if pin.kind == PinKind::Meta || pin.kind == PinKind::Bad {
             TrackedState::Sharded
         } else if pin.is_remote_for(&self.local) {
-            match old.map(|row| row.state) {
-                None | Some(TrackedState::Remote | TrackedState::Sharded) => TrackedState::Remote,
-                Some(_) => TrackedState::RemoteUnpinQueued,
+            if old.is_some_and(|row| row.state.may_hold()) {
+                // The revision is new even if the copy was surplus before: the pin may need more copies now.
+                let row = TrackerRow::surplus(self.next_revision(), pin, self.now);
+                return self.put_tracker(key, row, old);
             }
+            TrackedState::Remote
         } else {
             self.lanes.queue(pin, 0, self.now)
         };
@@ -208,20 +210,17 @@ impl Mutation<'_> {
         self.put_tracker(key, row, old);
     }
 
-    /// Queues a removed pin to be unpinned, or deletes its tracker row if there is nothing to unpin.
-    fn untrack(&mut self, key: &PinKey) -> Result<(), StoreError> {
-        let old = self.tracker_row(key)?;
-        match old.as_ref().map(|row| row.state) {
-            // This peer does not hold the pin on its IPFS daemon, so there is nothing to unpin.
-            None | Some(TrackedState::Remote | TrackedState::Sharded) => {
-                self.forget_tracker(key, old.as_ref())
-            }
-            Some(_) => {
+    /// Queues a removed pin to be unpinned, unless it is kept for a successor or there is nothing to unpin.
+    fn untrack(&mut self, key: &PinKey, pin: &Pin) -> Result<(), StoreError> {
+        match self.tracker_row(key)? {
+            Some(old) if self.keep_if_replaced(key, pin, &old)? => Ok(()),
+            Some(old) if old.state.may_hold() => {
                 let row = TrackerRow::new(self.next_revision(), TrackedState::UnpinQueued, self.now);
-                self.put_tracker(key, row, old.as_ref());
+                self.put_tracker(key, row, Some(&old));
+                Ok(())
             }
+            old => self.forget_tracker(key, old.as_ref()),
         }
-        Ok(())
     }
 
     /// Allocates a revision number. A tracker row gets a new revision whenever there is new work to do for its pin.
@@ -249,13 +248,19 @@ impl Mutation<'_> {
     }
 
     /// Stages the removal of a tracker row, and updates the state derived from it, such as indexes and counters.
-    pub fn forget_tracker(&mut self, key: &PinKey, old: Option<&TrackerRow>) {
+    pub(super) fn forget_tracker(
+        &mut self,
+        key: &PinKey,
+        old: Option<&TrackerRow>,
+    ) -> Result<(), StoreError> {
         if let Some(old) = old {
+            self.forget_successors(key)?;
             self.unindex_tracker(key, old, None);
             self.staged.delete(Tree::Tracker, key.as_bytes().to_vec());
             self.changes.push(Change { key: key.clone(), kind: ChangeKind::UnpinnedHere });
         }
         self.signals.push(TrackerSignal { key: key.clone(), row: None });
+        Ok(())
     }
 
     fn unindex_tracker(&mut self, key: &PinKey, old: &TrackerRow, new: Option<&TrackerRow>) {

@@ -1,7 +1,7 @@
 //! Each pin's persisted state on this peer: whether the IPFS daemon has it, and any work still pending.
 
 use super::row_codec::{RowReader, RowWriter};
-use crate::{PinKey, TrackerStatus, UnixMillis};
+use crate::{Pin, PinKey, TrackerStatus, UnixMillis};
 
 /// The persisted state of a pin on this peer. There is no "pinning" state: requests to IPFS do not survive a restart,
 /// so they are tracked only in memory ([`InFlight`](crate::tracker::InFlight)) while the stored state remains queued.
@@ -24,20 +24,24 @@ pub enum TrackedState {
     UnpinError = 6,
     /// Allocated only to other peers, so this peer has nothing to do.
     Remote = 7,
-    /// Reallocated to other peers, and queued to be unpinned here.
+    /// A surplus copy that was released, and is queued to be unpinned here.
     RemoteUnpinQueued = 8,
-    /// The pin was reallocated to other peers ([`Self::RemoteUnpinQueued`]), but unpinning it locally failed. The unpin
-    /// is retried at `next_attempt`.
+    /// A surplus copy was released ([`Self::RemoteUnpinQueued`]), but unpinning it failed. The unpin is retried at
+    /// `next_attempt`.
     RemoteUnpinError = 9,
     /// A meta pin (the root of sharded content) or a corrupt pin. Neither is ever pinned on an IPFS daemon.
     Sharded = 10,
     /// Should be pinned, but the IPFS daemon no longer has the pin; it is pinned again at `next_attempt`.
     UnexpectedlyUnpinned = 11,
+    /// Reallocated to other peers. What this peer has of the content stays until enough of them confirm their copies.
+    Surplus = 12,
+    /// Removed from the pinset. What this peer has of the content stays until the pins that replace it are complete.
+    Replaced = 13,
 }
 
 impl TrackedState {
     /// All states, ordered by discriminant.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::PinQueuedPriority,
         Self::PinQueued,
         Self::Pinned,
@@ -49,6 +53,8 @@ impl TrackedState {
         Self::RemoteUnpinError,
         Self::Sharded,
         Self::UnexpectedlyUnpinned,
+        Self::Surplus,
+        Self::Replaced,
     ];
 
     /// Returns the byte that represents this state in the store.
@@ -67,9 +73,11 @@ impl TrackedState {
             Self::PinQueuedPriority | Self::PinQueued => TrackerStatus::PinQueued,
             Self::Pinned => TrackerStatus::Pinned,
             Self::PinError => TrackerStatus::PinError,
-            Self::UnpinQueued => TrackerStatus::UnpinQueued,
+            Self::UnpinQueued | Self::Replaced => TrackerStatus::UnpinQueued,
             Self::UnpinError => TrackerStatus::UnpinError,
-            Self::Remote | Self::RemoteUnpinQueued | Self::RemoteUnpinError => TrackerStatus::Remote,
+            Self::Remote | Self::RemoteUnpinQueued | Self::RemoteUnpinError | Self::Surplus => {
+                TrackerStatus::Remote
+            }
             Self::Sharded => TrackerStatus::Sharded,
             Self::UnexpectedlyUnpinned => TrackerStatus::UnexpectedlyUnpinned,
         }
@@ -85,7 +93,9 @@ impl TrackedState {
             | Self::Remote
             | Self::RemoteUnpinQueued
             | Self::RemoteUnpinError
-            | Self::Sharded => false,
+            | Self::Sharded
+            | Self::Surplus
+            | Self::Replaced => false,
         }
     }
 
@@ -99,8 +109,25 @@ impl TrackedState {
             | Self::PinError
             | Self::Remote
             | Self::Sharded
-            | Self::UnexpectedlyUnpinned => false,
+            | Self::UnexpectedlyUnpinned
+            | Self::Surplus
+            | Self::Replaced => false,
         }
+    }
+
+    /// Returns whether the IPFS daemon may have some of the content because of this pin.
+    pub fn may_hold(self) -> bool {
+        !matches!(self, Self::Remote | Self::Sharded)
+    }
+
+    /// Returns whether the content is kept only until the release rule lets it go.
+    pub fn is_kept(self) -> bool {
+        matches!(self, Self::Surplus | Self::Replaced)
+    }
+
+    /// Returns whether this is the state of a pin that has left the pinset.
+    pub fn is_removed(self) -> bool {
+        matches!(self, Self::UnpinQueued | Self::UnpinError | Self::Replaced)
     }
 
     /// Returns whether the pin is queued to be pinned or unpinned as soon as possible.
@@ -136,7 +163,7 @@ pub struct TrackerRow {
     pub next_attempt: Option<UnixMillis>,
     /// Bytes that the IPFS daemon fetched for the pin; 0 when not known.
     pub size: u64,
-    /// The last error; empty when there is none.
+    /// The last error; empty when there is none. If [`TrackedState::is_kept`] is true, what the copy waits for.
     pub error: String,
 }
 
@@ -149,6 +176,22 @@ impl TrackerRow {
     /// Creates the row for a pin that entered `state` at time `since`.
     pub fn new(revision: u64, state: TrackedState, since: UnixMillis) -> Self {
         Self { revision, state, attempts: 0, since, next_attempt: None, size: 0, error: String::new() }
+    }
+
+    /// Creates the row for a surplus copy of `pin`.
+    pub fn surplus(revision: u64, pin: &Pin, since: UnixMillis) -> Self {
+        let error = match pin.options.replication.needed() {
+            1 => "kept until an allocated peer confirms a complete copy".to_owned(),
+            copies => format!("kept until {copies} allocated peers confirm complete copies"),
+        };
+        Self { error, ..Self::new(revision, TrackedState::Surplus, since) }
+    }
+
+    /// Makes the row say that the IPFS daemon has lost the pin.
+    pub fn mark_lost(&mut self) {
+        self.state = TrackedState::UnexpectedlyUnpinned;
+        self.error = "the item should be pinned but it is not".to_owned();
+        self.attempts = 0;
     }
 
     /// Encodes the row.

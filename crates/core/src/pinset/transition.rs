@@ -4,7 +4,11 @@ use super::{
     mutation::{Before, Mutation},
     tracker_row::{TrackedState, TrackerRow},
 };
-use crate::{PinKey, UnixMillis, ports::datastore::StoreError};
+use crate::{
+    PinKey, UnixMillis,
+    mutate::{Defect, active},
+    ports::datastore::StoreError,
+};
 
 /// An event that updates a pin's tracker row: the result of an IPFS request, or a user's request to retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +49,13 @@ pub enum TrackerInput {
         /// When to pin it again.
         next_attempt: UnixMillis,
     },
+    /// The release rule lets a kept copy go.
+    Released {
+        /// Key of the pin.
+        key: PinKey,
+        /// Revision of the tracker row before the other peers were asked.
+        revision: u64,
+    },
     /// A user asked for a failed pin or unpin to be retried immediately.
     Recover {
         /// Key of the pin.
@@ -60,6 +71,7 @@ impl TrackerInput {
             | Self::Unpinned { key, .. }
             | Self::Failed { key, .. }
             | Self::Missing { key, .. }
+            | Self::Released { key, .. }
             | Self::Recover { key } => key,
         }
     }
@@ -70,7 +82,8 @@ impl TrackerInput {
             Self::Pinned { revision, .. }
             | Self::Unpinned { revision, .. }
             | Self::Failed { revision, .. }
-            | Self::Missing { revision, .. } => Some(*revision),
+            | Self::Missing { revision, .. }
+            | Self::Released { revision, .. } => Some(*revision),
             Self::Recover { .. } => None,
         }
     }
@@ -95,7 +108,9 @@ impl Mutation<'_> {
         let now = self.now;
         let (key, wanted) = (input.key().clone(), input.revision());
         let Some(old) = self.tracker_row(&key)? else { return Ok(TrackerOutcome::Ignored) };
-        if wanted.is_some_and(|revision| revision != old.revision) {
+        let skips_check =
+            active(Defect::ReleaseAfterChange) && matches!(input, TrackerInput::Released { .. });
+        if wanted.is_some_and(|revision| revision != old.revision) && !skips_check {
             return Ok(TrackerOutcome::Ignored);
         }
         let mut row = TrackerRow { since: now, next_attempt: None, error: String::new(), ..old.clone() };
@@ -110,7 +125,7 @@ impl Mutation<'_> {
                     row.state = TrackedState::Remote
                 }
                 _ => {
-                    self.forget_tracker(&key, Some(&old));
+                    self.forget_tracker(&key, Some(&old))?;
                     return Ok(TrackerOutcome::Applied);
                 }
             },
@@ -129,10 +144,16 @@ impl Mutation<'_> {
                 row.next_attempt = Some(next_attempt);
             }
             TrackerInput::Missing { next_attempt, .. } if old.state == TrackedState::Pinned => {
-                row.state = TrackedState::UnexpectedlyUnpinned;
-                row.error = "the item should be pinned but it is not".to_owned();
-                row.attempts = 0;
+                row.mark_lost();
                 row.next_attempt = Some(next_attempt);
+            }
+            TrackerInput::Released { .. } if old.state.is_kept() => {
+                row.state = if old.state.is_removed() {
+                    TrackedState::UnpinQueued
+                } else {
+                    TrackedState::RemoteUnpinQueued
+                };
+                row.revision = self.next_revision();
             }
             TrackerInput::Recover { .. } if old.state.is_waiting() => {
                 row.state = match old.state {
@@ -149,6 +170,7 @@ impl Mutation<'_> {
             | TrackerInput::Unpinned { .. }
             | TrackerInput::Failed { .. }
             | TrackerInput::Missing { .. }
+            | TrackerInput::Released { .. }
             | TrackerInput::Recover { .. } => return Ok(TrackerOutcome::Ignored),
         }
         self.put_tracker(&key, row, Some(&old));

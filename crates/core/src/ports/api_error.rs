@@ -50,6 +50,18 @@ pub enum ApiError {
          peers"
     )]
     ForgetSelf,
+    /// A peer was not removed, because it has copies that pins need.
+    #[error(
+        "the peer was not removed: {at_risk} {} at risk, with too few complete copies on other peers. Copies are being \
+         made for {copying} of them: try again later. `peers rm --force` removes the peer regardless",
+        if *at_risk == 1 { "pin is" } else { "pins are" }
+    )]
+    PinsAtRisk {
+        /// Number of pins that would have fewer copies than their minimum replication factor.
+        at_risk: u64,
+        /// How many of them are allocated to enough other peers.
+        copying: u64,
+    },
     /// The list of peers removed with `peers rm --forget` could not be saved; nothing changed.
     #[error("cannot save the list of permanently removed peers (`peers rm --forget`): {cause}")]
     Forgotten {
@@ -118,6 +130,7 @@ impl ApiError {
             }
             Self::CannotRemovePeers | Self::Forgotten { .. } => ErrorKind::Internal,
             Self::ForgetSelf => ErrorKind::Invalid,
+            Self::PinsAtRisk { .. } => ErrorKind::Conflict,
             Self::Search(SearchError::Store(e)) => e.kind(),
             Self::Search(SearchError::NotReady { .. }) => ErrorKind::Busy,
             Self::BadPosition | Self::BadImport(_) | Self::AddInput(_) => ErrorKind::Invalid,

@@ -60,6 +60,18 @@ pub struct PinWish {
     pub precondition: Precondition,
     /// Idempotency key: of several requests with the same key, only the first is carried out.
     pub request_id: Option<RequestId>,
+    /// A pin that this one replaces without copying its options, unlike the option `pin_update`.
+    pub replaces: Option<Cid>,
+}
+
+/// How to remove a peer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Removal {
+    /// Drop the peer's addresses and metrics, reallocate its pins, and neither trust it nor accept its connections until
+    /// it is added again.
+    pub forget: bool,
+    /// Remove the peer even if it has copies that pins need.
+    pub force: bool,
 }
 
 /// Operations on cluster membership and health.
@@ -75,10 +87,9 @@ pub trait MembershipApi: Send + Sync + 'static {
     /// peer's [`PeerInfo`].
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>>;
 
-    /// Removes `peer`. With `forget`, the local peer drops `peer`'s addresses and metrics, reallocates its pins, and
-    /// neither trusts it nor accepts its connections until it is added again. Without `forget`, this removes `peer`
-    /// from Raft's member list, and fails with the Merkle-CRDT, which has no such list.
-    fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>>;
+    /// Removes `peer` from Raft's member list. The Merkle-CRDT has no such list, and needs [`Removal::forget`]. If `peer`
+    /// is running, the copies that pins need are first made on other peers (reference/copies.md#removing-a-peer).
+    fn remove_peer(&self, peer: PeerId, removal: Removal) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Returns the graph of connections among cluster peers and among their IPFS daemons.
     fn connect_graph(&self) -> BoxFuture<'_, Result<ConnectGraph, ApiError>>;

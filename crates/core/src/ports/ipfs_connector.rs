@@ -30,6 +30,16 @@ pub enum IpfsPinStatus {
 }
 
 impl IpfsPinStatus {
+    /// Returns the status of a CID that is pinned at `depth`.
+    pub fn of(depth: PinDepth) -> Self {
+        if depth == PinDepth::DIRECT { Self::Direct } else { Self::Recursive }
+    }
+
+    /// Returns the depth to ask for when looking for a pin with this status.
+    pub fn depth(self) -> PinDepth {
+        if self == Self::Direct { PinDepth::DIRECT } else { PinDepth::RECURSIVE }
+    }
+
     /// Returns whether this status already satisfies a request to pin at `depth`.
     pub fn satisfies(self, depth: PinDepth) -> bool {
         match self {
@@ -121,6 +131,19 @@ pub trait IpfsConnector: ContentBlocks {
 
     /// Queries a CID's pin status with a single `pin/ls`, restricted to the pin type that `depth` requires.
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>>;
+
+    /// Returns those of `pins` that the daemon holds. Kubo is asked for many at a time.
+    fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {
+        Box::pin(async move {
+            let mut held = Vec::new();
+            for pin in pins {
+                if self.pin_status(pin.cid, pin.status.depth()).await? == pin.status {
+                    held.push(pin);
+                }
+            }
+            Ok(held)
+        })
+    }
 
     /// Streams the daemon's pins of one kind (recursive or direct).
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>>;

@@ -26,6 +26,8 @@ pub struct PinStatusOnPeer {
     pub attempt_count: u32,
     /// Whether the pin waits in the priority queue, which is served before the normal one.
     pub priority_pin: bool,
+    /// If the peer keeps a copy that the pinset no longer asks of it: what that copy waits for. Otherwise empty.
+    pub surplus: String,
 }
 
 /// Status of one pin on one peer, together with the pin (reference/objects.md#status-answers, PinInfo).

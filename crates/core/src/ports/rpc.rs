@@ -2,7 +2,7 @@
 
 use super::{
     BoxFuture, BoxStream,
-    ipfs_connector::{ContentBlock, GcItem, RepoStat},
+    ipfs_connector::{ContentBlock, GcItem, IpfsPin, RepoStat},
     peer_info::PeerInfo,
     pin_status::LocalPinStatus,
 };
@@ -63,6 +63,15 @@ pub struct RepoGc {
     pub error: String,
 }
 
+/// A peer's word that pins are allocated to it and that its IPFS daemon holds them (reference/copies.md#the-release-rule).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Confirmation {
+    /// ID of the IPFS daemon.
+    pub daemon: PeerId,
+    /// The confirmed pins.
+    pub pins: Vec<IpfsPin>,
+}
+
 /// The RPC methods that can be called on a peer. The local peer implements this trait too, so code that calls every
 /// member needs no special case for itself.
 ///
@@ -105,6 +114,9 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// Returns the status of each of `keys`, in the same order. The pins in the statuses have only their CIDs, and the
     /// IPFS daemon is not asked. Go peers and older releases do not support this.
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
+
+    /// `PinTracker.Confirm`: asks which of `keys` the peer confirms. Go peers and older releases do not support this.
+    fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>>;
 
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;

@@ -1,6 +1,13 @@
 //! The state machine of the tracker. The parent module explains how it works.
 
-use super::{Action, Job, JobResult, TrackerConfig, lanes::Lane, listing::Listing, retries::Retries};
+use super::{
+    Action, Job, JobResult, TrackerCommand, TrackerConfig, TrackerEvent,
+    catching_up::CatchingUp,
+    lanes::Lane,
+    listing::Listing,
+    releases::{self, Releases},
+    retries::Retries,
+};
 use crate::{
     PinKey, UnixMillis,
     pinset::{TrackedState, TrackerInput, TrackerRow, TrackerSignal, read},
@@ -25,60 +32,6 @@ const MAX_SETTLING: usize = 1024;
 /// than [`MAX_SETTLING`], because a listing yields results in bulk and the writer should be kept busy.
 const MAX_LISTED: usize = 4 * MAX_SETTLING;
 
-/// An input to [`Tracker::handle`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TrackerEvent {
-    /// The writer reports a tracker row, after changing it or ignoring a transition for it. A row that calls for an
-    /// unpin is already durable.
-    Signal(TrackerSignal),
-    /// A job (a pin, unpin or check request to the IPFS daemon) finished.
-    Finished {
-        /// Key of the pin.
-        key: PinKey,
-        /// The revision of the pin's tracker row when the job started.
-        revision: u64,
-        /// How the job ended.
-        result: JobResult,
-        /// A random number for retry jitter.
-        random: u64,
-    },
-    /// Row updates from the writer may have been lost, so the in-memory state must be reconciled with the store.
-    Resync,
-    /// The next chunk of the daemon's pins, in response to [`TrackerCommand::List`].
-    Listed(Vec<IpfsPin>),
-    /// The listing of the IPFS daemon's pins finished or failed.
-    ListingEnded {
-        /// `true` if all pins were listed, `false` if the listing was cut short.
-        is_whole: bool,
-    },
-    /// A timer tick. Starts any retries, checks or pin listing that are due.
-    Tick {
-        /// Number of pins in state [`TrackedState::Pinned`]. The tracker periodically verifies these with the daemon.
-        pinned: u64,
-        /// Number of pins queued for pinning.
-        waiting: u64,
-    },
-}
-
-/// An instruction for the worker, produced by [`Tracker::handle`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TrackerCommand {
-    /// Start a job.
-    Start(Job),
-    /// Cancel a pin's running job. The worker must still send [`TrackerEvent::Finished`] for the job.
-    Cancel {
-        /// Key of the pin.
-        key: PinKey,
-        /// The revision of the pin's tracker row when the job started.
-        revision: u64,
-    },
-    /// Submit this transition to the writer, which responds with a [`TrackerEvent::Signal`] even if it ignores the
-    /// transition.
-    Transition(TrackerInput),
-    /// List the pins of the daemon, and report them as [`TrackerEvent::Listed`].
-    List,
-}
-
 #[derive(Debug, Clone, Copy)]
 struct Running {
     revision: u64,
@@ -99,6 +52,8 @@ pub struct Tracker {
     normal: Lane,
     unpins: [Lane; 2],
     retries: Retries,
+    releases: Releases,
+    catching_up: CatchingUp,
     /// Counts dequeues, so that the normal queue can be served first once in every [`NORMAL_SHARE`].
     picks: u32,
     /// Cursor of the periodic check of pinned CIDs: the last `by-status` key read, or `None` at the start of a pass.
@@ -119,6 +74,8 @@ impl Tracker {
             normal: Lane::new(TrackedState::PinQueued),
             unpins: [Lane::new(TrackedState::UnpinQueued), Lane::new(TrackedState::RemoteUnpinQueued)],
             retries: Retries::new(config.backoff),
+            releases: Releases::new(),
+            catching_up: CatchingUp::new(),
             picks: 0,
             checks: None,
             check_credit: 0.0,
@@ -148,6 +105,12 @@ impl Tracker {
             TrackerEvent::Resync => self.on_resync(view, commands)?,
             TrackerEvent::Listed(pins) => self.on_listed(&pins, view, commands)?,
             TrackerEvent::ListingEnded { is_whole } => self.listing.on_end(is_whole, now),
+            TrackerEvent::Answered(answers) => {
+                for release in self.releases.on_answers(answers.as_ref()) {
+                    self.settling.insert(release.key().clone());
+                    commands.push(TrackerCommand::Transition(release));
+                }
+            }
             TrackerEvent::Tick { pinned, waiting } => {
                 if self.listing.begin(waiting, pinned, now) {
                     commands.push(TrackerCommand::List);
@@ -156,6 +119,11 @@ impl Tracker {
             }
         }
         self.fill(now, view, commands)
+    }
+
+    /// Notes whether the consensus says that the pinset lacks changes on which the cluster has agreed.
+    pub fn set_behind(&mut self, is_behind: bool) {
+        self.catching_up.set_behind(is_behind);
     }
 
     /// Returns the number of running jobs.
@@ -181,6 +149,8 @@ impl Tracker {
     ) -> Result<(), StoreError> {
         self.settling.clear();
         self.listing.on_missed_signals();
+        self.releases.on_change();
+        self.catching_up.on_removal();
         let [first, second] = &mut self.unpins;
         for lane in [&mut self.priority, &mut self.normal, first, second] {
             lane.restart();
@@ -205,7 +175,9 @@ impl Tracker {
                 continue;
             }
             let Some(row) = read::tracker_row(view, &key)? else { continue };
-            if !row.state.wants_pin() || !self.listing.answers(&key, row.since) {
+            // A daemon that has lost the blocks of a pin may still list it.
+            let is_lost = row.state == TrackedState::UnexpectedlyUnpinned;
+            if !row.state.wants_pin() || is_lost || !self.listing.answers(&key, row.since) {
                 continue;
             }
             let wish = read::untagged_pin(view, &key)?;
@@ -234,7 +206,7 @@ impl Tracker {
         }
     }
 
-    /// Adds a pin to the queue for its state. Does nothing unless the state is one of the queued states.
+    /// Adds a pin to the queue for its state, if that state has one.
     fn enqueue(&mut self, key: PinKey, row: &TrackerRow) {
         match row.state {
             TrackedState::PinQueuedPriority => {
@@ -245,7 +217,11 @@ impl Tracker {
                 self.listing.on_queued();
                 self.normal.push(key);
             }
-            TrackedState::UnpinQueued => self.unpins[0].push(key),
+            TrackedState::UnpinQueued => {
+                self.catching_up.on_removal();
+                self.unpins[0].push(key);
+            }
+            TrackedState::Surplus | TrackedState::Replaced => self.releases.on_change(),
             TrackedState::RemoteUnpinQueued => self.unpins[1].push(key),
             TrackedState::Pinned
             | TrackedState::PinError
@@ -320,6 +296,7 @@ impl Tracker {
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<(), StoreError> {
         self.retries.look(now, view)?;
+        self.catching_up.on_tick(now, view)?;
         // Spread the checks evenly over the pass with a token bucket that refills at `rate` checks per second.
         let passed = self.last_tick.map_or(0.0, |last| now.since(last).as_secs_f64());
         self.last_tick = Some(now);
@@ -377,24 +354,27 @@ impl Tracker {
         commands: &mut Vec<TrackerCommand>,
     ) -> Result<(), StoreError> {
         while self.may_start(Action::Unpin, self.config.concurrent_unpins) {
-            let [first, second] = &mut self.unpins;
-            let next = match first.pop(view)? {
-                Some(key) => Some(key),
-                None => second.pop(view)?,
-            };
+            let [removed, released] = &mut self.unpins;
+            let mut next = released.pop(view)?;
+            if next.is_none() && !removed.is_empty() && self.catching_up.allows_unpins(now, view)? {
+                next = removed.pop(view)?;
+            }
             let Some(key) = next else { break };
             self.consider(key, Action::Unpin, now, view, commands)?;
         }
         while self.may_start(Action::Pin, self.config.concurrent_pins) {
-            let Some(key) = self.next_pin(view)? else { break };
+            let Some(key) = self.next_pin(now, view)? else { break };
             self.consider(key, Action::Pin, now, view, commands)?;
+        }
+        if self.settling.len() + releases::PAGE <= MAX_SETTLING {
+            commands.extend(self.releases.ask(now, view)?.map(TrackerCommand::Ask));
         }
         Ok(())
     }
 
     /// Dequeues the next pin: due retries first, then the priority queue, then the normal queue. To avoid starvation,
     /// one call in every [`NORMAL_SHARE`] tries the normal queue before the priority queue.
-    fn next_pin(&mut self, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {
+    fn next_pin(&mut self, now: UnixMillis, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {
         self.picks = self.picks.wrapping_add(1);
         let retry = self.retries.pop();
         if retry.is_some() {
@@ -405,10 +385,12 @@ impl Tracker {
         } else {
             (&mut self.priority, &mut self.normal)
         };
-        match first.pop(view)? {
-            Some(key) => Ok(Some(key)),
-            None => second.pop(view),
+        for lane in [first, second] {
+            if let Some(key) = lane.pop(view)? {
+                return Ok(Some(key));
+            }
         }
+        self.retries.pop_more(now, view)
     }
 
     /// Starts the job that a dequeued pin needs, if any. Rereads the pin's row, which may have changed since it was
@@ -440,6 +422,9 @@ impl Tracker {
     }
 
     fn start(&mut self, key: PinKey, row: &TrackerRow, action: Action, commands: &mut Vec<TrackerCommand>) {
+        if row.state.is_waiting() {
+            self.retries.on_started();
+        }
         self.running.insert(key.clone(), Running { revision: row.revision, action, outdated: false });
         commands.push(TrackerCommand::Start(Job {
             key,

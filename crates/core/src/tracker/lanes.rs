@@ -51,6 +51,11 @@ impl Lane {
         }
     }
 
+    /// Returns whether [`Lane::pop`] is sure to find nothing.
+    pub(super) fn is_empty(&self) -> bool {
+        self.next.is_empty() && self.sweep.is_none()
+    }
+
     /// Dequeues the next key. The caller must reread its row, which may have changed. Unless more keys are pushed,
     /// repeated calls eventually return `None`, because each row in `view` is scanned at most twice.
     pub(super) fn pop(&mut self, view: &dyn Snapshot) -> Result<Option<PinKey>, StoreError> {

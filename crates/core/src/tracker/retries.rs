@@ -15,11 +15,15 @@ pub(super) struct Retries {
     backoff: Backoff,
     /// Pins that are due for a retry, most overdue last.
     due: Vec<PinKey>,
+    /// Whether more pins were due than `due` had room for.
+    are_more: bool,
+    /// Whether a retry has started since `due` was filled. If not, the store would give the same pins again.
+    has_started: bool,
 }
 
 impl Retries {
     pub(super) fn new(backoff: Backoff) -> Self {
-        Self { backoff, due: Vec::new() }
+        Self { backoff, due: Vec::new(), are_more: false, has_started: false }
     }
 
     /// Returns the time at which to retry after `failures` failed attempts. `random` provides the jitter.
@@ -37,6 +41,7 @@ impl Retries {
             let rows = view.page(Tree::ByNextAttempt, Bound::Unbounded, Bound::Excluded(&to), DUE_PAGE)?;
             self.due =
                 rows.iter().rev().filter_map(|(key, _)| PinKey::from_bytes(key.get(8..)?).ok()).collect();
+            (self.are_more, self.has_started) = (rows.len() == DUE_PAGE, false);
         }
         Ok(())
     }
@@ -44,5 +49,22 @@ impl Retries {
     /// Returns the next pin to retry. Its row may have changed since `due` was filled.
     pub(super) fn pop(&mut self) -> Option<PinKey> {
         self.due.pop()
+    }
+
+    /// Like [`Retries::pop`], but does not wait for the next tick to read more. For when nothing else is queued: after the
+    /// loss of a disk, all pins are due at once.
+    pub(super) fn pop_more(
+        &mut self,
+        now: UnixMillis,
+        view: &dyn Snapshot,
+    ) -> Result<Option<PinKey>, StoreError> {
+        if self.are_more && self.has_started {
+            self.look(now, view)?;
+        }
+        Ok(self.pop())
+    }
+
+    pub(super) fn on_started(&mut self) {
+        self.has_started = true;
     }
 }

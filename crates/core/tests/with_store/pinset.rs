@@ -144,7 +144,7 @@ fn a_pin_on_other_peers_is_remote_and_one_that_moves_away_is_unpinned_here() {
 
     f.submit(on(f.local, 2)).unwrap();
     f.submit(on(other, 2)).unwrap();
-    assert_eq!(f.state(&cid(2)), Some(TrackedState::RemoteUnpinQueued));
+    assert_eq!(f.state(&cid(2)), Some(TrackedState::Surplus));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Tests the tracker's state machine against the real pinset writer, without an IPFS daemon.
 
+mod releases;
+
 use cluster_core::{
     Backoff, Cid, PeerId, Pin, PinDepth, PinKey, ReplicationFactors, UnixMillis,
     pinset::{
@@ -11,12 +13,13 @@ use cluster_core::{
         datastore::Datastore,
         ipfs_connector::{IpfsPin, IpfsPinStatus},
     },
-    tracker::{Action, Job, JobResult, Tracker, TrackerCommand, TrackerConfig, TrackerEvent},
+    tracker::{Action, Job, JobResult, Questions, Tracker, TrackerCommand, TrackerConfig, TrackerEvent},
 };
 use cluster_datastore::MemoryStore;
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 struct World {
+    local: PeerId,
     store: Arc<MemoryStore>,
     writer: Writer<NoBackend>,
     tracker: Tracker,
@@ -24,6 +27,9 @@ struct World {
     started: VecDeque<Job>,
     cancelled: Vec<PinKey>,
     listings: usize,
+    /// Whether the writer must drop a transition of the next batch.
+    expects_ignored: bool,
+    asked: VecDeque<Questions>,
 }
 
 fn config() -> TrackerConfig {
@@ -37,21 +43,24 @@ fn config() -> TrackerConfig {
 
 impl World {
     fn new() -> Self {
-        let store = Arc::new(MemoryStore::new());
+        let (store, local) = (Arc::new(MemoryStore::new()), PeerId::random());
         let writer = WriterConfig {
-            local: PeerId::random(),
+            local,
             replication: ReplicationFactors::EVERYWHERE,
             lanes: LaneRule { max_age: Duration::from_secs(86_400), max_retries: 5 },
             applied_on: AppliedOn::Local,
         };
         Self {
             writer: Writer::open(store.clone(), NoBackend, writer).unwrap(),
+            local,
             store,
             tracker: Tracker::new(config()),
             now: UnixMillis(1_700_000_000_000),
             started: VecDeque::new(),
             cancelled: Vec::new(),
             listings: 0,
+            expects_ignored: false,
+            asked: VecDeque::new(),
         }
     }
 
@@ -69,7 +78,7 @@ impl World {
         }
         let ignored =
             committed.outcomes.iter().any(|(_, o)| matches!(o, Outcome::Tracker(TrackerOutcome::Ignored)));
-        assert!(!ignored);
+        assert_eq!(ignored, std::mem::take(&mut self.expects_ignored));
         for signal in committed.signals {
             self.handle(TrackerEvent::Signal(signal));
         }
@@ -87,6 +96,7 @@ impl World {
                     self.writer.stage(Input::Tracker(input), self.now);
                 }
                 TrackerCommand::List => self.listings += 1,
+                TrackerCommand::Ask(questions) => self.asked.push_back(questions),
             }
         }
     }

@@ -11,7 +11,7 @@ use super::{
 use crate::prepared::Prepared;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_peer::{
-    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, MonitorWorker, TrackerParts,
+    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, MonitorWorker, PinAudit, TrackerParts,
     TrackerWorker, TrustWatch,
 };
 use cluster_runtime::{OnEnd, Rounds, Tasks, WorkerThread};
@@ -45,6 +45,8 @@ impl Assembly {
             store: self.opened.store.clone(),
             ipfs: self.ipfs.clone(),
             port: self.consensus.tracker.clone(),
+            witnesses: Arc::new(self.peer.clone()),
+            ready: self.consensus.ready.clone(),
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
             scratch: self.opened.path.clone(),
@@ -70,6 +72,12 @@ impl Assembly {
         jobs.spawn("swarm", OnEnd::Stop, self.swarm.ended(jobs.stopping()));
         super::notify_service_manager(NotifyState::Status("the IPFS daemon has not answered yet"));
         jobs.repeat("ipfs watch", at_once, self.watch.clone().rounds(self.ipfs.clone(), self.on_ipfs()));
+        let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
+        jobs.repeat(
+            "pin audit",
+            at_once,
+            PinAudit::new(store, self.ipfs.clone(), tracker, self.watch.clone()),
+        );
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
         let check_interval = config.monitor.check_interval;
         let (monitor, silent) = MonitorWorker::new(self.board.clone(), check_interval);

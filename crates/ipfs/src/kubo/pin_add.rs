@@ -31,7 +31,8 @@ const LOOK_HOLDS: Duration = Duration::from_secs(1);
 const LOOK_FOR_GARBAGE_COLLECTION: Duration = Duration::from_secs(5);
 
 impl Kubo {
-    /// Pins a CID unless it is pinned already. `pin/add` is never called for an existing recursive pin: since 0.26 Kubo
+    /// Pins a CID unless it is pinned already. `pin/add` is never called for an existing recursive pin, unless its root
+    /// block is lost: since 0.26 Kubo
     /// first removes such a pin, then walks the whole graph, and then adds it again without its name. If the walk
     /// fails, the pin is gone, and the next garbage collection may remove the only copy of the content.
     pub(super) async fn ensure_pin(&self, request: PinRequest, sink: ProgressSink) -> Result<(), IpfsError> {
@@ -66,7 +67,7 @@ impl Kubo {
         let deadline =
             Deadline::within(self.request_timeout).sooner(Deadline::progress_within(self.pin_timeout));
         let status = self.query_pin_status(request.cid, request.depth, deadline).await?;
-        Ok(status.satisfies(request.depth))
+        Ok(status.satisfies(request.depth) && !self.has_lost_root(request.cid).await)
     }
 
     async fn make_pin(&self, path: &str, request: &PinRequest, sink: &ProgressSink) -> Result<(), IpfsError> {

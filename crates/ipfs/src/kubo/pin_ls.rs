@@ -1,4 +1,4 @@
-//! Uses `pin/ls` to look up a single CID's pin status, or to list all recursive or all direct pins.
+//! Uses `pin/ls` to look up the pin status of some CIDs, or to list all recursive or all direct pins.
 
 use super::Kubo;
 use crate::{
@@ -16,11 +16,14 @@ use cluster_core::{
     },
     with_cid_text,
 };
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use tokio::sync::SemaphorePermit;
 
 /// Suffix of Kubo's error message for a CID that has no pin of the requested type.
 const NOT_PINNED: &str = "not pinned";
+
+/// Number of CIDs in one request. With more, its first line would be too long for the defaults of a reverse proxy.
+const CIDS_PER_REQUEST: usize = 64;
 
 impl Kubo {
     pub(super) async fn query_pin_status(
@@ -56,6 +59,60 @@ impl Kubo {
             }
         }
         status.ok_or_else(|| answer.bad("it says nothing about the CID"))
+    }
+
+    /// Returns whether the daemon says that it lacks the root block of a pin. Its list of pins is in another folder than its
+    /// blocks, and outlives the loss of their disk.
+    pub(super) async fn has_lost_root(&self, cid: Cid) -> bool {
+        matches!(self.holds_block(cid).await, Ok(false))
+    }
+
+    pub(super) async fn query_held(&self, pins: Vec<IpfsPin>) -> Result<Vec<IpfsPin>, IpfsError> {
+        let mut held = Vec::new();
+        for (status, kind) in [(IpfsPinStatus::Recursive, "recursive"), (IpfsPinStatus::Direct, "direct")] {
+            let cids = Vec::from_iter(pins.iter().filter(|pin| pin.status == status).map(|pin| pin.cid));
+            for cids in cids.chunks(CIDS_PER_REQUEST) {
+                let listed = self.list_until_unpinned(cids, kind).await?;
+                for &cid in cids {
+                    let deadline = Deadline::within(self.request_timeout);
+                    let pin = IpfsPin { cid, status };
+                    if listed.contains(&pin)
+                        || self.query_pin_status(cid, status.depth(), deadline).await? == status
+                    {
+                        held.push(pin);
+                    }
+                }
+            }
+        }
+        // A lost disk takes all blocks, so two samples show it.
+        for sample in [held.first(), held.get(1..).and_then(<[_]>::last)].into_iter().flatten() {
+            if self.has_lost_root(sample.cid).await {
+                let with_root =
+                    |pin: IpfsPin| async move { (!self.has_lost_root(pin.cid).await).then_some(pin) };
+                return Ok(stream::iter(held).filter_map(with_root).collect().await);
+            }
+        }
+        Ok(held)
+    }
+
+    /// Looks up `cids` with one request. Kubo gives up at the first that is not pinned, and says nothing of the rest.
+    async fn list_until_unpinned(&self, cids: &[Cid], kind: &str) -> Result<Vec<IpfsPin>, IpfsError> {
+        let arguments: String = cids.iter().map(|cid| format!("&arg={cid}")).collect();
+        let (path, deadline) =
+            (format!("pin/ls?stream=true{arguments}&type={kind}"), Deadline::within(self.request_timeout));
+        let _turn = self.enter(Lane::Query, &path, deadline).await?;
+        let mut listed = Vec::new();
+        let read = async {
+            let mut answer = self.rpc.open(&path, deadline).await?;
+            while let Some(line) = answer.next_line(deadline).await? {
+                listed.push(read_line(&answer, &line)?);
+            }
+            Ok(())
+        };
+        match read.await {
+            Ok(()) | Err(IpfsError::Api { .. }) => Ok(listed),
+            Err(error) => Err(error),
+        }
     }
 
     /// Streams all pins of one kind, holding one line in memory at a time. The timeout restarts each time the next pin

@@ -92,3 +92,27 @@ fn lose_a_block(daemon: &Daemon) {
     let block = folders.flat_map(|folder| files(&folder).collect::<Vec<_>>()).find(content).unwrap();
     fs::remove_file(block).unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn many_pins_are_looked_up_although_some_are_missing() {
+    let daemon = daemon();
+    let kubo = connector(&daemon, |_| {});
+    let (mut asked, mut held) = (Vec::new(), Vec::new());
+    for number in 0..150_u8 {
+        let cid = Cid::try_from([1, 0x55, 0, 1, number].as_slice()).unwrap();
+        let status = if number % 10 == 0 { Direct } else { Recursive };
+        let wanted = cluster_core::ports::ipfs_connector::IpfsPin { cid, status };
+        match number {
+            1 | 20 | 100 => {}
+            101 => pin(&kubo, cid, PinDepth::DIRECT).await.unwrap(),
+            _ => {
+                pin(&kubo, cid, status.depth()).await.unwrap();
+                held.push(wanted.clone());
+            }
+        }
+        asked.push(wanted);
+    }
+    let mut found = kubo.held(asked).await.unwrap();
+    found.sort_by_key(|pin| pin.cid);
+    assert_eq!(found, held);
+}

@@ -234,6 +234,10 @@ impl IpfsConnector for Supplied {
         self.inner.pin_status(cid, depth)
     }
 
+    fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {
+        self.inner.held(pins)
+    }
+
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
         self.inner.pin_ls(kind)
     }

@@ -43,6 +43,7 @@ fn encode(status: &LocalPinStatus) -> Vec<u8> {
         .bytes(on_peer.error.as_bytes())
         .int(u64::from(on_peer.attempt_count))
         .byte(u8::from(on_peer.priority_pin))
+        .bytes(on_peer.surplus.as_bytes())
         .int(addresses.len() as u64);
     for address in addresses.iter() {
         row = row.bytes(&address.to_vec());
@@ -64,6 +65,7 @@ fn decode(key: &PinKey, row: &[u8]) -> Option<LocalPinStatus> {
     let error = text(reader.bytes()?);
     let attempt_count = u32::try_from(reader.int()?).ok()?;
     let priority_pin = reader.byte()? != 0;
+    let surplus = text(reader.bytes()?);
     let count = reader.int()?;
     let ipfs_peer_addresses =
         (0..count).map(|_| Multiaddr::try_from(reader.bytes()?.to_vec()).ok()).collect::<Option<_>>()?;
@@ -77,6 +79,7 @@ fn decode(key: &PinKey, row: &[u8]) -> Option<LocalPinStatus> {
         error,
         attempt_count,
         priority_pin,
+        surplus,
     };
     Some(LocalPinStatus { pin, created, on_peer })
 }

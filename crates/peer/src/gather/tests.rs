@@ -17,6 +17,7 @@ fn status(peer: PeerId, number: u32, status: TrackerStatus) -> LocalPinStatus {
         error: "why".to_owned(),
         attempt_count: 3,
         priority_pin: true,
+        surplus: String::new(),
         ..template(peer, "name".to_owned(), Some((peer, vec!["/ip4/1.2.3.4/tcp/4001".parse().unwrap()])))
     };
     LocalPinStatus { pin, created: UnixMillis(7000), on_peer }

@@ -88,7 +88,7 @@ impl Peer {
     }
 
     /// Makes `call` to one peer, and returns one answer for each of `keys`.
-    async fn call_peer(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
+    pub(super) async fn call_peer(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
         let calls = self.calls(peer);
         if matches!(call, PinCall::ListedStatus) && !keys.is_empty() && self.is_of_this_suite(&peer) {
             match calls.statuses_of(keys.clone()).try_concat().await {

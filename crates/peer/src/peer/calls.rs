@@ -9,7 +9,7 @@ use cluster_core::{
         consensus::{Operation, OperationKind},
         ipfs_connector::{ContentBlock, RepoStat},
         members::MemberChange,
-        rpc::CallError,
+        rpc::{CallError, Confirmation},
     },
 };
 use futures_util::{StreamExt, stream};
@@ -77,6 +77,10 @@ impl PeerCalls for Peer {
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         let peer = self.clone();
         Box::pin(stream::once(async move { peer.local_statuses_of(keys).await.map_err(failed) }))
+    }
+
+    fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        Box::pin(async move { self.local_confirm(keys).await.map_err(failed) })
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

@@ -52,10 +52,13 @@ impl ClusterApi for Peer {
         Box::pin(async move { Ok(self.parts().consensus.read_barrier().await?) })
     }
 
-    fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
+    fn pin(&self, mut wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
         let kind = match wish.pin.options.pin_update {
             Some(from) if from != wish.pin.cid => OperationKind::PinUpdate { pin: Box::new(wish.pin), from },
-            _ => OperationKind::Pin(Box::new(wish.pin)),
+            same => {
+                wish.pin.options.pin_update = wish.replaces.or(same);
+                OperationKind::Pin(Box::new(wish.pin))
+            }
         };
         let operation = Operation {
             precondition: wish.precondition,

@@ -7,9 +7,6 @@ impl Peer {
     /// Removes a peer for good. The removal is made durable first. Then the peer is no longer trusted, its connections
     /// are closed and refused, its addresses and metrics are dropped, and its pins are reallocated.
     pub(super) async fn forget(&self, peer: PeerId) -> Result<(), ApiError> {
-        if peer == self.config().id {
-            return Err(ApiError::ForgetSelf);
-        }
         self.set_forgotten(peer, true).await?;
         self.parts().network.forget(peer);
         self.parts().metrics.forget(&peer);
@@ -21,16 +18,6 @@ impl Peer {
             return Ok(());
         }
         self.reallocate(Loss::Forgotten(peer), |_| true).await.map(drop)
-    }
-
-    /// Reallocates `peer`'s pins before it is removed, unless repinning is disabled. A pin stays allocated to `peer` if
-    /// it has no other holder and no replacement is available.
-    pub(super) async fn hand_over(&self, peer: PeerId) -> Result<(), ApiError> {
-        if self.config().repinning {
-            self.reallocate(Loss::Forgotten(peer), |_| true).await.map(drop)
-        } else {
-            Ok(())
-        }
     }
 
     /// Reallocates any pins still allocated to forgotten peers, in case a shutdown or crash interrupted

@@ -3,10 +3,10 @@
 use super::Peer;
 use crate::{
     pages::stream,
-    status::{bare, of_tracked, on_peer, states_of, unpinned},
+    status::{bare, correct, of_tracked, on_peer, states_of, unpinned},
 };
 use cluster_core::{
-    Pin, PinKey, StatusFilter,
+    Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::{TrackedState, TrackerInput, TrackerOutcome, TrackerRow, read},
     ports::{
         BoxStream,
@@ -77,8 +77,11 @@ impl Peer {
         }
         let template = self.template(self.config().id);
         let created = pin.as_ref().and_then(|p| p.timestamp).map_or_else(now, |t| t.millis());
-        let on_peer = match &row {
-            Some(row) => on_peer(&template, row, request.as_ref()),
+        let on_peer = match &mut row {
+            Some(row) => {
+                correct(row, self.parts().watch.lost_before());
+                on_peer(&template, row, request.as_ref())
+            }
             None => unpinned(&template),
         };
         Ok(LocalPinStatus { pin: pin.unwrap_or_else(|| bare(key)), created, on_peer })
@@ -87,9 +90,11 @@ impl Peer {
     /// Reads the stored states of `keys`. The caller has the pins already, so they are not looked up.
     pub(super) async fn local_statuses_of(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
         let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
+        let lost_before = self.parts().watch.lost_before();
         self.read(move |store| {
             let running = in_flight.all();
-            let rows = read::tracker_rows(&*store.snapshot()?, &keys)?;
+            let mut rows = read::tracker_rows(&*store.snapshot()?, &keys)?;
+            rows.iter_mut().flatten().for_each(|row| correct(row, lost_before));
             let status = |(key, row): (&PinKey, Option<TrackerRow>)| {
                 let on_peer =
                     row.map_or_else(|| unpinned(&template), |row| on_peer(&template, &row, running.get(key)));
@@ -110,7 +115,10 @@ impl Peer {
         let (store, in_flight) = (self.parts().store.clone(), self.parts().in_flight.clone());
         let template = self.template(self.config().id);
         let mut limit = FIRST_PAGE;
-        let mut cursor = tracked(filter, || in_flight.all().into_keys().collect());
+        let lost_before = self.parts().watch.lost_before();
+        let finds_lost = lost_before.is_some() && filter.matches(TrackerStatus::UnexpectedlyUnpinned);
+        let stored = if finds_lost { StatusFilter::ALL } else { filter };
+        let mut cursor = tracked(stored, || in_flight.all().into_keys().collect());
         if let Some(after) = &after {
             cursor = cursor.after(after);
         }
@@ -123,7 +131,8 @@ impl Peer {
                 return Ok(None);
             }
             let (mut statuses, mut bytes) = (Vec::with_capacity(page.len()), 0);
-            for tracked in page {
+            for mut tracked in page {
+                correct(&mut tracked.row, lost_before);
                 let status = of_tracked(&template, tracked, &running);
                 if filter.matches(status.on_peer.status) {
                     bytes += size_in_memory(&status);

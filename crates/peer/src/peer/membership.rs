@@ -5,8 +5,8 @@ use cluster_core::{
     Metric, Multiaddr, PeerId,
     ports::{
         BoxFuture, BoxStream, MembershipApi, PeerCalls,
-        cluster_api::{Alert, ApiError, ConnectGraph, PeerInfo, RepoGc, Scope},
-        consensus::{CrdtHealth, MembershipError, RaftHealth},
+        cluster_api::{Alert, ApiError, ConnectGraph, PeerInfo, Removal, RepoGc, Scope},
+        consensus::{CrdtHealth, RaftHealth},
         ipfs_connector::RepoStat,
         members::MemberChange,
         rpc::CallError,
@@ -123,26 +123,8 @@ impl MembershipApi for Peer {
         })
     }
 
-    fn remove_peer(&self, peer: PeerId, forget: bool) -> BoxFuture<'_, Result<(), ApiError>> {
-        Box::pin(async move {
-            if let Some(members) = &self.parts().members {
-                // Demote the peer to a Raft non-voter first, so that if this fails, none of its pins have been
-                // reallocated yet.
-                match members.change(MemberChange::Demote(peer)).await {
-                    Ok(()) | Err(MembershipError::NotMember { .. }) => {}
-                    Err(error) => return Err(error.into()),
-                }
-                self.hand_over(peer).await?;
-                members.change(MemberChange::Remove(peer)).await?;
-                // Ignore `forget` when this peer removes itself: it is about to shut down anyway.
-                if !forget || peer == self.config().id {
-                    return Ok(());
-                }
-            } else if !forget {
-                return Err(ApiError::CannotRemovePeers);
-            }
-            self.forget(peer).await
-        })
+    fn remove_peer(&self, peer: PeerId, removal: Removal) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(self.remove(peer, removal))
     }
 
     fn connect_graph(&self) -> BoxFuture<'_, Result<ConnectGraph, ApiError>> {

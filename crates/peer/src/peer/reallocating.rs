@@ -119,7 +119,11 @@ impl Peer {
         if matches!(loss, Loss::Forgotten(_)) {
             current.retain(|peer| *peer != lost);
         }
-        let candidates = self.candidates(&pin.options.user_allocations, &[lost]);
+        let mut candidates = self.candidates(&pin.options.user_allocations, &[lost]);
+        // The other holders stay, even if they have no room for more.
+        let mut full = self.parts().metrics.members();
+        full.retain(|peer| *peer != lost && current.contains(peer) && !candidates.contains(peer));
+        candidates.extend(full.into_iter().filter(self.may_hold()));
         let policy = pin.options.replication.policy().map_err(|e| SubmitError::Rejected(e.into()))?;
         let (allocations, outcome) = match (allocate(policy, &current, &candidates), loss) {
             (Ok(allocations), _) if allocations == pin.allocations => return Ok(Outcome::Unchanged),

@@ -16,7 +16,7 @@ use cluster_core::{
             RepoStat,
         },
         kept_blocks::KeptStream,
-        rpc::CallError,
+        rpc::{CallError, Confirmation},
         swarm::{ConnectError, KnownPeer, Traffic},
     },
 };
@@ -112,6 +112,10 @@ impl PeerCalls for Receiver {
     }
 
     fn statuses_of(&self, _: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        unexpected()
+    }
+
+    fn confirm(&self, _: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
         unexpected()
     }
 

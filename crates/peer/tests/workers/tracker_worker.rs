@@ -16,10 +16,10 @@ use cluster_core::{
             ProgressSink, RepoStat,
         },
     },
-    tracker::{InFlight, TrackerConfig},
+    tracker::{Confirmations, InFlight, Questions, TrackerConfig},
 };
 use cluster_datastore::MemoryStore;
-use cluster_peer::{Informers, TrackerParts, TrackerWorker};
+use cluster_peer::{Informers, TrackerParts, TrackerWorker, Witnesses};
 use cluster_runtime::{Effects, FeedSender, WorkerThread, feed, start_pinset};
 use std::{
     convert::Infallible,
@@ -253,6 +253,14 @@ fn pinned(store: &MemoryStore) -> u64 {
     Counters::read(&*store.snapshot().unwrap(), Counter::State(TrackedState::Pinned)).unwrap()
 }
 
+struct Nobody;
+
+impl Witnesses for Nobody {
+    fn ask(&self, _: Questions) -> BoxFuture<'static, Option<Confirmations>> {
+        Box::pin(std::future::ready(None))
+    }
+}
+
 async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(30);
     while !is_so() {
@@ -279,6 +287,8 @@ async fn requests_that_end_while_the_store_cannot_be_read_are_not_forgotten() {
         store: Arc::new(Flaky { store: store.clone(), switch: switch.clone() }),
         ipfs: Arc::new(Gate(gate.clone())),
         port: Arc::new(pinset.clone()),
+        witnesses: Arc::new(Nobody),
+        ready: tokio::sync::watch::channel(true).1,
         in_flight: InFlight::default(),
         informers: Informers::new(0),
         scratch: std::env::temp_dir(),

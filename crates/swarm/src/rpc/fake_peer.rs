@@ -6,8 +6,8 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, PinStatusOnPeer, RepoGc},
-        ipfs_connector::{ContentBlock, IpfsId, RepoStat},
-        rpc::CallError,
+        ipfs_connector::{ContentBlock, IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
+        rpc::{CallError, Confirmation},
     },
 };
 use futures_util::{FutureExt, StreamExt, stream};
@@ -173,6 +173,7 @@ pub(crate) fn status(number: u32) -> LocalPinStatus {
             error: String::new(),
             attempt_count: number,
             priority_pin: number % 2 == 1,
+            surplus: String::new(),
         },
     }
 }
@@ -218,6 +219,12 @@ impl PeerCalls for FakePeer {
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         let statuses = keys.iter().map(|key| self.status_of(key)).collect();
         self.stream(format!("statuses_of {} keys", keys.len()), &[statuses])
+    }
+
+    fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        let pins =
+            keys.iter().map(|key| IpfsPin { cid: key.cid(), status: IpfsPinStatus::Recursive }).collect();
+        self.answer(format!("confirm {} keys", keys.len()), &Confirmation { daemon: self.info.id, pins })
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

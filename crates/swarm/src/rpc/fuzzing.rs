@@ -23,7 +23,7 @@ use cluster_core::{
         BoxFuture, BoxStream, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         ipfs_connector::{ContentBlock, RepoStat},
-        rpc::CallError,
+        rpc::{CallError, Confirmation},
     },
 };
 use futures_util::{StreamExt, future::ready, stream};
@@ -83,6 +83,7 @@ pub(crate) fn reply(bytes: &[u8]) {
             }
             Method::TrackerStatusOf => calls.statuses_of(vec![key]).for_each(|_| ready(())).await,
             Method::ClusterRepoGcLocal => drop(calls.collect_garbage().await),
+            Method::TrackerConfirm => drop(calls.confirm(vec![key]).await),
             Method::TrackerStatus => drop(calls.status(key).await),
             Method::TrackerRecover => drop(calls.recover(key).await),
             Method::IpfsBlockStream => drop(calls.put_blocks(stream::empty().boxed()).await),
@@ -209,6 +210,10 @@ impl PeerCalls for Fails {
 
     fn statuses_of(&self, _: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         Self::many()
+    }
+
+    fn confirm(&self, _: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        Self::one()
     }
 
     fn recover(&self, _: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

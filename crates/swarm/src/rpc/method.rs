@@ -83,6 +83,7 @@ methods! {
     ClusterUnpin = "Cluster" "Unpin" Unary,
     ClusterUnpinPath = "Cluster" "UnpinPath" Unary,
     ClusterVersion = "Cluster" "Version" Unary,
+    TrackerConfirm = "PinTracker" "Confirm" Unary,
     TrackerPinQueueSize = "PinTracker" "PinQueueSize" Unary,
     TrackerRecover = "PinTracker" "Recover" Unary,
     TrackerRecoverAll = "PinTracker" "RecoverAll" Streaming,
@@ -117,11 +118,12 @@ impl Method {
     pub(super) fn policy(self, follower: bool) -> Policy {
         match self {
             // Exchanging heads needs no trust: our heads are gossiped to everyone anyway, and heads from untrusted
-            // peers are ignored.
+            // peers are ignored. Followers have surplus copies too, and must be able to ask for confirmations.
             Self::ClusterId
             | Self::ClusterIdStream
             | Self::ClusterPeerAdd
             | Self::ClusterVersion
+            | Self::TrackerConfirm
             | Self::CrdtExchangeHeads => Policy::Open,
             Self::ClusterRepoGcLocal if follower => Policy::Closed,
             Self::ClusterPeerRemove
@@ -182,7 +184,13 @@ impl Method {
 
     /// Returns whether the method is an ipfs-cluster-rs extension that Go peers lack.
     pub(super) fn is_own(self) -> bool {
-        matches!(self, Self::CrdtExchangeHeads | Self::TrackerStatusAllAfter | Self::TrackerStatusOf)
+        matches!(
+            self,
+            Self::CrdtExchangeHeads
+                | Self::TrackerConfirm
+                | Self::TrackerStatusAllAfter
+                | Self::TrackerStatusOf
+        )
     }
 
     /// Returns the service and method names used on the wire.
@@ -218,7 +226,7 @@ impl Method {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
             Self::CrdtExchangeHeads => Limits::VALUE,
             Self::IpfsBlockStream => Limits::BLOCK,
-            Self::TrackerStatusOf => Limits::CIDS,
+            Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,
         }
     }

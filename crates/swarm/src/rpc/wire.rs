@@ -2,6 +2,7 @@
 //! structs.
 
 mod block;
+mod confirmation;
 mod peer_info;
 mod pin;
 mod pin_info;

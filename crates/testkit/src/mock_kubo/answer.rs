@@ -12,9 +12,6 @@ use std::fmt::Write;
 /// Maximum number of pins per chunk of a `pin/ls` response.
 const LIST_PIECE: usize = 1024;
 
-/// The mock's peer ID. It is valid, but belongs to nobody.
-const PEER_ID: &str = "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X";
-
 /// A chunk of a response body. `next` is the CID after which a pin listing resumes, or `None` for the last chunk.
 pub(crate) struct Piece {
     pub(crate) bytes: Vec<u8>,
@@ -41,8 +38,9 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
     let arg = call.arg.as_str();
     let text = match call.endpoint {
         Endpoint::Id => format!(
-            "{{\"ID\":\"{PEER_ID}\",\"PublicKey\":\"\",\"Addresses\":[\"/ip4/127.0.0.1/tcp/4001/p2p/{PEER_ID}\"],\
-             \"AgentVersion\":\"kubo/mock\",\"Protocols\":[]}}\n"
+            "{{\"ID\":\"{id}\",\"PublicKey\":\"\",\"Addresses\":[\"/ip4/127.0.0.1/tcp/4001/p2p/{id}\"],\
+             \"AgentVersion\":\"kubo/mock\",\"Protocols\":[]}}\n",
+            id = state.id.0,
         ),
         Endpoint::Version => "{\"Version\":\"0.43.0\",\"Commit\":\"\",\"Repo\":\"18\"}\n".to_owned(),
         Endpoint::PinAdd => {
@@ -77,13 +75,18 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
             format!("{{\"Pins\":[\"{cid}\"]}}\n")
         }
         Endpoint::PinLs => {
-            let cid = cid(arg)?;
-            match state.pins.get(&cid).filter(|is| call.kind.is_none_or(|kind| kind == *is)) {
-                Some(is) => format!("{{\"Cid\":\"{cid}\",\"Type\":\"{}\"}}\n", is.as_str()),
-                None => return Err(format!("path '{arg}' is not pinned")),
-            }
+            let line = |arg| {
+                let cid = cid(arg)?;
+                match state.pins.get(&cid).filter(|is| call.kind.is_none_or(|kind| kind == *is)) {
+                    Some(is) => Ok(format!("{{\"Cid\":\"{cid}\",\"Type\":\"{}\"}}\n", is.as_str())),
+                    None => Err(format!("path '{arg}' is not pinned")),
+                }
+            };
+            arg.split(' ').map(line).collect::<Result<_, _>>()?
         }
         Endpoint::PinLsAll => return Ok(list(call, None, state)),
+        // The mock pins without fetching, and then claims to have the root.
+        Endpoint::BlockStat if state.pins.get(arg).is_some() => format!("{{\"Key\":\"{arg}\",\"Size\":0}}\n"),
         Endpoint::BlockStat => format!("{{\"Key\":\"{arg}\",\"Size\":{}}}\n", block(arg, state)?.len()),
         Endpoint::BlockGet => return Ok(Piece { bytes: block(arg, state)?.to_vec(), next: None }),
         Endpoint::DagImport => import(&call.body, state)?,

@@ -1,6 +1,7 @@
 //! State shared by all connections to the mock.
 
 use super::{Endpoint, Script, blocks::Blocks, pins::Pins};
+use cluster_core::PeerId;
 use std::{
     collections::HashMap,
     sync::{
@@ -29,6 +30,7 @@ pub(super) struct Count {
 /// The mock daemon's data, such as its pins, and its scripted responses.
 #[derive(Debug, Default)]
 pub(crate) struct State {
+    pub(crate) id: Id,
     pub(crate) pins: Pins,
     pub(crate) blocks: Blocks,
     pub(crate) config: Option<String>,
@@ -39,6 +41,16 @@ pub(crate) struct State {
     pub(super) scripts_of: HashMap<(Endpoint, String), Script>,
     pub(super) record: bool,
     pub(super) log: Vec<(Endpoint, String)>,
+}
+
+/// The mock's peer ID. Each mock has its own, because peers whose daemons have the same ID count as one copy.
+#[derive(Debug)]
+pub(crate) struct Id(pub(crate) PeerId);
+
+impl Default for Id {
+    fn default() -> Self {
+        Self(PeerId::random())
+    }
 }
 
 impl Shared {

@@ -12,9 +12,13 @@ use cluster_core::{
 /// Maximum number of retries of a request whose outcome is unknown.
 const REPEATS: u32 = 6;
 
+/// Number of CIDs that are moved between the peers, but never unpinned.
+const LASTING: usize = 2;
+
 /// Generates requests.
 pub(super) struct Clients {
     keys: Vec<Cid>,
+    lasting: Vec<Cid>,
     peers: Vec<PeerId>,
     made: u64,
     /// Earlier requests that have a request ID, kept so that they can be sent again.
@@ -25,11 +29,28 @@ impl Clients {
     pub(super) fn new(keys: usize, peers: Vec<PeerId>) -> Self {
         // Identity CIDs, each with one byte of inline content.
         let cid = |n: usize| PinKey::from_bytes(&[1, 0x55, 0, 1, n as u8]).map(|key| key.cid());
-        Self { keys: (0..keys).filter_map(|n| cid(n).ok()).collect(), peers, made: 0, past: Vec::new() }
+        let mut lasting: Vec<Cid> = (0..LASTING + keys).filter_map(|n| cid(n).ok()).collect();
+        Self { keys: lasting.split_off(LASTING), lasting, peers, made: 0, past: Vec::new() }
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = PinKey> + '_ {
-        self.keys.iter().map(PinKey::from_cid)
+        self.keys.iter().chain(&self.lasting).map(PinKey::from_cid)
+    }
+
+    /// Generates a request that moves a lasting pin, or changes its factors. The pin with number `n` needs at least `n + 1`
+    /// copies. It mostly moves among few peers, so that it often comes back to one that has just lost it.
+    pub(super) fn next_move(&mut self, chance: &mut Chance) -> Request {
+        self.made += 1;
+        let number = usize::from(chance.permille(300));
+        let mut pin = Pin::new(self.lasting[number]);
+        pin.options.name = format!("move {}", self.made);
+        let min = number + 1 + usize::from(chance.permille(30));
+        let max = min + usize::from(chance.permille(30));
+        pin.options.replication = ReplicationFactors { min: min as i32, max: max as i32 };
+        let among = if chance.permille(30) { self.peers.len() } else { max + 1 };
+        let mut peers = self.peers[..among].to_vec();
+        pin.allocations = (0..max).map(|_| peers.swap_remove(chance.index(peers.len()))).collect();
+        Request { operation: Operation::new(OperationKind::Pin(Box::new(pin))), repeats: 0 }
     }
 
     /// Generates the next request to `peer`. `tag` looks up a pin's current ETag.

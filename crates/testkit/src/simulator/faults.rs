@@ -25,6 +25,14 @@ pub(super) struct Faults {
     pub(super) unanswered: u32,
     pub(super) failed_commits: u32,
     pub(super) failed_jobs: u32,
+    /// Confirmations per thousand that take up to several seconds on their way back.
+    pub(super) slow_answers: u32,
+    /// Pin requests per thousand that take several seconds if the content has to be fetched.
+    pub(super) slow_fetches: u32,
+    /// Requests per thousand that move a pin which is never removed.
+    pub(super) moves: u32,
+    /// Whether all faults have ended. Then all content can be had from outside the cluster.
+    pub(super) is_over: bool,
 }
 
 impl Faults {
@@ -35,6 +43,7 @@ impl Faults {
         };
         let (lost, repeated, slow) = (rate(400), rate(200), rate(150));
         let (corrupt, unanswered, failed_commits, failed_jobs) = (rate(60), rate(200), rate(40), rate(300));
+        let (slow_answers, slow_fetches, moves) = (rate(1000), rate(1500), rate(1200));
         let replicas = 5 + chance.index(3);
         Self {
             replicas,
@@ -51,6 +60,10 @@ impl Faults {
             unanswered,
             failed_commits,
             failed_jobs,
+            slow_answers,
+            slow_fetches,
+            moves,
+            is_over: false,
         }
     }
 
@@ -62,6 +75,9 @@ impl Faults {
         self.unanswered = 0;
         self.failed_commits = 0;
         self.failed_jobs = 0;
+        self.slow_answers = 0;
+        self.slow_fetches = 0;
+        self.is_over = true;
     }
 }
 

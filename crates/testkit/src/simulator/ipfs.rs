@@ -1,24 +1,60 @@
-//! The simulated IPFS daemon of a replica. It has no content, only a list of pins.
+//! The simulated IPFS daemon of a replica: its pins, its content and its space. Each CID's content takes one unit of space.
 
 use cluster_core::{
     Pin, PinKey, PinMode,
     ports::ipfs_connector::{IpfsPin, IpfsPinStatus},
 };
-use std::{collections::BTreeMap, ops::Bound};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+};
 
-/// A simulated IPFS daemon. Its pins survive a restart of the cluster peer.
-#[derive(Debug, Default)]
+/// A simulated IPFS daemon. Its pins and content survive a restart of the cluster peer.
+#[derive(Debug)]
 pub(super) struct Ipfs {
     pinned: BTreeMap<PinKey, PinMode>,
+    /// The CIDs whose whole content is here, pinned or not.
+    content: BTreeSet<PinKey>,
+    /// For how many CIDs there is room.
+    pub(super) space: usize,
 }
 
 impl Ipfs {
-    pub(super) fn pin(&mut self, pin: &Pin) {
-        self.pinned.insert(pin.key(), pin.depth.mode());
+    pub(super) fn new(space: usize) -> Self {
+        Self { pinned: BTreeMap::new(), content: BTreeSet::new(), space }
     }
 
-    pub(super) fn unpin(&mut self, key: &PinKey) {
-        self.pinned.remove(key);
+    /// Pins `pin`, unless its content would have to be fetched and `has_source` is false, or there is no room for it.
+    pub(super) fn pin(&mut self, pin: &Pin, has_source: bool) -> Result<(), &'static str> {
+        let key = pin.key();
+        if !self.has(&key) {
+            if !has_source {
+                return Err("nobody has the content");
+            }
+            if self.content.len() >= self.space {
+                self.collect();
+            }
+            if self.content.len() >= self.space {
+                return Err("the disk is full");
+            }
+            self.content.insert(key.clone());
+        }
+        self.pinned.insert(key, pin.depth.mode());
+        Ok(())
+    }
+
+    /// Unpins `key`, and returns whether it was pinned.
+    pub(super) fn unpin(&mut self, key: &PinKey) -> bool {
+        self.pinned.remove(key).is_some()
+    }
+
+    /// Collects garbage.
+    pub(super) fn collect(&mut self) {
+        self.content.retain(|key| self.pinned.contains_key(key));
+    }
+
+    pub(super) fn has(&self, key: &PinKey) -> bool {
+        self.content.contains(key)
     }
 
     pub(super) fn pinned(&self) -> &BTreeMap<PinKey, PinMode> {

@@ -5,10 +5,12 @@
 //! each one predicts the result of reading from that replica.
 
 mod block;
+mod copies;
 mod model;
 mod rules;
 mod walks;
 
 pub(super) use block::{BlockContent, Name};
+pub(super) use copies::Copies;
 pub(super) use model::Model;
 pub(super) use rules::tag;

@@ -5,7 +5,7 @@ use cluster_core::{
     PeerId, PinKey, UnixMillis,
     pinset::TrackerInput,
     ports::{consensus::Operation, ipfs_connector::IpfsPin},
-    tracker::Action,
+    tracker::{Action, Confirmations, Questions},
 };
 use std::{cmp::Reverse, collections::BinaryHeap};
 
@@ -47,6 +47,10 @@ pub(super) enum Happening {
     JobEnd { life: u32, key: PinKey, revision: u64, action: Action },
     /// A page of the IPFS daemon's pin listing arrives. An empty page ends the listing.
     Listed { life: u32, pins: Vec<IpfsPin> },
+    /// The next of `questions` reaches its replica. If none is left, the answers reach the tracker.
+    Asking { life: u32, questions: Questions, answers: Confirmations },
+    /// The IPFS daemon collects garbage.
+    Collect,
     /// The replica tries to recover its store after a failed write.
     Recover { life: u32 },
     /// The power fails.

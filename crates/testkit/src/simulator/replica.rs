@@ -68,7 +68,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    pub(super) fn new(local: PeerId, config: EngineConfig, look_up_each: u64) -> Result<Self> {
+    pub(super) fn new(local: PeerId, config: EngineConfig, look_up_each: u64, space: usize) -> Result<Self> {
         let store = Arc::new(MemoryStore::new());
         format::ensure(&*store, Path::new("simulated"))?;
         Ok(Self {
@@ -76,7 +76,7 @@ impl Replica {
             store,
             config,
             look_up_each,
-            ipfs: Ipfs::default(),
+            ipfs: Ipfs::new(space),
             model: Model::default(),
             life: 0,
             process: None,

@@ -23,6 +23,10 @@ pub struct Summary {
     pub failed_commits: u64,
     /// Messages that were lost, including those lost to partitions.
     pub lost_messages: u64,
+    /// Copies that were unpinned while their pin stayed in the pinset.
+    pub released: u64,
+    /// Pin requests that failed for lack of space or of a source.
+    pub refused_fetches: u64,
     /// Checks of a replica's counters and other derived rows against recomputed values.
     pub audits: u64,
     /// Virtual time, in milliseconds.
@@ -40,6 +44,8 @@ impl AddAssign for Summary {
         self.crashes += other.crashes;
         self.failed_commits += other.failed_commits;
         self.lost_messages += other.lost_messages;
+        self.released += other.released;
+        self.refused_fetches += other.refused_fetches;
         self.audits += other.audits;
         self.millis += other.millis;
     }
@@ -49,7 +55,7 @@ impl std::fmt::Display for Summary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "{} operations acknowledged, {} refused, {} unknown, {} recognised as repeated; {} blocks written, {} merged; {} power failures, {} failed commits, {} messages lost; {} recounts; {:.1} hours of virtual time",
+            "{} operations acknowledged, {} refused, {} unknown, {} recognised as repeated; {} blocks written, {} merged; {} power failures, {} failed commits, {} messages lost; {} surplus copies released, {} fetches without space or source; {} recounts; {:.1} hours of virtual time",
             self.acknowledged,
             self.rejected,
             self.unknown,
@@ -59,6 +65,8 @@ impl std::fmt::Display for Summary {
             self.crashes,
             self.failed_commits,
             self.lost_messages,
+            self.released,
+            self.refused_fetches,
             self.audits,
             self.millis as f64 / 3_600_000.0
         )

@@ -1,6 +1,7 @@
 //! One simulation run: schedules events based on the random seed, and executes them in virtual time.
 
 mod commits;
+mod content;
 mod jobs;
 mod network;
 
@@ -8,7 +9,7 @@ use super::{
     chance::Chance,
     client::Clients,
     faults::{Faults, engine_config},
-    oracle::{BlockContent, Name},
+    oracle::{BlockContent, Copies, Name},
     queue::{Happening, Peer, Queue, Request},
     replica::{Item, Replica},
     summary::Summary,
@@ -23,7 +24,10 @@ use cluster_core::{
     ports::{Datastore, consensus::Etag, datastore::Tree},
     tracker::TrackerEvent,
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The start of virtual time.
 const BEGIN: UnixMillis = UnixMillis(1_700_000_000_000);
@@ -48,6 +52,9 @@ pub(super) struct World {
     parts: Vec<usize>,
     /// Every block that any replica has committed to disk during the run.
     blocks: BTreeMap<Name, BlockContent>,
+    copies: Copies,
+    /// The CIDs whose content has reached the cluster.
+    uploaded: BTreeSet<cluster_core::PinKey>,
     summary: Summary,
     events: u64,
 }
@@ -59,7 +66,8 @@ impl World {
         let mut replicas = Vec::new();
         for number in 0..faults.replicas {
             let (config, look_up_each) = (engine_config(&mut chance), chance.within(0..3));
-            replicas.push(Replica::new(peer_id(number)?, config, look_up_each)?);
+            let space = if chance.permille(300) { 1 + chance.index(3) } else { usize::MAX };
+            replicas.push(Replica::new(peer_id(number)?, config, look_up_each, space)?);
         }
         let peers = replicas.iter().map(|replica| replica.local).collect();
         Ok(Self {
@@ -73,6 +81,8 @@ impl World {
             faults,
             replicas,
             blocks: BTreeMap::new(),
+            copies: Copies::default(),
+            uploaded: BTreeSet::new(),
             summary: Summary::default(),
             events: 0,
         })
@@ -95,6 +105,7 @@ impl World {
         self.plan_everything();
         let end = BEGIN.plus(Duration::from_millis(self.faults.duration));
         self.run_until(end)?;
+        self.read_back()?;
         self.end_faults()?;
         let limit = self.now.plus(QUIET_LIMIT);
         loop {
@@ -140,6 +151,8 @@ impl World {
         for _ in 0..6 {
             let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
             self.plan_in(at, peer, Happening::Audit);
+            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            self.plan_in(at, peer, Happening::Collect);
         }
     }
 
@@ -149,6 +162,7 @@ impl World {
         self.faults.end();
         self.parts.iter_mut().for_each(|part| *part = 0);
         for peer in 0..self.replicas.len() {
+            self.replicas[peer].ipfs.space = usize::MAX;
             if self.replicas[peer].process.is_none() {
                 self.on_start(peer).with_context(|| format!("replica {peer}"))?;
             }
@@ -189,6 +203,13 @@ impl World {
             }
             Happening::Listed { life, pins } if alive(life) => self.on_listed(peer, pins),
             Happening::Recover { life } if alive(life) => self.on_recover(peer),
+            Happening::Asking { life, questions, answers } if alive(life) => {
+                self.on_asking(peer, questions, answers)
+            }
+            Happening::Collect => {
+                self.replicas[peer].ipfs.collect();
+                Ok(())
+            }
             Happening::Crash => self.on_crash(peer),
             Happening::Start => match self.replicas[peer].process {
                 Some(_) => Ok(()),
@@ -215,7 +236,12 @@ impl World {
     fn on_client(&mut self, peer: Peer) -> Result<()> {
         let model = &self.replicas[peer].model;
         let tag = |key: &cluster_core::PinKey| model.shown(key.as_bytes()).map(|value| Etag::of(&value));
-        let request = self.clients.next(&mut self.chance, peer, self.now, tag);
+        let request = if self.chance.permille(self.faults.moves) {
+            self.clients.next_move(&mut self.chance)
+        } else {
+            self.clients.next(&mut self.chance, peer, self.now, tag)
+        };
+        self.copies.on_request(&request.operation);
         self.on_request(peer, request)
     }
 
@@ -354,7 +380,7 @@ impl World {
         // Each IPFS request that was in flight at the crash may or may not have taken effect.
         for (key, job) in process.jobs {
             if self.chance.permille(500) {
-                self.replicas[peer].have_done(&key.0, &job);
+                _ = self.perform(peer, &key.0, &job)?;
             }
         }
         for item in process.items {

@@ -1,4 +1,4 @@
-use super::{DelayLine, Stub};
+use super::{DelayLine, PeerId, Stub};
 use crate::bench::connection::{Connection, get, post};
 use crate::bench::server::{listen, serve};
 use crate::cids;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 async fn stub(delay: Duration) -> Connection {
     let (listener, address) = listen(0).await.unwrap();
     let delay = DelayLine::start(delay).unwrap();
-    tokio::spawn(serve(listener, Stub { state: Arc::default(), delay }));
+    tokio::spawn(serve(listener, Stub { id: PeerId::random(), state: Arc::default(), delay }));
     Connection::open(address, 4096).await.unwrap()
 }
 

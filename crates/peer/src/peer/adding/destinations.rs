@@ -54,11 +54,8 @@ impl Destinations {
 impl Peer {
     /// Lists the members with a recent ping, including this peer.
     fn heard_members(&self) -> Vec<PeerId> {
-        let (listed, trust) = (self.listed_members(), &self.parts().trust);
         let mut members = self.parts().metrics.members();
-        members.retain(|peer| {
-            !trust.is_forgotten(peer) && listed.as_ref().is_none_or(|listed| listed.contains(peer))
-        });
+        members.retain(|peer| self.is_admitted(peer));
         members
     }
 }

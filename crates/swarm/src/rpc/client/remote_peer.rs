@@ -18,7 +18,7 @@ use cluster_core::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         ipfs_connector::{ContentBlock, RepoStat},
-        rpc::CallError,
+        rpc::{CallError, Confirmation},
     },
 };
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
@@ -312,6 +312,10 @@ impl PeerCalls for RemotePeer {
 
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         self.statuses(Call::new(Method::TrackerStatusOf, |to| keys.write(to)))
+    }
+
+    fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        self.call(Call::new(Method::TrackerConfirm, |to| keys.write(to)), ANSWER_LIMIT).boxed()
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

@@ -89,7 +89,12 @@ fn kinds_and_policies_match_the_reference() {
         .collect();
     assert_eq!(
         unlisted,
-        [&Method::TrackerStatusAllAfter, &Method::TrackerStatusOf, &Method::CrdtExchangeHeads]
+        [
+            &Method::TrackerConfirm,
+            &Method::TrackerStatusAllAfter,
+            &Method::TrackerStatusOf,
+            &Method::CrdtExchangeHeads
+        ]
     );
     assert!(unlisted.iter().all(|method| method.is_own()));
 }

@@ -22,6 +22,7 @@ pub(super) enum UnaryCall {
     RemoveMember(PeerId),
     Version,
     Status(Cid),
+    Confirm(Vec<PinKey>),
     Recover(Cid),
     LogPin(Box<Pin>),
     LogUnpin(Cid),
@@ -42,6 +43,7 @@ impl UnaryCall {
             Method::ClusterPeerRemove | Method::ConsensusRmPeer => |from| Ok(Self::RemoveMember(peer(from)?)),
             Method::ClusterRepoGcLocal => |_| Ok(Self::CollectGarbage),
             Method::TrackerStatus => |from| Ok(Self::Status(cid(from)?)),
+            Method::TrackerConfirm => |from| Ok(Self::Confirm(Wire::read(from)?)),
             Method::TrackerRecover | Method::ClusterRecoverLocal => |from| Ok(Self::Recover(cid(from)?)),
             Method::ConsensusLogPin => |from| match Pin::read(from)? {
                 pin if pin.kind == PinKind::Bad => Err(DecodeError::Missing { what: "pin type" }),
@@ -68,6 +70,7 @@ impl UnaryCall {
                 to.into_bytes()
             }),
             Self::Status(cid) => calls.status(PinKey::from_cid(&cid)).await.map(encoded),
+            Self::Confirm(keys) => calls.confirm(keys).await.map(encoded),
             Self::Recover(cid) => calls.recover(PinKey::from_cid(&cid)).await.map(encoded),
             Self::LogPin(pin) => calls.log(pin.key(), Some(pin)).await.map(encoded),
             Self::LogUnpin(cid) => calls.log(PinKey::from_cid(&cid), None).await.map(encoded),

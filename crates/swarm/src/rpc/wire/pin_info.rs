@@ -11,7 +11,8 @@ use cluster_core::{
     ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
 };
 
-const NAMES: [&str; 15] = ["c", "m", "p", "o", "g", "t", "md", "pn", "i", "ia", "st", "ts", "e", "a", "y"];
+const NAMES: [&str; 16] =
+    ["c", "m", "p", "o", "g", "t", "md", "pn", "i", "ia", "st", "ts", "e", "a", "y", "su"];
 
 impl Wire for LocalPinStatus {
     /// Writes the status along with the pin's name, allocations, origins, time and metadata. A caller that merges
@@ -34,6 +35,8 @@ impl Wire for LocalPinStatus {
             fields.text("e", &on_peer.error);
             fields.int("a", i64::from(on_peer.attempt_count));
             fields.flag("y", on_peer.priority_pin);
+            // Go peers skip this field, which they do not know.
+            fields.text("su", &on_peer.surplus);
         });
     }
 
@@ -51,6 +54,7 @@ impl Wire for LocalPinStatus {
         let mut error = String::new();
         let mut attempt_count = 0;
         let mut priority_pin = false;
+        let mut surplus = String::new();
         from.structure(&NAMES, |place, from| {
             match place {
                 0 => cid = from.cid()?,
@@ -67,7 +71,8 @@ impl Wire for LocalPinStatus {
                 11 => timestamp = from.time()?,
                 12 => error = from.string()?,
                 13 => attempt_count = u32::try_from(from.int()?.max(0)).unwrap_or(u32::MAX),
-                _ => priority_pin = from.flag()?,
+                14 => priority_pin = from.flag()?,
+                _ => surplus = from.string()?,
             }
             Ok(())
         })?;
@@ -86,6 +91,7 @@ impl Wire for LocalPinStatus {
                 error,
                 attempt_count,
                 priority_pin,
+                surplus,
             },
         })
     }

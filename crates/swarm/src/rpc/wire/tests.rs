@@ -79,6 +79,7 @@ fn a_status_matches_the_reference() {
             error: String::new(),
             attempt_count: 0,
             priority_pin: false,
+            surplus: String::new(),
         },
     };
     assert_eq!(read(&value), Ok(status.clone()));

@@ -1,12 +1,12 @@
 //! Simulates the requests of a replica's tracker to its IPFS daemon.
 
 use super::super::replica::Job;
-use super::{Datastore, Happening, Peer, Replica, Result, World};
+use super::{Datastore, Happening, Peer, Result, World};
 use cluster_core::{
     PinKey,
     pinset::{Input, TrackedState, TrackerInput, counters::Counter, read},
     ports::ipfs_connector::IpfsPin,
-    tracker::{Action, JobResult, TrackerCommand, TrackerEvent},
+    tracker::{Action, Confirmations, JobResult, TrackerCommand, TrackerEvent},
 };
 
 /// Time between two ticks of the tracker's clock, in milliseconds.
@@ -14,17 +14,6 @@ const TICK: u64 = 500;
 
 /// The page size of the simulated IPFS daemon's pin listing.
 const LISTED: usize = 2;
-
-impl Replica {
-    /// Applies the effect of `job` to the simulated IPFS daemon's pins.
-    pub(super) fn have_done(&mut self, key: &PinKey, job: &Job) {
-        match (job.action, &job.pin) {
-            (Action::Pin, Some(pin)) => self.ipfs.pin(pin),
-            (Action::Unpin, _) => self.ipfs.unpin(key),
-            (Action::Pin, None) | (Action::Check, _) => {}
-        }
-    }
-}
 
 impl World {
     /// Passes events to the tracker and carries out its commands.
@@ -48,11 +37,13 @@ impl World {
         self.say(peer, || format!("tracker: {command:?}"));
         match command {
             TrackerCommand::Start(job) => {
-                let wait = if self.chance.permille(150) {
-                    self.chance.within(500..6000)
-                } else {
-                    self.chance.within(1..300)
-                };
+                let fetches = job.action == Action::Pin && !self.replicas[peer].ipfs.has(&job.key);
+                let wait =
+                    if self.chance.permille(if fetches { self.faults.slow_fetches.max(150) } else { 150 }) {
+                        self.chance.within(500..6000)
+                    } else {
+                        self.chance.within(1..300)
+                    };
                 let replica = &mut self.replicas[peer];
                 let life = replica.life;
                 let pin = match job.action {
@@ -78,6 +69,11 @@ impl World {
                 self.queue.plan(at, peer, Happening::Transition { life, input });
             }
             TrackerCommand::List => self.list_on(peer, None),
+            TrackerCommand::Ask(questions) => {
+                let (replica, wait) = (&self.replicas[peer], self.chance.within(1..150));
+                let (life, answers) = (replica.life, Confirmations::beside(replica.local));
+                self.plan_in(wait, peer, Happening::Asking { life, questions, answers });
+            }
         }
         Ok(())
     }
@@ -124,24 +120,25 @@ impl World {
         let replica = &mut self.replicas[peer];
         let Some(process) = &mut replica.process else { return Ok(()) };
         let Some(job) = process.jobs.remove(&(key.clone(), revision)) else { return Ok(()) };
-        let result = match action {
+        let mut result = match action {
             _ if job.cancelled => JobResult::Cancelled,
             _ if fails => JobResult::Failed("the daemon says no".to_owned()),
             Action::Check if !replica.ipfs.pinned().contains_key(&key) => JobResult::Missing,
             Action::Pin | Action::Unpin | Action::Check => JobResult::Done { size: 1 },
         };
-        let text = format!("job {action:?} {key} of revision {revision} ends: {result:?}");
-        self.say(peer, || text);
-        let replica = &mut self.replicas[peer];
         let done = match &result {
             JobResult::Done { .. } => true,
             // A cancelled or failed request may have been carried out all the same.
             JobResult::Cancelled | JobResult::Failed(_) => half_done,
             JobResult::Missing => false,
         };
-        if done {
-            replica.have_done(&key, &job);
+        if done
+            && let Err(refusal) = self.perform(peer, &key, &job)?
+            && !job.cancelled
+        {
+            result = JobResult::Failed(refusal.to_owned());
         }
+        self.say(peer, || format!("job {action:?} {key} of revision {revision} ends: {result:?}"));
         self.run_tracker(peer, vec![TrackerEvent::Finished { key, revision, result, random }])
     }
 

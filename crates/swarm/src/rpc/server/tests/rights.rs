@@ -11,7 +11,7 @@ fn good_argument(method: Method) -> Option<&'static str> {
         | Method::IpfsBlockStream => None,
         Method::TrackerStatusAll => Some("00"),
         Method::TrackerStatusAllAfter => Some("82a16600a161da0024<C1>"),
-        Method::TrackerStatusOf => Some("91da0024<C1>"),
+        Method::TrackerConfirm | Method::TrackerStatusOf => Some("91da0024<C1>"),
         Method::ClusterPeerAdd
         | Method::ClusterPeerRemove
         | Method::ConsensusAddPeer

@@ -1,0 +1,108 @@
+//! Ranks the peers for a pin. A peer that holds the pin already needs no room for it, so an edit keeps its holders
+//! (reference/behaviour.md#if-a-cid-is-pinned-again).
+
+use super::{Peer, PlaceOn};
+use cluster_core::{
+    PeerId, Pin, PinOptions,
+    allocation::Placement,
+    ports::{
+        PeerSet,
+        cluster_api::ApiError,
+        consensus::{Applied, Operation, Precondition, Rejection, SubmitError},
+    },
+};
+use futures_util::future::join_all;
+use std::time::Duration;
+
+/// How long an edit waits to learn whether a holder's copy is complete. A wrong guess costs a transfer, but no content.
+const HOLDER_LIMIT: Duration = Duration::from_secs(2);
+
+impl Peer {
+    /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
+    pub(super) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
+        let placement = Placement { priority: wanted, blacklist: excluded };
+        self.parts().metrics.rank(&self.config().allocate_by, placement, self.may_hold())
+    }
+
+    /// Returns the test for whether pins may be allocated to a peer, be it full or away.
+    pub(super) fn may_hold(&self) -> impl Fn(&PeerId) -> bool {
+        let (trust, listed) = (&self.parts().trust, self.listed_members());
+        move |peer| match self.config().place_on {
+            _ if trust.is_forgotten(peer) => false,
+            _ if listed.as_ref().is_some_and(|members| !members.contains(peer)) => false,
+            PlaceOn::All => true,
+            PlaceOn::Trusted => trust.is_trusted(peer),
+            PlaceOn::Untrusted => !trust.is_trusted(peer),
+        }
+    }
+
+    /// Submits `operation`, which pins `wish` on peers that are still to be chosen.
+    pub(super) async fn submit_placed(
+        &self,
+        wish: &Pin,
+        mut operation: Operation,
+    ) -> Result<Applied, ApiError> {
+        let consensus = &self.parts().consensus;
+        let submit = async |operation| {
+            consensus.submit(operation).await.inspect_err(|error| self.explain(&wish.cid, error))
+        };
+        operation.ranked_candidates = self.candidates(&wish.options.user_allocations, &[]);
+        // Nearly all pins are new. Trying that first saves them a read of the store.
+        if operation.precondition == Precondition::None && operation.request_id.is_none() {
+            let as_new = Operation { precondition: Precondition::IfAbsent, ..operation.clone() };
+            match submit(as_new).await {
+                Err(SubmitError::Rejected(Rejection::PreconditionFailed)) => {}
+                submitted => return Ok(submitted?),
+            }
+        }
+        if let Some((current, _)) = self.pin_of(wish.key()).await? {
+            self.rank_holders(&current, &wish.options, &mut operation.ranked_candidates).await;
+        }
+        Ok(submit(operation).await?)
+    }
+
+    /// Adds the holders of `current` that are to stay to `ranked`, and puts first those that are to go last.
+    async fn rank_holders(&self, current: &Pin, wish: &PinOptions, ranked: &mut Vec<PeerId>) {
+        let (named, factors) = (&wish.user_allocations, wish.replication.or(self.config().replication));
+        let mut holders = if current.is_everywhere() {
+            self.parts().metrics.members()
+        } else {
+            current.allocations.clone()
+        };
+        holders.retain(self.may_hold());
+        let unranked = Vec::from_iter(holders.iter().filter(|peer| !ranked.contains(peer)).copied());
+        let is_wanted = |peer: &PeerId| named.is_empty() || named.contains(peer);
+
+        // Pinning again without any change is the way to have silent holders replaced.
+        let is_edited = *wish
+            != PinOptions {
+                replication: wish.replication,
+                user_allocations: named.clone(),
+                ..current.options.clone()
+            };
+        if is_edited && factors == current.options.replication && holders.iter().all(is_wanted) {
+            return ranked.extend(unranked);
+        }
+        let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
+        let complete = self.complete_among(if some_must_go { &holders } else { &unranked }, current).await;
+        ranked.extend(unranked.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
+        if some_must_go {
+            // Of the other holders, the earlier ones have had more time to fetch the content.
+            let age = |peer: &PeerId| current.allocations.iter().position(|holder| holder == peer);
+            let standing =
+                |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
+            ranked.sort_by_key(|peer| (!is_wanted(peer), standing(peer)));
+        }
+    }
+
+    /// Returns those of `peers` that confirm a copy of `pin`.
+    async fn complete_among(&self, peers: &[PeerId], pin: &Pin) -> Vec<PeerId> {
+        let heard = self.parts().metrics.members();
+        let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|peer| async move {
+            let answer =
+                tokio::time::timeout(HOLDER_LIMIT, self.confirmation_of(*peer, vec![pin.key()])).await;
+            matches!(answer, Ok(Ok(answer)) if !answer.pins.is_empty()).then_some(*peer)
+        });
+        join_all(answers).await.into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,298 @@
+//! Tests that ordinary acts lose no copy, by reading the bytes back after garbage was collected.
+
+use cluster_testkit::{
+    content::random_bytes,
+    kubo::{Kubo, KuboBinary},
+};
+use cluster_tests::{
+    content_peer::{ContentPeer, Holder},
+    http::Connection,
+    one_peer::port_in,
+};
+use serde_json::{Value, json};
+use std::fs;
+
+const MIB: usize = 1 << 20;
+
+/// A node with this setting has room for less than 30 MiB.
+const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "30MB");
+
+fn json_of(peer: &ContentPeer, path: &str) -> Value {
+    serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
+}
+
+fn allocations(peer: &ContentPeer, cid: &str) -> Value {
+    json_of(peer, &format!("/allocations/{cid}"))["allocations"].clone()
+}
+
+/// Waits until `peer` could allocate pins to so many peers.
+fn until_offers(peer: &ContentPeer, count: usize) {
+    let offers = |name| Ok::<_, anyhow::Error>(peer.ctl(&["health", "metrics", name])?.lines().count());
+    peer.until("the offers of space", || Ok(offers("freespace")? == count && offers("tag:group")? >= count))
+        .unwrap();
+}
+
+/// Adds a file to `holder` alone, and returns its CID and its blocks.
+fn put(holder: &ContentPeer, seed: u64, size: usize) -> (String, Vec<u8>) {
+    holder
+        .until("the peer offers space", || {
+            Ok(holder.ctl(&["health", "metrics", "freespace"])?.contains(holder.peer.id()))
+        })
+        .unwrap();
+    fs::write(holder.path("file"), random_bytes(seed, size)).unwrap();
+    let options = ["--rmin", "1", "--rmax", "1", "--allocs", holder.peer.id()];
+    let cid = holder.add(&holder.path("file"), &options).unwrap();
+    holder.until_pinned(&cid).unwrap();
+    let blocks = holder.own_blocks(&cid).unwrap();
+    assert!(blocks.len() > size);
+    (cid, blocks)
+}
+
+fn pin(through: &ContentPeer, cid: &str, options: &[&str]) {
+    through
+        .until("the pin is known", || Ok(through.rest("GET", &format!("/allocations/{cid}"))?.status == 200))
+        .unwrap();
+    through.ctl(&[&["pin", "add", "--no-status"], options, &[cid]].concat()).unwrap();
+}
+
+fn assert_survives(holder: &ContentPeer, cid: &str, blocks: &[u8]) {
+    holder.ctl(&["ipfs", "gc", "--local"]).unwrap();
+    assert!(holder.own_blocks(cid).unwrap() == blocks);
+}
+
+fn edits_keep_the_holder(consensus: &'static str) {
+    let briefly = ("CLUSTER_DISK_METRICTTL", "4s");
+    let small = ContentPeer::start_with_consensus(consensus, Holder::Node, &[SMALL, briefly]).unwrap();
+    let mut holder = small.add_peer(Holder::Node, &[briefly]).unwrap();
+    let (cid, blocks) = put(&holder, 1, 32 * MIB);
+    let holders = json!([holder.peer.id()]);
+    holder.peer.stop().unwrap();
+    holder.peer.set_variable(SMALL.0, SMALL.1);
+    holder.peer.start().unwrap();
+    until_offers(&small, 1);
+    pin(&small, &cid, &["--replication", "1", "--name", "holiday"]);
+    assert_eq!(allocations(&small, &cid), holders, "the holder is full");
+
+    holder.until_status(&cid, "holiday").unwrap();
+    holder.until_pinned(&cid).unwrap();
+    pin(&small, &cid, &["--replication", "2"]);
+    assert_eq!(allocations(&small, &cid), json!([holder.peer.id(), small.peer.id()]));
+    holder.until_status(&cid, small.peer.id()).unwrap();
+    holder.until_pinned(&cid).unwrap();
+    pin(&small, &cid, &["--replication", "1"]);
+    assert_eq!(allocations(&small, &cid), holders, "the incomplete copy goes");
+    assert_survives(&holder, &cid, &blocks);
+}
+
+#[test]
+fn edits_keep_the_holder_with_the_merkle_crdt() {
+    edits_keep_the_holder("crdt");
+}
+
+#[test]
+fn edits_keep_the_holder_with_raft() {
+    edits_keep_the_holder("raft");
+}
+
+#[test]
+fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
+    let hasty = [
+        ("CLUSTER_DISABLEREPINNING", "false"),
+        ("CLUSTER_MONITORPINGINTERVAL", "1s"),
+        ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms"),
+        ("CLUSTER_DISK_METRICTTL", "2s"),
+        ("CLUSTER_PINRECOVERINTERVAL", "1s"),
+    ];
+    let mut small = ContentPeer::start(Holder::Node, &[&hasty[..], &[SMALL]].concat()).unwrap();
+    let mut holder = small.add_peer(Holder::Node, &hasty).unwrap();
+    let (cid, blocks) = put(&holder, 2, 32 * MIB);
+    small.until_status(&cid, "\"remote\"").unwrap();
+    holder.peer.stop().unwrap();
+    small.until("the pin has moved", || Ok(allocations(&small, &cid) == json!([small.peer.id()]))).unwrap();
+    holder.peer.start().unwrap();
+    holder.until_status(&cid, "\"surplus\"").unwrap();
+    small.until_status(&cid, "\"pin_error\"").unwrap();
+    let shows = |status: String| status.contains("REMOTE") && status.contains("Surplus copy: kept until");
+    small
+        .until("the surplus copy is shown", || {
+            Ok(shows(small.ctl(&["status", &cid])?) && shows(small.ctl(&["status"])?))
+        })
+        .unwrap();
+    assert_survives(&holder, &cid, &blocks);
+
+    small.peer.stop().unwrap();
+    small.peer.set_variable(SMALL.0, "500MB");
+    holder.peer.stop().unwrap();
+    // Otherwise the pin could move back while the small peer restarts.
+    for peer in [&mut holder, &mut small] {
+        peer.peer.set_variable("CLUSTER_DISABLEREPINNING", "true");
+        peer.peer.start().unwrap();
+    }
+    holder
+        .until("the copy is released", || Ok(!holder.ctl(&["status", "--local"])?.contains("Surplus")))
+        .unwrap();
+    assert_survives(&small, &cid, &blocks);
+}
+
+#[test]
+fn kubo_unpins_a_moved_pin_only_when_the_other_kubo_has_it() {
+    let first = ContentPeer::start_with_consensus("raft", Holder::Kubo, &[]).unwrap();
+    let second = first.add_peer(Holder::Kubo, &[]).unwrap();
+    let (cid, blocks) = put(&first, 3, 2 * MIB);
+    until_offers(&first, 2);
+    let (from, to) = (first.kubo.as_ref().unwrap(), second.kubo.as_ref().unwrap());
+    to.pause().unwrap();
+    pin(&first, &cid, &["--replication", "2"]);
+    pin(&first, &cid, &["--replication", "1", "--allocations", second.peer.id()]);
+    first.until_status(&cid, "\"surplus\"").unwrap();
+    assert_survives(&first, &cid, &blocks);
+    to.resume().unwrap();
+    first.until("the copy is unpinned", || Ok(!from.pins("recursive")?.contains(&cid))).unwrap();
+    assert_survives(&second, &cid, &blocks);
+}
+
+fn removal_copies_first(consensus: &'static str, holder: Holder, flags: &[&str]) {
+    let staying = ContentPeer::start_with_consensus(consensus, holder, &[]).unwrap();
+    let leaving = staying.add_peer(holder, &[]).unwrap();
+    let (cid, blocks) = put(&leaving, 4, 8 * MIB);
+    staying.until_status(&cid, "\"remote\"").unwrap();
+    until_offers(&staying, 2);
+    staying.ctl(&[&["peers", "rm"], flags, &[leaving.peer.id()]].concat()).unwrap();
+    drop(leaving);
+    assert_survives(&staying, &cid, &blocks);
+    assert_eq!(allocations(&staying, &cid), json!([staying.peer.id()]));
+}
+
+#[test]
+fn a_removal_copies_first_with_the_merkle_crdt_and_kubo() {
+    removal_copies_first("crdt", Holder::Kubo, &["--forget"]);
+}
+
+#[test]
+fn a_removal_copies_first_with_raft_and_nodes() {
+    removal_copies_first("raft", Holder::Node, &[]);
+}
+
+#[test]
+fn a_removal_that_would_take_needed_copies_is_refused_unless_it_is_forced() {
+    let staying = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let leaving = staying.add_peer(Holder::Node, &[]).unwrap();
+    until_offers(&staying, 2);
+    for (seed, factor) in [(5, "2"), (6, "2"), (7, "-1")] {
+        let (cid, _) = put(&staying, seed, 1000);
+        pin(&staying, &cid, &["--rmin", factor, "--rmax", factor]);
+        [&staying, &leaving].iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+    }
+    let refusal = staying.ctl(&["peers", "rm", "--forget", leaving.peer.id()]).unwrap_err().to_string();
+    assert!(refusal.contains("2 pins are at risk") && refusal.contains("--force"), "{refusal}");
+    assert!(staying.ctl(&["peers", "ls"]).unwrap().contains(leaving.peer.id()));
+    staying.ctl(&["peers", "rm", "--forget", "--force", leaving.peer.id()]).unwrap();
+    assert!(!staying.ctl(&["peers", "ls"]).unwrap().contains(leaving.peer.id()));
+}
+
+fn shared_blocks_outlast_replacements(consensus: &'static str, holder: Holder) {
+    let peer = ContentPeer::start_with_consensus(consensus, holder, &[]).unwrap();
+    let (site, laptop) = (peer.path("site"), Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap());
+    fs::create_dir(&site).unwrap();
+    fs::write(site.join("film"), random_bytes(8, 2 * MIB)).unwrap();
+    let film = laptop.add(&site.join("film")).unwrap();
+    let version = |page: &str| {
+        fs::write(site.join("page"), page).unwrap();
+        laptop.ipfs(&["add", "-r", "-Q", site.to_str().unwrap()]).unwrap()
+    };
+    let first = version("one");
+    assert_eq!(peer.add(&site, &[]).unwrap(), first);
+    peer.until_pinned(&first).unwrap();
+    let blocks = peer.own_blocks(&film).unwrap();
+
+    // Nobody in the cluster has the new versions.
+    let (second, third) = (version("two"), version("three"));
+    let port = port_in(&peer.peer, "CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS").unwrap();
+    let body = json!({ "cid": second, "meta": { "version": "2" } }).to_string();
+    let replaced =
+        Connection::open(port).unwrap().request_with_body("POST", &format!("/pins/{first}"), body.as_bytes());
+    assert_eq!(replaced.unwrap().status, 202);
+    peer.ctl(&["pin", "update", "--no-status", &second, &third]).unwrap();
+    peer.ctl(&["pin", "rm", "--no-status", &second]).unwrap();
+    for old in [&first, &second] {
+        peer.until_status(old, "which replaces it").unwrap();
+    }
+    assert_survives(&peer, &film, &blocks);
+
+    let car = peer.path("third.car");
+    laptop.export_car(&third, &car).unwrap();
+    peer.ctl(&["add", "--local", "--no-pin", "--format", "car", car.to_str().unwrap()]).unwrap();
+    peer.ctl(&["recover", &third]).unwrap();
+    for old in [&first, &second] {
+        peer.until_status(old, "\"unpinned\"").unwrap();
+    }
+    assert_survives(&peer, &film, &blocks);
+}
+
+#[test]
+fn shared_blocks_outlast_replacements_on_a_node() {
+    shared_blocks_outlast_replacements("raft", Holder::Node);
+}
+
+#[test]
+fn shared_blocks_outlast_replacements_on_kubo() {
+    shared_blocks_outlast_replacements("crdt", Holder::Kubo);
+}
+
+/// Makes a cluster of two peers that both hold some files, and returns the files' CIDs.
+fn two_holders(holder: Holder) -> (ContentPeer, ContentPeer, Vec<String>) {
+    let impatient = [("CLUSTER_PINRECOVERINTERVAL", "1s"), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s")];
+    let first = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let second = first.add_peer(holder, &impatient).unwrap();
+    let add = |seed| {
+        fs::write(first.path("file"), random_bytes(seed << 32, 300_000)).unwrap();
+        first.add(&first.path("file"), &[]).unwrap()
+    };
+    let cids: Vec<_> = (10..15).map(add).collect();
+    cids.iter().for_each(|cid| second.until_pinned(cid).unwrap());
+    (first, second, cids)
+}
+
+/// Checks that `emptied` admits its loss in listings, which ask no IPFS daemon, and that it fetches everything again.
+fn assert_loss_is_shown_and_mended(source: &mut ContentPeer, emptied: &ContentPeer, cids: &[String]) {
+    let pinned = || Ok::<_, anyhow::Error>(emptied.ctl(&["status", "--local"])?.matches(": PINNED").count());
+    emptied.until("no pin is said to be pinned", || Ok(pinned()? == 0)).unwrap();
+    assert!(emptied.peer.log_text().contains("the IPFS daemon has lost pins"));
+    source.peer.start().unwrap();
+    emptied.until("all pins are back", || Ok(pinned()? == cids.len())).unwrap();
+    cids.iter().for_each(|cid| assert_survives(emptied, cid, &source.own_blocks(cid).unwrap()));
+}
+
+#[test]
+fn a_node_on_a_new_disk_says_so_and_fetches_again() {
+    let (mut first, mut second, cids) = two_holders(Holder::Node);
+    first.peer.stop().unwrap();
+    second.peer.stop().unwrap();
+    fs::remove_dir_all(second.peer.base().join("blocks")).unwrap();
+    second.peer.start().unwrap();
+    assert_loss_is_shown_and_mended(&mut first, &second, &cids);
+}
+
+fn kubo_returns_without(folders: &[&str]) {
+    let (mut first, mut second, cids) = two_holders(Holder::Kubo);
+    first.peer.stop().unwrap();
+    let kubo = second.kubo.as_mut().unwrap();
+    kubo.ipfs(&["config", "Addresses.API", kubo.api()]).unwrap();
+    kubo.ipfs(&["config", "Addresses.Gateway", &format!("/ip4/127.0.0.1/tcp/{}", second.gateway)]).unwrap();
+    kubo.kill().unwrap();
+    for folder in folders {
+        fs::remove_dir_all(kubo.repo_path().join(folder)).unwrap();
+    }
+    kubo.run().unwrap();
+    assert_loss_is_shown_and_mended(&mut first, &second, &cids);
+}
+
+#[test]
+fn a_kubo_that_returns_with_its_id_but_without_its_volume_is_noticed() {
+    kubo_returns_without(&["blocks", "datastore"]);
+}
+
+#[test]
+fn a_kubo_that_still_lists_its_pins_but_has_no_blocks_is_noticed() {
+    kubo_returns_without(&["blocks"]);
+}
