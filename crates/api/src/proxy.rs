@@ -33,6 +33,7 @@ use crate::{
         admission::{
             auth,
             token::{Authenticated, post_token},
+            web_pages::{Effect, WebPages},
         },
         api_name::ApiName,
         bind_error::BindError,
@@ -50,7 +51,7 @@ use cluster_core::{
 };
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
-use http::{HeaderValue, Method, StatusCode, header, request::Parts};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
 use std::{sync::Arc, time::Duration};
@@ -65,7 +66,7 @@ pub type ProxyServer = HttpServer<ProxyApi>;
 /// Settings of the proxy (reference/configuration.md#apiipfsproxy).
 #[derive(Debug, Clone)]
 pub struct ProxyConfig {
-    /// HTTP server settings. `headers` and `cors` are ignored in favour of the IPFS daemon's own settings.
+    /// HTTP server settings. The IPFS daemon's own settings take the place of `headers` and `cors`.
     pub server: ServerConfig,
     /// The address of the IPFS daemon's RPC; `None` if the peer has an embedded node.
     pub node: Option<Multiaddr>,
@@ -99,6 +100,7 @@ pub enum StartProxyError {
 pub struct ProxyApi {
     service: Arc<Service>,
     credentials: Option<Credentials>,
+    web_pages: WebPages,
     copied: CopiedHeaders,
 }
 
@@ -117,7 +119,8 @@ impl HttpServer<ProxyApi> {
         let copied =
             CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
         let service = Service { cluster, daemon, peer: config.peer, uploads: Uploads::default() };
-        let api = ProxyApi { service: Arc::new(service), credentials, copied };
+        let web_pages = WebPages::new(&config.server);
+        let api = ProxyApi { service: Arc::new(service), credentials, web_pages, copied };
         Ok(Self::bind_for(api, config.server).await?)
     }
 }
@@ -132,12 +135,21 @@ impl ProxyApi {
         Ok(())
     }
 
-    /// Handles an intercepted call, unless it comes from a web page that the IPFS daemon would reject.
-    async fn answer_call(&self, call: Call, head: Parts, body: Body) -> Reply {
-        let from_daemon = match browser_check::check(&self.service.daemon, &head.headers).await {
-            Ok(headers) => headers,
-            Err(refusal) => return *refusal,
-        };
+    /// Refuses the request of a web page that may not use the proxy. Otherwise returns the CORS headers for `call`.
+    async fn admit_page(&self, head: &Parts, call: Option<Call>) -> Result<HeaderMap, Box<Reply>> {
+        // The cluster answers its calls even if they come by GET, as for an image.
+        let effect = if call.is_some() { Effect::Changes } else { Effect::of_method(head) };
+        let daemon = &self.service.daemon;
+        match self.web_pages.check(head, effect) {
+            Err(unlisted) => browser_check::check_listed(daemon, &head.headers, &unlisted).await,
+            Ok(()) if call.is_some() => browser_check::check(daemon, &head.headers).await,
+            // The daemon judges a forwarded request itself.
+            Ok(()) => Ok(HeaderMap::new()),
+        }
+    }
+
+    /// Handles an intercepted call. `from_daemon` are headers for the response.
+    async fn answer_call(&self, call: Call, head: Parts, body: Body, from_daemon: HeaderMap) -> Reply {
         let copied = self.copied.read(&self.service.daemon, &head.headers).await;
         let answered = Box::pin(self.service.clone().answer(call, head, body)).await;
         let mut reply = answered.unwrap_or_else(|error| error.reply());
@@ -183,8 +195,13 @@ impl HttpApi for ProxyApi {
             if let Err(refusal) = self.admit(&mut head) {
                 return with_own_headers(*refusal);
             }
-            if let Some(call) = Call::of(&head) {
-                return self.answer_call(call, head, body).await;
+            let call = Call::of(&head);
+            let from_daemon = match self.admit_page(&head, call).await {
+                Ok(headers) => headers,
+                Err(refusal) => return with_own_headers(*refusal),
+            };
+            if let Some(call) = call {
+                return self.answer_call(call, head, body, from_daemon).await;
             }
             let request = Request::from_parts(head, body);
             // The proxy serves `/token` itself; Kubo has no such endpoint.

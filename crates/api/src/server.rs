@@ -2,7 +2,7 @@
 //!
 //! A request passes `listener` and `connections` (TLS, limits, time-outs, both HTTP versions on one port), then the
 //! `responder` (bodies, access log, metrics, traces), and then the API, which implements `HttpApi`. An API combines
-//! `admission` (users, CORS, redirects), `routes` and its own handlers.
+//! `admission` (web pages, users, CORS, redirects), `routes` and its own handlers.
 
 mod access_log;
 mod activity;

@@ -39,3 +39,5 @@ mod stopping;
 mod streams;
 #[path = "rest/tls.rs"]
 mod tls;
+#[path = "rest/web_pages.rs"]
+mod web_pages;

@@ -1,9 +1,10 @@
-//! Middleware for all endpoints: authentication, CORS, redirects and common response headers.
+//! Middleware for all endpoints: the check of web pages, authentication, CORS, redirects and common response headers.
 
 pub(crate) mod auth;
 mod cors;
 pub(crate) mod redirect;
 pub(crate) mod token;
+pub(crate) mod web_pages;
 
 use super::{
     api_name::{self, ApiName},
@@ -16,9 +17,12 @@ use axum::body::Body;
 use cors::Cors;
 use http::{HeaderName, HeaderValue, Method, Request, StatusCode, header, request::Parts};
 use token::Authenticated;
+use web_pages::{Effect, WebPages};
 
 /// Checks requests before the endpoints of an API see them, and adds headers to the responses.
 pub(crate) struct Admission {
+    name: ApiName,
+    web_pages: WebPages,
     credentials: Option<Credentials>,
     cors: Cors,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -48,10 +52,17 @@ impl Admission {
             pair
         });
         let headers = headers.collect();
-        Self { credentials: config.credentials.clone(), cors: Cors::new(config.cors.clone()), headers, error }
+        Self {
+            name,
+            web_pages: WebPages::new(config),
+            credentials: config.credentials.clone(),
+            cors: Cors::new(config.cors.clone()),
+            headers,
+            error,
+        }
     }
 
-    /// Runs the authentication, CORS and redirect checks, then calls the endpoint if they pass.
+    /// Runs all checks, then calls the endpoint if they pass.
     pub(crate) async fn answer(
         &self,
         needs: Needs,
@@ -67,6 +78,15 @@ impl Admission {
 
     /// Checks whether a request may reach its endpoint. If not, returns the response to send instead.
     fn admit(&self, head: &mut Parts, needs: Needs) -> Result<Admitted, Box<Reply>> {
+        let admitted =
+            Admitted { method: head.method.clone(), origin: head.headers.get(header::ORIGIN).cloned() };
+        // This comes first, so that a stranger's page cannot make the browser ask for the password.
+        if needs.access != Access::Everybody
+            && let Err(unlisted) = self.web_pages.check(head, Effect::of_method(head))
+        {
+            let message = unlisted.message(&format!("{}.cors_allowed_origins", self.name.section()));
+            return Err(Box::new(self.complete(&admitted, (self.error)(StatusCode::FORBIDDEN, &message))));
+        }
         if let Some(credentials) = &self.credentials
             && needs.access != Access::Everybody
             && head.method != Method::OPTIONS
@@ -80,8 +100,6 @@ impl Admission {
         if let Some(reply) = self.cors.preflight(&head.method, &head.headers) {
             return Err(Box::new(reply));
         }
-        let admitted =
-            Admitted { method: head.method.clone(), origin: head.headers.get(header::ORIGIN).cloned() };
         match redirect::redirect(&head.uri) {
             Some(reply) => Err(Box::new(self.with_cors(&admitted, reply))),
             None => Ok(admitted),

@@ -7,7 +7,8 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 /// The CORS policy (reference/rest-api.md#cors).
 #[derive(Debug, Clone)]
 pub struct CorsRules {
-    /// Allowed origins. `*` means all; one `*` inside an origin stands for any text (`https://*.example.org`).
+    /// Allowed origins. `*` lets all read, but none change anything. One `*` inside an origin stands for any text
+    /// (`https://*.example.org`).
     pub allowed_origins: Vec<String>,
     /// Allowed methods.
     pub allowed_methods: Vec<String>,

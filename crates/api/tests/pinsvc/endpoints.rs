@@ -138,3 +138,16 @@ async fn a_peer_that_has_not_caught_up_lists_nothing() {
         is_error(&answer, 503, "SERVICE_UNAVAILABLE", "this peer is not ready");
     }
 }
+
+#[tokio::test]
+async fn a_web_page_of_another_origin_changes_nothing() {
+    let server = TestServer::start().await;
+    server.pinset.add(cid(1), "", Some(NOW), TrackerStatus::Pinned);
+    let path = format!("/pins/{}", cid(1));
+    for line in ["POST /pins".to_owned(), format!("POST {path}"), format!("DELETE {path}")] {
+        let answer = server.send(&line, &["Origin: https://blog.example"]).await;
+        is_error(&answer, 403, "FORBIDDEN", "a web page of the origin https://blog.example");
+        assert!(answer.body.contains("api.pinsvcapi.cors_allowed_origins"), "{answer:?}");
+    }
+    assert_eq!(server.send(&format!("GET {path}"), &[]).await.status, 200);
+}

@@ -12,8 +12,7 @@ use tokio::{
 };
 
 const STREAM: &str = "HTTP/1.1 200 OK\r\nTrailer: X-Stream-Error\r\nTransfer-Encoding: chunked\r\nX-Own: a\r\nX-Own: b\r\nConnection: close\r\n\r\n3\r\none\r\n0\r\nX-Stream-Error: it broke\r\n\r\n";
-const VERSION: &str =
-    "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nX-Own: a\r\nVary: Origin\r\nConnection: close\r\n\r\n{}";
+const VERSION: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nX-Own: a\r\nVary: Origin\r\nAccess-Control-Allow-Origin: http://127.0.0.1:5001\r\nConnection: close\r\n\r\n{}";
 const FORBIDDEN: &str =
     "HTTP/1.1 403 Forbidden\r\nContent-Length: 15\r\nConnection: close\r\n\r\n403 - Forbidden";
 
@@ -86,15 +85,52 @@ async fn credentials_of_the_proxy_are_not_sent_to_the_daemon() {
 #[tokio::test]
 async fn web_pages_that_the_daemon_refuses_cannot_change_pins() {
     let proxy = TestProxy::before(FORBIDDEN).await;
-    for header in
-        ["Origin: https://evil.example", "Referer: https://evil.example/", "User-Agent: Mozilla/5.0"]
-    {
+    for header in ["Referer: https://evil.example/", "User-Agent: Mozilla/5.0"] {
         let answer = proxy.send("GET /api/v0/pin/rm?arg=bafkqaaa", &[header]).await;
         assert_eq!((answer.status, answer.body.as_str()), (403, "403 - Forbidden"), "{header}");
         assert!(proxy.daemon.requests().remove(0).to_lowercase().contains(&header.to_lowercase()));
     }
     assert!(proxy.api.calls().is_empty());
     assert_eq!(proxy.post("pin/rm?arg=bafkqaaa").await.status, 200);
+}
+
+#[tokio::test]
+async fn a_web_page_needs_a_daemon_that_names_its_origin() {
+    const FOR_ALL: &str =
+        "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nAccess-Control-Allow-Origin: *\r\nConnection: close\r\n\r\n";
+    for daemon in [FORBIDDEN, FOR_ALL, VERSION] {
+        let proxy = TestProxy::before(daemon).await;
+        for line in
+            ["GET /api/v0/pin/rm?arg=bafkqaaa", "POST /api/v0/repo/gc", "POST /api/v0/files/rm?arg=/a"]
+        {
+            for headers in [
+                &["Origin: https://evil.example"][..],
+                &["Sec-Fetch-Site: cross-site"],
+                &["Host: evil.example:9095", "Origin: http://evil.example:9095"],
+                &["Host: evil.example:9095", "User-Agent: Mozilla/5.0", "Accept-Language: en"],
+            ] {
+                let answer = proxy.send(line, headers).await;
+                is_error(&answer, 403, "");
+                assert!(answer.body.contains("API.HTTPHeaders.Access-Control-Allow-Origin"), "{answer:?}");
+            }
+        }
+        assert!(proxy.api.calls().is_empty());
+        assert!(proxy.daemon.requests().iter().all(|sent| sent.starts_with("POST /api/v0/version ")));
+    }
+    let proxy = TestProxy::before(VERSION).await;
+    for line in ["POST /api/v0/pin/rm?arg=bafkqaaa", "POST /api/v0/files/rm?arg=/a"] {
+        let answer = proxy.send(line, &["Origin: http://127.0.0.1:5001", "Sec-Fetch-Site: same-site"]).await;
+        assert_eq!(answer.status, 200, "{answer:?}");
+    }
+}
+
+#[tokio::test]
+async fn with_an_embedded_node_no_web_page_may_call() {
+    let proxy = TestProxy::with(VERSION, |config| config.node = None).await;
+    for header in ["Origin: https://evil.example", "Sec-Fetch-Site: same-site", "User-Agent: Mozilla/5.0"] {
+        is_error(&proxy.send("GET /api/v0/pin/rm?arg=bafkqaaa", &[header]).await, 403, "web pages may not");
+    }
+    assert!(proxy.api.calls().is_empty());
 }
 
 #[tokio::test]

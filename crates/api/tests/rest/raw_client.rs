@@ -84,7 +84,8 @@ pub(crate) async fn exchange(address: SocketAddr, bytes: &[u8]) -> String {
 }
 
 pub(crate) async fn send(address: SocketAddr, line: &str, headers: &[&str]) -> Answer {
-    let mut request = format!("{line} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n");
+    let host = if headers.iter().any(|header| header.starts_with("Host:")) { "" } else { "Host: x\r\n" };
+    let mut request = format!("{line} HTTP/1.1\r\n{host}Connection: close\r\n");
     headers.iter().for_each(|h| request.push_str(&format!("{h}\r\n")));
     request.push_str("\r\n");
     parse(&exchange(address, request.as_bytes()).await)

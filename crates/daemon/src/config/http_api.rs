@@ -71,7 +71,8 @@ keys! {
 keys! {
     /// What web pages of other origins may do.
     pub struct CorsConfig {
-        /// Origins whose web pages may call the API from a browser (CORS); "*" means all.
+        /// Origins whose web pages may call the API from a browser (CORS). "*" lets all pages read; only a page whose
+        /// origin is listed may change something.
         allowed_origins: Vec<String> = key(vec!["*".to_owned()]).missing_in_json(Vec::new()),
         /// HTTP methods that these pages may use.
         allowed_methods: Vec<String> = key(vec!["GET".to_owned()]).missing_in_json(Vec::new()),

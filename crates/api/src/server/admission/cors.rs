@@ -78,7 +78,7 @@ impl Cors {
             return Some(HeaderValue::from_static("*"));
         }
         let text = origin.to_str().ok()?;
-        self.rules.allowed_origins.iter().any(|rule| matches(rule, text)).then(|| origin.clone())
+        is_listed(&self.rules.allowed_origins, text).then(|| origin.clone())
     }
 
     fn allows_method(&self, method: &str) -> bool {
@@ -94,6 +94,11 @@ impl Cors {
             allowed.iter().any(|a| a == "*" || a.eq_ignore_ascii_case(name))
         })
     }
+}
+
+/// Returns whether one of `rules` names `origin`. A bare `*` names nobody: it is the default, not a choice.
+pub(super) fn is_listed(rules: &[String], origin: &str) -> bool {
+    rules.iter().any(|rule| rule != "*" && matches(rule, origin))
 }
 
 /// Compares an origin with a rule, ignoring case. One `*` in the rule stands for any text.
