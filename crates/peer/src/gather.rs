@@ -1,18 +1,19 @@
-//! Merges the statuses of all members by CID. All streams are read side by side in key order, so that memory use does
+//! Merges the statuses of several peers by CID. All streams are read side by side in key order, so that memory use does
 //! not grow with the pinset (reference/rest-api.md#endpoints).
 
 mod sorting;
 
 use cluster_core::{
-    Multiaddr, PeerId, PinKey, TrackerStatus,
+    Multiaddr, PeerId, Pin, PinKey, TrackerStatus,
     ports::{
         BoxStream,
         cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
         rpc::CallError,
     },
 };
-use futures_util::{StreamExt, future::join_all, stream};
-use sorting::{Statuses, in_key_order};
+use futures_util::{TryStreamExt, future::join_all, stream};
+pub(crate) use sorting::Statuses;
+use sorting::in_key_order;
 use std::{collections::VecDeque, path::PathBuf};
 use tokio::sync::mpsc;
 
@@ -24,18 +25,28 @@ const FIRST_PAGE: usize = 32;
 /// Number of merged pages buffered for a slow client. Reading from the members pauses while the buffer is full.
 const AHEAD: usize = 1;
 
-/// One input of the merge: a cluster member's reply to a status query.
+/// A stream of pins in key order, in pages.
+pub(crate) type Pins = BoxStream<'static, Result<Vec<Pin>, ApiError>>;
+
+/// Lists the pins that a peer should hold, after the given key.
+pub(crate) type StandIn = Box<dyn FnOnce(Option<PinKey>) -> Pins + Send>;
+
+/// One input of the merge: a peer's reply to a status query.
 pub(crate) struct Source {
-    /// A placeholder status identifying the member, used to report an error for the remaining CIDs if its stream fails.
+    /// A placeholder status identifying the peer, used to report an error for the remaining CIDs if its stream fails.
     pub(crate) template: PinStatusOnPeer,
-    /// Whether the member sends its statuses in key order.
+    /// Whether the peer is a member. The failure of any other peer concerns only the pins allocated to it.
+    pub(crate) is_member: bool,
+    /// Whether the peer sends its statuses in key order.
     pub(crate) ordered: bool,
-    /// The pages that the member sends.
+    /// The pages that the peer sends.
     pub(crate) statuses: Statuses,
+    /// The pins to list if the peer fails, even if no other peer lists them.
+    pub(crate) stand_in: Option<StandIn>,
 }
 
-/// Merges the statuses of the members. From the point where a member fails, its status is `cluster_error`; a member
-/// that refuses the call is left out. Answers that are not in key order are sorted first. If an answer is too large for
+/// Merges the statuses of the peers. From the point where a peer fails, its status is `cluster_error`; a peer that
+/// refuses the call is left out. Answers that are not in key order are sorted first. If an answer is too large for
 /// memory, it is sorted in files in the folder `scratch`.
 pub(crate) fn merge(
     mut sources: Vec<Source>,
@@ -52,7 +63,7 @@ pub(crate) fn merge(
             let page = merging.next_page(limit).await;
             limit = PAGE;
             if page.is_empty() {
-                // An empty page marks the end of the input. Report an error if no member sent a complete reply.
+                // An empty page marks the end of the input.
                 if let Some(error) = merging.end() {
                     let _ = sender.send(Err(error)).await;
                 }
@@ -71,9 +82,12 @@ struct Merging {
 }
 
 impl Merging {
-    /// Returns an error if no member sent a complete reply, because the merged list may then be missing CIDs.
-    fn end(&self) -> Option<ApiError> {
-        if self.inputs.iter().any(|input| input.is_complete) {
+    /// Returns an error if the merged list may be missing CIDs: a stand-in failed, or no member sent a complete reply.
+    fn end(&mut self) -> Option<ApiError> {
+        if let Some(error) = self.inputs.iter_mut().find_map(|input| input.broken.take()) {
+            return Some(error);
+        }
+        if self.inputs.iter().any(|input| input.is_member && input.is_complete) {
             return None;
         }
         let message = self.inputs.iter().find_map(|input| input.failed.clone())?;
@@ -99,16 +113,18 @@ impl Merging {
     /// status found.
     fn take(&mut self, key: &PinKey) -> GlobalPinStatus {
         let mut pin = None;
-        let mut peers = Vec::with_capacity(self.inputs.len());
+        let (mut peers, mut absent) = (Vec::with_capacity(self.inputs.len()), Vec::new());
         for input in &mut self.inputs {
             if let Some((_, status)) = input.ahead.pop_front_if(|(front, _)| front == key) {
                 pin.get_or_insert((status.pin, status.created));
                 peers.push(status.on_peer);
             } else if let Some(error) = &input.failed {
                 peers.push(failed(&input.template, error));
+                absent.extend((!input.is_member).then_some(input.template.peer));
             }
         }
         let (pin, created) = pin.unwrap_or_else(|| (crate::status::bare(key), cluster_runtime::now()));
+        peers.retain(|status| !absent.contains(&status.peer) || pin.allocations.contains(&status.peer));
         GlobalPinStatus { pin, created, peers }
     }
 }
@@ -123,48 +139,98 @@ pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer
     }
 }
 
-/// The read state of one member's stream of statuses.
+/// Combines a pin of the local pinset with its status on a peer.
+pub(crate) fn of_pin(pin: Pin, on_peer: PinStatusOnPeer) -> LocalPinStatus {
+    let created = pin.timestamp.map_or(on_peer.timestamp, |time| time.millis());
+    LocalPinStatus { pin, created, on_peer }
+}
+
+/// The read state of one peer's stream of statuses.
 struct Input {
     template: PinStatusOnPeer,
-    rest: Option<Statuses>,
+    is_member: bool,
+    rest: Rest,
+    stand_in: Option<StandIn>,
     ahead: VecDeque<(PinKey, LocalPinStatus)>,
+    /// The last key that the peer has sent.
+    last: Option<PinKey>,
     failed: Option<String>,
+    /// The error that ended the stand-in.
+    broken: Option<ApiError>,
     /// Whether the stream was read to the end without an error.
     is_complete: bool,
 }
 
+/// Where the next statuses of an input come from.
+enum Rest {
+    Peer(Statuses),
+    /// The pins that the failed peer has not reported on, and the status that they all get.
+    StandIn(Pins, Box<PinStatusOnPeer>),
+    Nothing,
+}
+
 impl Input {
     async fn open(source: Source, scratch: PathBuf) -> Self {
-        let Source { template, ordered, statuses } = source;
+        let Source { template, is_member, ordered, statuses, stand_in } = source;
         let (statuses, failure) =
             if ordered { (statuses, None) } else { in_key_order(statuses, scratch).await };
-        // An unsorted reply that was cut short may lack any CID, so its error counts from the first CID on.
-        let (rest, failed) = match failure {
-            Some(CallError::Refused { .. }) => (None, None),
-            failure => (Some(statuses), failure.map(|error| error.to_string())),
+        let mut input = Self {
+            template,
+            is_member,
+            rest: Rest::Peer(statuses),
+            stand_in,
+            ahead: VecDeque::new(),
+            last: None,
+            failed: None,
+            broken: None,
+            is_complete: false,
         };
-        let mut input = Self { template, rest, ahead: VecDeque::new(), failed, is_complete: false };
+        // An unsorted reply that was cut short may lack any CID, so its error counts from the first CID on.
+        if let Some(error) = failure {
+            input.on_failure(&error);
+        }
         input.fill().await;
         input
     }
 
-    /// Refills `ahead` with the member's next page if it is empty.
+    /// Refills `ahead` with the next page if it is empty.
     async fn fill(&mut self) {
-        while self.ahead.is_empty()
-            && let Some(rest) = &mut self.rest
-        {
-            match rest.next().await {
-                Some(Ok(page)) => self.ahead.extend(page.into_iter().map(|s| (s.pin.key(), s))),
-                None => {
-                    self.rest = None;
-                    self.is_complete = self.failed.is_none();
-                }
-                Some(Err(CallError::Refused { .. })) => self.rest = None,
-                Some(Err(error)) => {
-                    self.failed = Some(error.to_string());
-                    self.rest = None;
-                }
+        while self.ahead.is_empty() {
+            match &mut self.rest {
+                Rest::Nothing => return,
+                Rest::Peer(statuses) => match statuses.try_next().await {
+                    Ok(Some(page)) => {
+                        self.ahead.extend(page.into_iter().map(|s| (s.pin.key(), s)));
+                        self.last = self.ahead.back().map(|(key, _)| key.clone()).or(self.last.take());
+                    }
+                    Ok(None) => {
+                        self.rest = Rest::Nothing;
+                        self.is_complete = self.failed.is_none();
+                    }
+                    Err(error) => {
+                        self.rest = Rest::Nothing;
+                        self.on_failure(&error);
+                    }
+                },
+                Rest::StandIn(pins, status) => match pins.try_next().await {
+                    Ok(Some(page)) => {
+                        self.ahead
+                            .extend(page.into_iter().map(|pin| (pin.key(), of_pin(pin, (**status).clone()))));
+                    }
+                    ended => (self.rest, self.broken) = (Rest::Nothing, ended.err()),
+                },
             }
+        }
+    }
+
+    fn on_failure(&mut self, error: &CallError) {
+        if matches!(error, CallError::Refused { .. }) {
+            self.rest = Rest::Nothing;
+            return;
+        }
+        let error = self.failed.insert(error.to_string());
+        if let Some(stand_in) = self.stand_in.take() {
+            self.rest = Rest::StandIn(stand_in(self.last.take()), Box::new(failed(&self.template, error)));
         }
     }
 }

@@ -10,6 +10,7 @@ mod cluster_api;
 mod contested;
 mod forgetting;
 mod joining;
+mod listing;
 mod local_status;
 mod membership;
 mod reallocating;

@@ -16,8 +16,9 @@ pub(super) fn describe(
     let texts = [("source", "IPFS cluster API"), ("warning1", "CID used for requestID. Conflicts possible")];
     let mut info: BTreeMap<String, String> =
         texts.into_iter().map(|(key, text)| (key.to_owned(), text.to_owned())).collect();
-    if status == Status::Failed {
-        info.insert("status_details".to_owned(), failures(peers));
+    let failures = failures(peers);
+    if !failures.is_empty() {
+        info.insert("status_details".to_owned(), failures);
     }
     PinStatus {
         requestid: pin.cid.to_string(),
@@ -39,5 +40,10 @@ fn failures(peers: &[PinStatusOnPeer]) -> String {
     let failed = peers
         .iter()
         .filter(|peer| matches!(peer.status, TrackerStatus::PinError | TrackerStatus::ClusterError));
-    failed.map(|peer| format!("{}: {}", peer.peername, peer.error)).collect::<Vec<_>>().join("; ")
+    // The name of a peer that has long been silent is not known.
+    let line = |peer: &PinStatusOnPeer| match &*peer.peername {
+        "" => format!("{}: {}", peer.peer, peer.error),
+        name => format!("{name}: {}", peer.error),
+    };
+    failed.map(line).collect::<Vec<_>>().join("; ")
 }

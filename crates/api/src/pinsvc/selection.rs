@@ -175,7 +175,7 @@ impl<'a> Selection<'a> {
         let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             for found in page? {
-                if self.query.wants(status::of(&found.peers)) {
+                if self.query.wants(status::of_unfinished(&found)) {
                     continue;
                 }
                 let key = found.pin.key();
@@ -194,9 +194,12 @@ impl<'a> Selection<'a> {
         while let Some(page) = pages.next().await {
             let mut keys = Vec::new();
             for found in page? {
-                let key = found.pin.key();
-                seen.insert(&key);
-                if self.query.wants(status::of(&found.peers)) {
+                let (key, status) = (found.pin.key(), status::of_unfinished(&found));
+                // A peer that is left out of the list may also be one that has not received the pin yet.
+                if status != Status::Pinned {
+                    seen.insert(&key);
+                }
+                if self.query.wants(status) {
                     keys.push(key);
                 }
             }

@@ -2,7 +2,10 @@
 //! (reference/pinning-service-api.md#status).
 
 use cluster_api_types::pinsvc::Status;
-use cluster_core::{StatusFilter, TrackerStatus, ports::cluster_api::PinStatusOnPeer};
+use cluster_core::{
+    StatusFilter, TrackerStatus,
+    ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer},
+};
 
 /// Returns the worst status among the peers allocated to the pin. Unreachable peers are ignored unless no other peer
 /// reports a status.
@@ -24,13 +27,24 @@ pub(super) fn of(peers: &[PinStatusOnPeer]) -> Status {
     }
 }
 
-/// Returns a filter for unfinished pins: those that are not pinned everywhere they should be.
+/// Like [`of`], for an entry of a list with the filter [`unfinished`]. Such a list leaves out the peers that hold the pin.
+pub(super) fn of_unfinished(found: &GlobalPinStatus) -> Status {
+    let GlobalPinStatus { pin, peers, .. } = found;
+    let only_silence = peers.iter().all(|peer| peer.status == TrackerStatus::ClusterError);
+    // A pin without allocations is for everybody, and so for the local peer.
+    let one_is_left_out = pin.allocations.is_empty()
+        || pin.allocations.iter().any(|holder| peers.iter().all(|peer| peer.peer != *holder));
+    if only_silence && one_is_left_out { Status::Pinned } else { of(peers) }
+}
+
+/// Returns a filter for unfinished pins: those that are not known to be pinned everywhere they should be.
 pub(super) fn unfinished() -> StatusFilter {
     StatusFilter::of(&[
         TrackerStatus::PinError,
         TrackerStatus::PinQueued,
         TrackerStatus::UnexpectedlyUnpinned,
         TrackerStatus::Pinning,
+        TrackerStatus::ClusterError,
     ])
 }
 

@@ -1,6 +1,6 @@
 use super::*;
 use cluster_core::{Cid, Pin, UnixMillis};
-use futures_util::TryStreamExt;
+use futures_util::{StreamExt, TryStreamExt};
 
 fn cid(number: u32) -> Cid {
     let mut bytes = vec![1, 0x55, 0, 4];
@@ -24,7 +24,7 @@ fn status(peer: PeerId, number: u32, status: TrackerStatus) -> LocalPinStatus {
 
 fn source(peer: PeerId, ordered: bool, pages: Vec<Result<Vec<LocalPinStatus>, CallError>>) -> Source {
     let template = template(peer, "name".to_owned(), None);
-    Source { template, ordered, statuses: Box::pin(stream::iter(pages)) }
+    Source { template, is_member: true, ordered, statuses: Box::pin(stream::iter(pages)), stand_in: None }
 }
 
 async fn merged(sources: Vec<Source>) -> Vec<GlobalPinStatus> {
@@ -108,4 +108,44 @@ async fn a_failed_member_is_an_error_from_then_on_and_a_refusing_one_is_left_out
         (1, "no".to_owned())
     );
     assert_eq!(merged(vec![source(a, true, vec![]), source(b, true, vec![failed()])]).await, []);
+}
+
+fn unreachable() -> Result<Vec<LocalPinStatus>, CallError> {
+    Err(CallError::Unreachable { cause: "gone".to_owned() })
+}
+
+#[tokio::test]
+async fn a_stand_in_goes_on_where_a_peer_fails() {
+    let [a, b] = [PeerId::random(), PeerId::random()];
+    for (ordered, first) in [(true, TrackerStatus::PinError), (false, TrackerStatus::ClusterError)] {
+        let stand_in: StandIn = Box::new(|after| {
+            let pins = (1..=3).map(|number| Pin::new(cid(number))).filter(|pin| Some(pin.key()) > after);
+            Box::pin(stream::iter([Ok(pins.collect())]))
+        });
+        let pages = vec![Ok(vec![status(b, 1, TrackerStatus::PinError)]), Ok(Vec::new()), unreachable()];
+        let failing = Source { stand_in: Some(stand_in), ..source(b, ordered, pages) };
+        let all = merged(vec![source(a, true, vec![]), failing]).await;
+        let seen: Vec<_> = all.iter().map(|found| (found.pin.cid, found.peers[0].status)).collect();
+        let error = TrackerStatus::ClusterError;
+        assert_eq!(seen, [(cid(1), first), (cid(2), error), (cid(3), error)]);
+    }
+}
+
+#[tokio::test]
+async fn a_list_fails_if_a_stand_in_does() {
+    let stand_in: StandIn = Box::new(|_| Box::pin(stream::iter([Err(ApiError::Stopping)])));
+    let failing = Source { stand_in: Some(stand_in), ..source(PeerId::random(), true, vec![unreachable()]) };
+    let scratch = tempfile::tempdir().unwrap();
+    let pages = merge(vec![source(PeerId::random(), true, vec![]), failing], scratch.path().to_owned());
+    assert!(matches!(pages.try_concat().await, Err(ApiError::Stopping)));
+}
+
+#[tokio::test]
+async fn a_failed_peer_that_is_no_member_shows_only_on_its_own_pins() {
+    let [a, b] = [PeerId::random(), PeerId::random()];
+    let mut page = vec![status(a, 1, TrackerStatus::Pinned), status(a, 2, TrackerStatus::Pinned)];
+    page[1].pin.allocations = vec![a, b];
+    let absent = Source { is_member: false, ..source(b, true, vec![unreachable()]) };
+    let all = merged(vec![source(a, true, vec![Ok(page)]), absent]).await;
+    assert_eq!(all.iter().map(|found| found.peers.len()).collect::<Vec<_>>(), [1, 2]);
 }

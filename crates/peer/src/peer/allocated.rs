@@ -12,10 +12,14 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
+use tokio::time::timeout;
 
 /// Maximum number of concurrent calls to a peer that answers for only one pin at a time.
 const CALLS_AT_ONCE: usize = 32;
+
+/// How long to wait for a peer that is no member. It is most likely dead, and would delay every request for statuses.
+const ABSENT_LIMIT: Duration = Duration::from_secs(5);
 
 /// What to ask of a peer about each pin.
 #[derive(Clone, Copy)]
@@ -59,7 +63,13 @@ impl Peer {
         };
         let answers = peers.iter().map(|peer| {
             let keys = pins.iter().filter(|pin| is_allocated(pin, peer)).map(Pin::key).collect();
-            self.call_peer(*peer, keys, call)
+            let is_member = members.contains(peer);
+            async move {
+                match is_member {
+                    true => self.call_peer(*peer, keys, call).await,
+                    false => self.call_absent(*peer, keys, call).await,
+                }
+            }
         });
         let answers = join_all(answers).await;
 
@@ -85,6 +95,19 @@ impl Peer {
             }
         }
         statuses
+    }
+
+    /// Like [`Peer::call_peer`], for a peer that is no member. Even its refusal is an error, because a removed peer
+    /// refuses calls, and nobody else would report on its pins.
+    pub(super) async fn call_absent(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
+        let count = keys.len();
+        let absent = |cause: &dyn std::fmt::Display| CallError::Failed {
+            message: format!("the peer is down or has left the cluster: {cause}"),
+        };
+        match timeout(ABSENT_LIMIT, self.call_peer(peer, keys, call)).await {
+            Ok(answers) => answers.into_iter().map(|answer| answer.map_err(|error| absent(&error))).collect(),
+            Err(_) => vec![Err(absent(&format_args!("no answer within {}s", ABSENT_LIMIT.as_secs()))); count],
+        }
     }
 
     /// Makes `call` to one peer, and returns one answer for each of `keys`.

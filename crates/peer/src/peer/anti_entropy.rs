@@ -224,7 +224,13 @@ impl Peer {
                 _ = note.set(error.clone());
             }
         });
-        let source = Source { template: self.template(peer), ordered: false, statuses: statuses.boxed() };
+        let source = Source {
+            template: self.template(peer),
+            is_member: true,
+            ordered: false,
+            statuses: statuses.boxed(),
+            stand_in: None,
+        };
         let mut theirs = TheirPins {
             pages: merge(vec![source], self.config().scratch.clone()),
             ahead: VecDeque::new(),

@@ -1,19 +1,15 @@
 //! The cluster API's pin operations.
 
-use super::{Peer, allocated::PinCall};
-use crate::{
-    gather::{Source, merge},
-    pages::stream,
-};
+use super::{Peer, allocated::PinCall, listing::Listing};
+use crate::pages::stream;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, StatusFilter,
     pinset::read,
     ports::{
-        BoxFuture, BoxStream, ClusterApi, PeerCalls,
+        BoxFuture, BoxStream, ClusterApi,
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, LocalPinStatus, PinWish, Scope},
         consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
         datastore::{Cursor, Tree},
-        rpc::CallError,
     },
 };
 use futures_util::TryStreamExt;
@@ -22,21 +18,6 @@ use futures_util::TryStreamExt;
 const PAGE: usize = 1024;
 /// Number of rows in the first page, kept small to reduce the time to first byte.
 const FIRST_PAGE: usize = 32;
-
-impl Peer {
-    /// Makes the same call to all members and merges their replies.
-    fn gather<F>(&self, call: F) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>
-    where
-        F: Fn(&dyn PeerCalls) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>,
-    {
-        let sources = self.peers_to_call().into_iter().map(|peer| Source {
-            template: self.template(peer),
-            ordered: self.is_of_this_suite(&peer),
-            statuses: call(&*self.calls(peer)),
-        });
-        merge(sources.collect(), self.config().scratch.clone())
-    }
-}
 
 /// Makes a cluster-wide status from this peer's status alone.
 pub(super) fn alone(local: LocalPinStatus) -> GlobalPinStatus {
@@ -117,10 +98,8 @@ impl ClusterApi for Peer {
         scope: Scope,
     ) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
         match scope {
-            Scope::Cluster if self.peers_to_call() != [self.config().id] => {
-                self.gather(|calls| calls.status_all(filter))
-            }
-            Scope::Local | Scope::Cluster => self.local_statuses(filter, None, alone),
+            Scope::Cluster => self.list(Listing::Statuses { filter, after: None }),
+            Scope::Local => self.local_statuses(filter, None, alone),
         }
     }
 
@@ -145,7 +124,7 @@ impl ClusterApi for Peer {
             Scope::Local => {
                 Box::pin(self.local_recover_all().map_ok(|page| page.into_iter().map(alone).collect()))
             }
-            Scope::Cluster => self.gather(|calls| calls.recover_all()),
+            Scope::Cluster => self.list(Listing::Recovered),
         }
     }
 }

@@ -1,18 +1,13 @@
 //! Paginated pin statuses: local, cluster-wide, and for search results.
 
-use super::{Peer, allocated::PinCall, cluster_api::alone, local_status::tracked};
-use crate::{
-    gather::{Source, merge},
-    status::of_tracked,
-};
+use super::{Peer, allocated::PinCall, cluster_api::alone, listing::Listing, local_status::tracked};
+use crate::status::of_tracked;
 use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::search::FoundPins,
     ports::{
-        BoxStream,
         browse_api::FoundStatuses,
         cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, Scope},
-        rpc::CallError,
     },
 };
 use futures_util::TryStreamExt;
@@ -52,25 +47,14 @@ impl Peer {
         .await
     }
 
-    /// Reads a page of all members' statuses.
+    /// Reads a page of all peers' statuses.
     pub(super) async fn gathered_page(
         &self,
         statuses: StatusFilter,
         after: Option<PinKey>,
         limit: usize,
     ) -> Result<FoundStatuses, ApiError> {
-        let sources = self.peers_to_call().into_iter().map(|peer| {
-            let is_ours = self.is_of_this_suite(&peer);
-            let calls = self.calls(peer);
-            let pages = match &after {
-                None => calls.status_all(statuses),
-                Some(after) if is_ours => calls.statuses_after(statuses, after.clone()),
-                // Go peers do not paginate and always send all statuses unsorted, so filter the reply here.
-                Some(after) => behind(calls.status_all(statuses), after.clone()),
-            };
-            Source { template: self.template(peer), ordered: is_ours, statuses: pages }
-        });
-        let mut pages = merge(sources.collect(), self.config().scratch.clone());
+        let mut pages = self.list(Listing::Statuses { filter: statuses, after });
         let mut found = Vec::new();
         while found.len() <= limit
             && let Some(page) = pages.try_next().await?
@@ -114,14 +98,4 @@ impl Peer {
         };
         Ok(FoundStatuses { statuses: all.into_iter().filter(passes).collect(), next: found.next })
     }
-}
-
-/// Leaves out the statuses of all keys up to and including `after`.
-fn behind(
-    statuses: BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>,
-    after: PinKey,
-) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
-    Box::pin(
-        statuses.map_ok(move |page| page.into_iter().filter(|status| status.pin.key() > after).collect()),
-    )
 }
