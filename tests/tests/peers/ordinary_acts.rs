@@ -143,16 +143,20 @@ struct User {
 }
 
 impl User {
-    /// Gives each small peer the only copy of files, until one does not fit.
+    /// Gives each small peer the only copy of files, until the larger files no longer fit.
     fn fill_small_peers(&mut self) {
+        // One large file takes most of the space. It is not in the ledger, because reading it back takes too long.
+        let ballast = self.write(&random_bytes(0, 50 << 20));
+        let small: Vec<&str> = self.peers.all[LARGE..].iter().map(|peer| peer.peer.id()).collect();
+        let options = ["--rmin", "1", "--rmax", "2", "--allocations", &small.join(",")];
+        self.ctl(&[&["add", "-Q"], &options[..], &[&ballast]].concat()).unwrap();
         for small in LARGE..PEERS {
             let id = self.peers.all[small].peer.id().to_owned();
+            // An add can also fail, or go to another peer, because a metric is late. Then the next one is tried.
             let is_full = (0..32).any(|_| {
                 let bytes = random_bytes(self.dice.next_u64(), 1 << 20);
-                let added = self.add(bytes, 1, &["--replication", "1", "--allocations", &id]);
-                !added.is_ok_and(|cid| {
-                    self.peers.agreed(&cid).is_none_or(|pin| pin.allocations == [id.clone()])
-                })
+                let _ = self.add(bytes, 1, &["--rmin", "1", "--rmax", "1", "--allocations", &id]);
+                self.peers.free_space(small) < 2 << 20
             });
             assert!(is_full, "peer {small} does not fill up");
         }

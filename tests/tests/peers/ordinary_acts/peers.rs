@@ -24,8 +24,8 @@ const ENVIRONMENT: [(&str, &str); 9] = [
     ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s"),
 ];
 
-/// The node keeps 8 MiB of this in reserve.
-const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "13MiB");
+/// The least space that a node accepts. It keeps 8 MiB of it in reserve.
+const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB");
 
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Pin {
@@ -71,6 +71,13 @@ impl Peers {
 
     fn until_all_send(&self, metric: &str) {
         self.until(metric, || self.all.iter().all(|peer| senders(peer, metric).len() == PEERS));
+    }
+
+    /// Returns the free space that a peer reports, in bytes. A full peer reports none.
+    pub(super) fn free_space(&self, number: usize) -> u64 {
+        let peer = &self.all[number];
+        let own = senders(peer, "freespace").into_iter().find(|metric| metric["peer"] == peer.peer.id());
+        own.map_or(0, |metric| metric["value"].as_str().unwrap().parse().unwrap())
     }
 
     pub(super) fn take_down(&mut self, number: usize, kill: bool) {
