@@ -11,6 +11,7 @@ mod confirming;
 mod contested;
 mod forgetting;
 mod joining;
+mod listing;
 mod local_status;
 mod membership;
 mod placing;
