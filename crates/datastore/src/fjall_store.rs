@@ -11,6 +11,7 @@ mod layout;
 mod many_keys;
 mod memory_budget;
 mod merger;
+mod missing_files;
 mod remains;
 mod rows;
 mod table_check;
@@ -110,6 +111,9 @@ impl FjallStore {
             return Err(StoreError::Damaged { path: database, detail }.into());
         }
         engine_format::check(&database, complete)?;
+        if complete {
+            missing_files::check(folder, &database)?;
+        }
         let failure = SyncFailure::read(folder)?;
         let mut disk_full = None;
         if !complete {
@@ -124,6 +128,7 @@ impl FjallStore {
         }
         let opened = Engine::open(&database, budget, keys, Arc::clone(&lock), complete);
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&failure, error))?;
+        missing_files::note_open(folder)?;
         if !complete {
             // fjall does not sync the directory entries of the folders it creates, so a power cut could lose those
             // folders and the journal inside.
@@ -338,6 +343,7 @@ impl Datastore for FjallStore {
         // with a single journal: replaying older journals without the newest would resurrect deleted rows.
         if settled && let [only] = &*journal::list(&self.folder.join("db"))? {
             journal::truncate(only, 0)?;
+            missing_files::note_closed(&self.folder, only);
         }
         Ok(())
     }

@@ -26,6 +26,18 @@ pub enum OpenError {
     },
 }
 
+/// For a store whose engine is not a matter of configuration, so that another engine's name can only be damage.
+impl From<OpenError> for StoreError {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::Store(error) => error,
+            OpenError::OtherEngine { path, found, .. } => {
+                Self::Damaged { path, detail: format!("it names the engine {found:?}") }
+            }
+        }
+    }
+}
+
 impl OpenError {
     /// Classifies the error.
     pub fn kind(&self) -> ErrorKind {

@@ -9,6 +9,7 @@ mod disk_full;
 mod failed_sync;
 mod generations;
 mod killed;
+mod left_out;
 mod locked;
 mod newer_engine;
 mod second_journal;
