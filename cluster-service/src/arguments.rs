@@ -5,9 +5,9 @@ use cluster_cli::Manuals;
 use cluster_daemon::{
     PeerId,
     command::{
-        Command, ConfigCommand, ConfigConvert, ConfigOptions, CrdtCommand, DaemonOptions, RaftCommand,
-        RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert, StateCrdtDot, StateExport,
-        StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
+        Command, ConfigCommand, ConfigConvert, ConfigOptions, CrdtCommand, DaemonOptions, IpfsCommand,
+        RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert, StateCrdtDot,
+        StateExport, StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
     },
     config::{ConsensusKind, IpfsKind},
     init::InitOptions,
@@ -50,7 +50,7 @@ pub(crate) enum Verb {
     /// Export, import, back up or repair the pinset of a stopped peer
     #[command(subcommand)]
     State(StateVerb),
-    /// Move the content of a stopped peer between Kubo and the embedded node
+    /// Back up the content of the embedded node, or move content between it and Kubo
     #[command(subcommand)]
     Ipfs(IpfsVerb),
     /// Print the version
@@ -228,6 +228,25 @@ pub(crate) enum IpfsVerb {
         #[arg(long, value_name = "name")]
         to: IpfsKind,
     },
+    /// Copy the content of the embedded node to a folder. The peer may run
+    Backup {
+        /// A new or empty folder
+        #[arg(value_name = "folder")]
+        folder: PathBuf,
+    },
+    /// After its index was built again, let the embedded node collect all that this peer's pinset does not name
+    TrustPinset,
+}
+
+impl IpfsVerb {
+    pub(crate) fn command(self, base: PathBuf) -> Command {
+        let command = match self {
+            Self::Move { to } => IpfsCommand::Move(to),
+            Self::Backup { folder } => IpfsCommand::Backup(folder),
+            Self::TrustPinset => IpfsCommand::TrustPinset,
+        };
+        Command::Ipfs { base, command }
+    }
 }
 
 #[derive(Debug, Subcommand)]

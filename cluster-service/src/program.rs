@@ -1,6 +1,6 @@
 //! Parses the command line into the command to run.
 
-use crate::arguments::{Arguments, IpfsVerb, Verb};
+use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
 use cluster_cli::{Program, Stop};
 use cluster_daemon::{Command, Environment, program_folder};
@@ -61,7 +61,7 @@ pub(crate) fn parse(
         Verb::Daemon(daemon) => daemon.command(base()?),
         Verb::Config(config) => config.command(base()?),
         Verb::State(state) => state.command(base()?),
-        Verb::Ipfs(IpfsVerb::Move { to }) => Command::MoveContent { base: base()?, to },
+        Verb::Ipfs(ipfs) => ipfs.command(base()?),
     };
     Ok(Parsed::Run { command, levels, debug })
 }

@@ -38,6 +38,7 @@ pub struct ContentPeer {
     /// How long [`ContentPeer::until`] waits.
     pub limit: Duration,
     secret: String,
+    consensus: &'static str,
     folder: tempfile::TempDir,
 }
 
@@ -47,7 +48,15 @@ impl ContentPeer {
     /// # Errors
     /// When a process fails to start.
     pub fn start(holder: Holder, environment: &[(&str, &str)]) -> Result<Self> {
-        Self::start_in(random_secret()?, &[], holder, environment)
+        Self::start_in(random_secret()?, "crdt", &[], holder, environment)
+    }
+
+    /// Like [`ContentPeer::start`], but with Raft.
+    ///
+    /// # Errors
+    /// When a process fails to start.
+    pub fn start_with_raft(holder: Holder, environment: &[(&str, &str)]) -> Result<Self> {
+        Self::start_in(random_secret()?, "raft", &[], holder, environment)
     }
 
     /// Starts another peer of this one's cluster, and waits until this one sees it.
@@ -55,7 +64,13 @@ impl ContentPeer {
     /// # Errors
     /// When a process fails to start, or the peer does not join.
     pub fn add_peer(&self, holder: Holder, environment: &[(&str, &str)]) -> Result<Self> {
-        let other = Self::start_in(self.secret.clone(), &[self.peer.swarm_address()], holder, environment)?;
+        let other = Self::start_in(
+            self.secret.clone(),
+            self.consensus,
+            &[self.peer.swarm_address()],
+            holder,
+            environment,
+        )?;
         self.until("the new peer is seen", || {
             Ok(self.ctl(&["health", "metrics", "freespace"])?.contains(other.peer.id()))
         })?;
@@ -64,6 +79,7 @@ impl ContentPeer {
 
     fn start_in(
         secret: String,
+        consensus: &'static str,
         joined: &[&str],
         holder: Holder,
         environment: &[(&str, &str)],
@@ -83,7 +99,7 @@ impl ContentPeer {
             kubo.as_ref().map_or(("embedded", "/ip4/127.0.0.1/tcp/1"), |kubo| ("kubo", kubo.api()));
         let mut peer = Service::init_with(
             &Programs::build()?.service,
-            &["--ipfs", ipfs],
+            &["--ipfs", ipfs, "--consensus", consensus],
             &folder.path().join("peer"),
             api,
             &variables,
@@ -93,7 +109,7 @@ impl ContentPeer {
         if let Some(kubo) = &kubo {
             gateway = kubo.gateway()?.rsplit(':').next().context("Kubo's gateway has no port")?.parse()?;
         }
-        Ok(Self { peer, kubo, gateway, limit: crate::one_peer::LIMIT, secret, folder })
+        Ok(Self { peer, kubo, gateway, limit: crate::one_peer::LIMIT, secret, consensus, folder })
     }
 
     /// Returns a path in the temporary folder.

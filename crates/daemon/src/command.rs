@@ -6,11 +6,13 @@
 mod config;
 mod error;
 mod init;
+mod ipfs;
 mod prepare;
 mod state;
 
 pub use config::{ConfigCommand, ConfigConvert, ConfigOptions};
 pub use error::CommandError;
+pub use ipfs::{IpfsCommand, NodeCommandError};
 pub use state::StateOptions;
 
 pub use crate::{
@@ -23,7 +25,7 @@ pub use crate::{
 };
 
 use crate::{
-    config::{Config, Environment, IpfsKind, OpenApiError},
+    config::{Config, Environment, OpenApiError},
     daemon::Bootstrap,
     init::InitOptions,
     state::BesideGo,
@@ -42,12 +44,12 @@ pub enum Command {
     Config(ConfigOptions),
     /// Read or change the stored state of a stopped peer.
     State(StateOptions),
-    /// Move the content of a stopped peer between Kubo and the embedded node.
-    MoveContent {
+    /// Work on the peer's content.
+    Ipfs {
         /// The folder that holds the peer's configuration, identity and state.
         base: PathBuf,
-        /// What is to hold the content.
-        to: IpfsKind,
+        /// The subcommand to run.
+        command: IpfsCommand,
     },
 }
 
@@ -103,9 +105,7 @@ pub fn run(command: Command, environment: &Environment) -> Result<(), CommandErr
         Command::Daemon(options) => run_daemon(options, environment),
         Command::Config(options) => config::run(options, environment),
         Command::State(options) => state::run(options, environment),
-        Command::MoveContent { base, to } => {
-            Ok(crate::state::move_content(&Prepared::load(&base, environment)?, to, environment)?)
-        }
+        Command::Ipfs { base, command } => ipfs::run(&base, command, environment),
     }
 }
 

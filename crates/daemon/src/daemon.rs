@@ -14,6 +14,7 @@ mod joining;
 mod listen;
 mod metrics_endpoint;
 mod node_numbers;
+mod node_pins;
 mod node_upkeep;
 mod numbers;
 mod opened_content;

@@ -14,6 +14,7 @@ pub mod init;
 pub mod lock;
 pub mod logging;
 pub mod memory;
+mod pin_adoption;
 mod prepared;
 pub mod state;
 

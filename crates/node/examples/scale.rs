@@ -11,7 +11,14 @@ use cluster_node::{Node, NodeConfig};
 use cluster_testkit::content::FileBlocks;
 use fjall::{Database, KeyspaceCreateOptions, KvSeparationOptions, PersistMode};
 use futures_util::TryStreamExt;
-use std::{fs, os::unix::fs::MetadataExt, path::Path, sync::Arc, time::Instant};
+use std::{
+    cell::Cell,
+    fs,
+    os::unix::fs::MetadataExt,
+    path::Path,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 const MIB: u64 = 1 << 20;
 
@@ -46,7 +53,8 @@ async fn collect(node: &Node) -> Result<u64> {
     Ok(node.collect_garbage().try_fold(0, async |count, _| Ok(count + 1)).await?)
 }
 
-/// Stores files of 10,000 small chunks, opens the node again, unpins every other file of the first fifth, and collects them.
+/// Stores files of 10,000 small chunks, and opens the node again. Then collects one file, and a tenth of all while it adds
+/// and reads.
 async fn many(folder: &Path, blocks: u64) -> Result<()> {
     let file = |seed| FileBlocks::random(seed, 10_000, 64);
     let (mut node, began, mut roots) = (open(folder)?, Instant::now(), Vec::new());
@@ -71,19 +79,55 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
     }
     drop(node);
     let node = open(folder)?;
+    node.unpin(*roots.last().context("no files")?).await?;
+    let began = Instant::now();
+    println!("collected {} blocks, one file, in {:.2?}", collect(&node).await?, began.elapsed());
+
     for root in roots[..roots.len() / 5].iter().step_by(2) {
         node.unpin(*root).await?;
     }
-    let began = Instant::now();
-    let removed = collect(&node).await?;
+    let (kept, began, is_collected) = (file(0x1234_5678_9abc)?, Instant::now(), Cell::new(false));
+    let collecting = async {
+        let removed = collect(&node).await;
+        is_collected.set(true);
+        removed.map(|removed| (removed, began.elapsed()))
+    };
+    let ((removed, took), (count, longest)) =
+        tokio::try_join!(collecting, add_and_read(&node, &is_collected))?;
     println!(
-        "collected {removed} blocks in {:.1?}; peak memory of the whole run {} MiB",
+        "collected {removed} blocks in {took:.2?}; meanwhile {count} files were added and read, the slowest in {longest:.0?}"
+    );
+    ensure!(kept.count_in(&node).await? == kept.blocks.len(), "a pinned block is lost");
+
+    let began = Instant::now();
+    for seed in 0..2000 {
+        FileBlocks::random((1 << 62) + seed, 1, 8192)?.add(&node).await?;
+    }
+    println!(
+        "added 2000 files of 8 KiB in {:.2?}; peak memory of the whole run {} MiB",
         began.elapsed(),
         peak_memory()?
     );
-    let kept = file(0x1234_5678_9abc)?;
-    ensure!(kept.count_in(&node).await? == kept.blocks.len(), "a pinned block is lost");
+
+    let blocks = node.figures().blocks;
+    drop(node);
+    fs::remove_dir_all(folder.join("index"))?;
+    let began = Instant::now();
+    ensure!(open(folder)?.figures().blocks >= blocks, "the new index lacks blocks");
+    println!("built the index again in {:.1?}", began.elapsed());
     Ok(())
+}
+
+/// Adds and reads small files until `is_done`. Returns how many, and the longest time that one took.
+async fn add_and_read(node: &Node, is_done: &Cell<bool>) -> Result<(u64, Duration)> {
+    let (mut count, mut longest) = (0, Duration::ZERO);
+    while !is_done.get() {
+        let (file, began) = (FileBlocks::random((1 << 63) + count, 1, 8192)?, Instant::now());
+        file.add(node).await?;
+        ensure!(file.count_in(node).await? == 1, "an added block is lost");
+        (count, longest) = (count + 1, longest.max(began.elapsed()));
+    }
+    Ok((count, longest))
 }
 
 /// Stores 2 GiB as files of 16 MiB, each synced, and removes every other file. The node also verifies each block.

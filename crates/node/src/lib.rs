@@ -10,4 +10,4 @@ mod store;
 
 pub use config::NodeConfig;
 pub use node::Node;
-pub use store::NodeFigures;
+pub use store::{NodeFigures, UnknownPins, back_up};

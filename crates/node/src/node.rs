@@ -3,7 +3,7 @@
 mod upload;
 
 use crate::{
-    NodeConfig, NodeFigures,
+    NodeConfig, NodeFigures, UnknownPins,
     store::{BlockStore, Cancel, Result, failed},
 };
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use cluster_core::{
     Multiaddr, PeerId, PinDepth,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
+        datastore::StoreError,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
@@ -21,7 +22,7 @@ use cluster_core::{
 };
 use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use std::sync::Arc;
-use tokio::sync::{Mutex, Semaphore, mpsc};
+use tokio::sync::{Mutex, OwnedMutexGuard, RwLock, Semaphore, mpsc};
 
 /// How many threads may read for the node at once, and how many may write. The pinset's readers share the pool of
 /// threads, so a slow content disk must not occupy all of it.
@@ -35,6 +36,8 @@ pub struct Node {
     writers: Arc<Semaphore>,
     /// Held by a collection or a round of upkeep. Only one of them runs at a time.
     upkeep: Arc<Mutex<()>>,
+    /// Locked for writing while collections are to wait.
+    deferral: Arc<RwLock<()>>,
 }
 
 impl std::fmt::Debug for Node {
@@ -44,17 +47,18 @@ impl std::fmt::Debug for Node {
 }
 
 impl Node {
-    /// Opens the node, or creates it. `open_index` opens or creates a store in the folder that it is given. Blocks.
+    /// Opens the node, or creates it. `open_index` opens or creates a store in the folder that it is given. Blocks,
+    /// for as long as it takes to read the packs if the index has to be built again.
     ///
     /// # Errors
-    /// When the disk fails, or the folder has content without an index, or a newer release wrote it.
-    pub fn open<E: std::error::Error + 'static>(
+    /// When the disk fails, or a newer release wrote the folder.
+    pub fn open<E: Into<StoreError>>(
         config: NodeConfig,
-        open_index: impl FnOnce(&std::path::Path) -> std::result::Result<Arc<dyn Datastore>, E>,
+        open_index: impl Fn(&std::path::Path) -> std::result::Result<Arc<dyn Datastore>, E>,
     ) -> Result<Self> {
         let store = Arc::new(BlockStore::open(config, open_index)?);
         let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
-        Ok(Self { store, readers, writers, upkeep: Arc::default() })
+        Ok(Self { store, readers, writers, upkeep: Arc::default(), deferral: Arc::default() })
     }
 
     /// Returns how much the node stores. Does not block.
@@ -62,7 +66,7 @@ impl Node {
         self.store.figures()
     }
 
-    /// Does what is due: checks the next blocks, and collects garbage if space is short. Returns the pins that were
+    /// Does what is due: checks the next blocks, and notes which ones have become garbage. Returns the pins that were
     /// found to lack a block. These count as unpinned until they are pinned again. Call this about once a second.
     ///
     /// # Errors
@@ -72,12 +76,55 @@ impl Node {
         self.run(turn, BlockStore::upkeep).await
     }
 
+    /// Returns whether the node may lack pins, because its packs had blocks that its index did not know. It then collects
+    /// nothing until [`Node::adopt_pins`] is called.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn unknown_pins(&self) -> Result<Option<UnknownPins>> {
+        self.read(BlockStore::unknown_pins).await
+    }
+
+    /// Makes collections wait until the result is dropped, so that they do not fail a moment before the pins are known.
+    pub fn defer_collections(&self) -> impl Send + use<> {
+        self.deferral.clone().try_write_owned()
+    }
+
+    /// Notes that the node's pins are those of the pinset with the ID `pinset`. If they were unknown, calls `next_page` until
+    /// it returns `None`, and keeps the blocks of all these roots as if an attempt to pin them had failed. No pin of the
+    /// node changes during a call of `next_page`, which may block.
+    ///
+    /// # Errors
+    /// When the disk or `next_page` fails. The pins then stay unknown.
+    pub async fn adopt_pins(
+        &self,
+        pinset: u64,
+        next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>> + Send + 'static,
+    ) -> Result<()> {
+        let turn = self.upkeep.clone().lock_owned().await;
+        self.run(turn, move |store, cancel| store.adopt_pins(pinset, next_page, cancel)).await
+    }
+
+    /// Says that nobody will repair the broken pin `cid`, so that it holds up collections no longer. It still keeps the
+    /// blocks that can be reached from its root.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn abandon(&self, cid: Cid) -> Result<()> {
+        self.write(move |store| store.abandon(&cid)).await
+    }
+
     /// Closes the node's files, so that they open quickly. Blocks.
     ///
     /// # Errors
     /// When the disk fails.
     pub fn close(&self) -> Result<()> {
         self.store.close()
+    }
+
+    async fn turn_to_collect(&self) -> OwnedMutexGuard<()> {
+        drop(self.deferral.read().await);
+        self.upkeep.clone().lock_owned().await
     }
 
     async fn read<T: Send + 'static>(
@@ -140,6 +187,10 @@ impl IpfsConnector for Node {
         Box::pin(future::ok(IpfsId { id: self.store.config.id, addresses: Vec::new() }))
     }
 
+    fn storage_id(&self) -> Option<u64> {
+        Some(self.store.storage_id)
+    }
+
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<()>> {
         // The tracker limits how many pins run at once.
         Box::pin(self.run((), move |store, cancel| store.pin(request.cid, request.depth, &*progress, cancel)))
@@ -163,7 +214,7 @@ impl IpfsConnector for Node {
             Ok(page.last().map(|pin| Some(pin.cid)).map(|after| (page, after)))
         });
         let listed = move |pin: crate::store::NodePin| {
-            (!pin.is_broken && pin.status == kind).then_some(Ok(IpfsPin { cid: pin.cid, status: kind }))
+            (pin.status == kind && pin.shown() == kind).then_some(Ok(IpfsPin { cid: pin.cid, status: kind }))
         };
         Box::pin(pages.map_ok(move |page| stream::iter(page.into_iter().filter_map(listed))).try_flatten())
     }
@@ -183,7 +234,7 @@ impl IpfsConnector for Node {
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem>> {
         let (sender, mut removed) = mpsc::channel(1);
         let collection = async move {
-            let turn = self.upkeep.clone().lock_owned().await;
+            let turn = self.turn_to_collect().await;
             // Sending fails only after the stream was dropped, which also cancels the collection.
             self.run(turn, move |store, cancel| store.collect(&|cids| _ = sender.blocking_send(cids), cancel))
                 .await

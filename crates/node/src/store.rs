@@ -4,27 +4,37 @@
 //! Three rules make a crash harmless:
 //! * A pack is synced before the index points into it.
 //! * The index is synced before a pack that it pointed into is deleted.
-//! * What the index does not know of is dropped at the next start.
+//! * What the index does not know of is read from the packs at the next start.
 
 mod cancel;
+mod catch_up;
 mod collect;
 mod compact;
+mod counts;
+mod ledger;
 mod lost;
 mod marks;
+mod open;
+mod pack_copy;
 mod pack_file;
+mod pack_scan;
 mod packs;
 mod pins;
 mod put;
 mod resolve;
 mod rows;
 mod space;
+mod unknown_pins;
 mod upkeep;
 mod uploads;
 mod walk;
 
 pub(crate) use cancel::Cancel;
+pub use pack_copy::back_up;
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;
+pub use unknown_pins::UnknownPins;
+pub(crate) use uploads::Upload;
 
 use crate::NodeConfig;
 use bytes::Bytes;
@@ -41,7 +51,7 @@ use cluster_unixfs::cid_format;
 use collect::Collection;
 use packs::Packs;
 use pins::Pinning;
-use rows::{FORMAT, LOCATIONS, Location, META};
+use rows::{LOCATIONS, Location, META};
 use space::Space;
 use std::{
     path::{Path, PathBuf},
@@ -50,13 +60,11 @@ use std::{
 use upkeep::Due;
 use uploads::Uploads;
 
-/// The number of the format of the node's files (reference/embedded-node.md#files).
-const FORMAT_NUMBER: u8 = 1;
-
 pub(crate) type Result<T> = std::result::Result<T, IpfsError>;
 
 pub(crate) struct BlockStore {
     pub(crate) config: NodeConfig,
+    pub(crate) storage_id: u64,
     index: Arc<dyn Datastore>,
     /// The folder of the packs.
     folder: PathBuf,
@@ -72,37 +80,6 @@ pub(crate) struct BlockStore {
 }
 
 impl BlockStore {
-    pub(crate) fn open<E: std::error::Error + 'static>(
-        config: NodeConfig,
-        open_index: impl FnOnce(&Path) -> std::result::Result<Arc<dyn Datastore>, E>,
-    ) -> Result<Self> {
-        let folder = config.folder.join("packs");
-        cluster_runtime::make_private_folder(&folder).map_err(|error| file_failed(&folder, &error))?;
-        let index = open_index(&config.folder.join("index"))
-            .map_err(|error| unusable(&config, &ErrorChain(&error)))?;
-        let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).map_err(index_failed)?;
-        match format.as_deref() {
-            Some([FORMAT_NUMBER]) => {}
-            Some(_) => {
-                let cause =
-                    format!("a newer release wrote {}: install that release", config.folder.display());
-                return Err(IpfsError::Storage { cause });
-            }
-            None if pack_file::list(&folder)?.is_empty() => {
-                let mut batch = Batch::new();
-                batch.put(META, FORMAT, [FORMAT_NUMBER]);
-                index.commit(batch, Durability::Flushed).map_err(index_failed)?;
-            }
-            // Going on would delete all packs, because the index knows none of them.
-            None => return Err(unusable(&config, &"it is missing or empty")),
-        }
-        let space = Arc::new(Space::new(&config, &*index)?);
-        let packs = Packs::open(&folder, &*index, space.clone())?;
-        let (uploads, due) = (Uploads::open(&*index)?, Due::open(&*index, packs.cut_short()?)?);
-        let (packs, pinning, collection) = (Mutex::new(packs), Mutex::default(), Mutex::default());
-        Ok(Self { config, index, folder, packs, space, pinning, uploads, collection, due })
-    }
-
     pub(crate) fn close(&self) -> Result<()> {
         let _packs = lock(&self.packs);
         self.index.close().map_err(index_failed)
@@ -143,19 +120,25 @@ impl BlockStore {
     /// Locks the packs. After a failed write, first reloads their state from the index.
     fn packs(&self) -> Result<MutexGuard<'_, Packs>> {
         let mut packs = lock(&self.packs);
-        packs.recover(&*self.index)?;
+        packs.recover()?;
         Ok(packs)
     }
 
     /// Commits rows other than those of packs and locations. This goes through the packs too, because any failed write
     /// may undo their last commits.
     fn commit(&self, batch: Batch, durability: Durability) -> Result<()> {
-        self.packs()?.commit(&*self.index, batch, durability)
+        self.packs()?.commit(batch, durability)
     }
 
     fn row(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>> {
         self.index.snapshot().and_then(|view| view.get(tree, key)).map_err(index_failed)
     }
+}
+
+/// Reads the row of [`META`] with this `name`, whose value is a number.
+fn meta_number(index: &dyn Datastore, name: &[u8]) -> Result<Option<u64>> {
+    let row = index.snapshot().and_then(|view| view.get(META, name)).map_err(index_failed)?;
+    row.map(|row| rows::decode(&row, |row| row.int())).transpose()
 }
 
 /// Reads the rows of `cursor`, `page` at a time. No snapshot is held between two pages.
@@ -182,21 +165,14 @@ fn file_failed(path: &Path, error: &std::io::Error) -> IpfsError {
     IpfsError::Storage { cause: format!("{}: {error}", path.display()) }
 }
 
+/// Converts an error of the index. If that is damaged, also has the next start build it again.
 fn index_failed(error: StoreError) -> IpfsError {
     match error {
         // The error's own advice is for the pinset's store.
         StoreError::Damaged { path, detail } => {
-            IpfsError::Storage { cause: format!("its index is damaged at {} ({detail})", path.display()) }
+            let why = format!("its index is damaged at {} ({detail})", path.display());
+            open::condemn_index(&path, &why)
         }
         other => failed(other),
     }
-}
-
-fn unusable(config: &NodeConfig, why: &dyn std::fmt::Display) -> IpfsError {
-    let cause = format!(
-        "cannot open the index in {folder} ({why}). No content was deleted. If the index is lost, restore {folder} from \
-         a backup, or move it away: the peer then fetches its content from the other peers",
-        folder = config.folder.display()
-    );
-    IpfsError::Storage { cause }
 }

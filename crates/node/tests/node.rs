@@ -1,6 +1,11 @@
 //! Tests the node through its ports, on a real disk.
 #![allow(clippy::unwrap_used)]
 
+#[path = "node/garbage.rs"]
+mod garbage;
+#[path = "node/rebuilding.rs"]
+mod rebuilding;
+
 use cluster_core::{
     Cid, PeerId, PinDepth,
     ports::{
@@ -235,6 +240,7 @@ async fn nothing_is_collected_while_the_links_of_a_pinned_block_are_unknown() {
     let (node, file) = (open(folder.path()), file(1, 5));
     file.add(&node).await.unwrap();
     damage(folder.path(), &file.blocks[5].data, 3);
+    assert_eq!(node.get_block(file.root).await.unwrap(), None);
     let refused = collect(&node).await.unwrap_err().to_string();
     assert!(
         refused.contains("no garbage was collected") && refused.contains(&file.root.to_string()),
@@ -310,17 +316,10 @@ async fn an_unfinished_pin_keeps_the_garbage_that_it_needs_until_it_is_removed()
 }
 
 #[tokio::test]
-async fn a_lost_pack_is_noticed_at_the_start_and_a_lost_index_deletes_nothing() {
+async fn a_lost_pack_is_noticed_at_the_start() {
     let folder = tempfile::tempdir().unwrap();
     let file = file(1, 5);
     file.add(&open(folder.path())).await.unwrap();
-    fs::rename(folder.path().join("index"), folder.path().join("aside")).unwrap();
-    for _ in 0..2 {
-        let refused = try_open(folder.path(), |_| ()).unwrap_err().to_string();
-        assert!(refused.contains("No content was deleted") && packs(folder.path()).len() == 1, "{refused}");
-    }
-    fs::remove_dir_all(folder.path().join("index")).unwrap();
-    fs::rename(folder.path().join("aside"), folder.path().join("index")).unwrap();
     fs::remove_file(&packs(folder.path())[0]).unwrap();
     let node = open(folder.path());
     assert_eq!(node.upkeep().await.unwrap(), [file.root]);
@@ -345,7 +344,6 @@ async fn fill_and_free(node: &Node, folder: &Path, limit: u64) {
     for file in added.iter().step_by(2) {
         node.unpin(file.root).await.unwrap();
     }
-    node.upkeep().await.unwrap();
     next.add(node).await.unwrap();
     for file in added.iter().skip(1).step_by(2) {
         assert!(is_whole(node, file).await);

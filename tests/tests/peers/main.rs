@@ -43,6 +43,7 @@ mod replayed;
 mod reported;
 mod rest_listener;
 mod rest_over_libp2p;
+mod restored_content;
 mod rpc_table;
 mod service_commands;
 

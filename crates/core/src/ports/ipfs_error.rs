@@ -96,7 +96,7 @@ pub enum IpfsError {
     },
     /// The embedded node may not use more space.
     #[error(
-        "no space for more content: {used} of {limit} bytes are used. Unpin content and run `cluster-ctl ipfs gc`, \
+        "no space for more content: {used} of {limit} bytes are used. Unpin content, \
          raise ipfs_connector.embedded.storage_max, or free space on the disk"
     )]
     NoSpace {

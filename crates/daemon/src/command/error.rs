@@ -1,5 +1,6 @@
 //! The error type returned by `cluster-service` commands.
 
+use super::NodeCommandError;
 use crate::{
     config::{ConfigError, ConvertError, OpenApiError},
     daemon::DaemonError,
@@ -71,6 +72,14 @@ pub enum CommandError {
     /// `ipfs move` failed.
     #[error("moving content: {0}")]
     Move(#[from] MoveError),
+    /// A command for the embedded node failed.
+    #[error("{doing}: {error}")]
+    Node {
+        /// The operation that failed, used as the prefix of the message.
+        doing: &'static str,
+        /// Why the command failed.
+        error: NodeCommandError,
+    },
     /// A `state crdt` command was run on a Raft peer. The message matches Go IPFS Cluster's.
     #[error(": crdt subcommands can only be run on peers initialized with crdt consensus")]
     NoCrdt,

@@ -7,7 +7,7 @@ use super::{
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
     forgotten_file::ForgottenFile,
     joining::Bootstrap,
-    listen,
+    listen, node_pins,
     numbers::PinsetNumbers,
     opened_content::OpenedContent,
     raft_numbers::RaftNumbers,
@@ -115,6 +115,9 @@ impl Assembly {
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
         let numbers = Registry::new();
         let content = OpenedContent::open(prepared, &numbers)?;
+        if let Some(node) = &content.node {
+            node_pins::await_next_second(node).await;
+        }
         let (store, requests) = (opened.store.clone(), in_flight.clone());
         PinsetNumbers::register(&numbers, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]

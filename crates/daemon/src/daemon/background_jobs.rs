@@ -5,6 +5,7 @@ use super::{
     assembly::{Assembly, WorkerParts},
     drops,
     joining::{self, Bootstrap},
+    node_pins::NodePins,
     node_upkeep::NodeUpkeep,
     raft_member, settings,
 };
@@ -16,7 +17,7 @@ use cluster_peer::{
 };
 use cluster_runtime::{OnEnd, Rounds, Tasks, WorkerThread};
 use sd_notify::NotifyState;
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// How often the store is given a chance to compact away deletion markers, which slow down reads.
 const TIDY_EVERY: Duration = Duration::from_secs(30);
@@ -65,7 +66,7 @@ impl Assembly {
     }
 
     /// Starts the background jobs. A follower runs only some of them.
-    pub(super) fn start_jobs(&self, prepared: &Prepared, jobs: &Tasks) {
+    pub(super) fn start_jobs(&self, prepared: &Prepared, bootstrap: &Bootstrap, jobs: &Tasks) {
         let (config, at_once) = (&prepared.config, Duration::ZERO);
         jobs.spawn("swarm", OnEnd::Stop, self.swarm.ended(jobs.stopping()));
         super::notify_service_manager(NotifyState::Status("the IPFS daemon has not answered yet"));
@@ -75,7 +76,20 @@ impl Assembly {
         let (monitor, silent) = MonitorWorker::new(self.board.clone(), check_interval);
         jobs.repeat("monitor", check_interval, monitor);
         if let Some(node) = self.node.clone() {
-            jobs.repeat("node upkeep", at_once, NodeUpkeep { node, peer: self.peer.clone() });
+            let pins = NodePins {
+                node,
+                store: self.opened.store.clone(),
+                consensus: self.consensus.port.clone(),
+                ready: self.consensus.ready.clone(),
+                network: self.swarm.network(),
+                joins: !bootstrap.addresses.is_empty(),
+            };
+            jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
+            jobs.repeat(
+                "node upkeep",
+                at_once,
+                NodeUpkeep { pins, peer: self.peer.clone(), broken: BTreeSet::new() },
+            );
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsSwarms {
                 local: prepared.identity.id(),

@@ -56,7 +56,7 @@ impl RunningPeer {
         let mut threads = assembly.start_workers(prepared, worker_parts, &tasks)?;
         let config = &prepared.config;
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
-        assembly.start_jobs(prepared, &tasks);
+        assembly.start_jobs(prepared, bootstrap, &tasks);
         assembly.start_raft(prepared, bootstrap, &tasks).await?;
         assembly.start_joining(bootstrap, &tasks);
         for address in assembly.swarm.network().local_addresses() {

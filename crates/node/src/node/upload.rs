@@ -1,7 +1,7 @@
 //! Stores a stream of blocks in batches.
 
 use super::Node;
-use crate::store::Result;
+use crate::store::{Result, Upload};
 use cluster_core::ports::{
     BoxStream,
     ipfs_connector::{ContentBlock, IpfsError},
@@ -41,8 +41,7 @@ impl Node {
                 }
             }
             if !batch.is_empty() {
-                let upload = upload.clone();
-                storing.push(self.write(move |store| store.put(&upload, &batch)));
+                storing.push(self.store_batch(upload.clone(), batch.into()));
             }
             if storing.len() >= AT_ONCE {
                 storing.try_next().await?;
@@ -51,5 +50,23 @@ impl Node {
         storing.try_collect::<()>().await?;
         let last = last.ok_or(IpfsError::NoBlocks)?;
         self.write(move |store| store.end_upload(&upload, &last)).await
+    }
+
+    /// Stores a batch, and collects garbage if it needs the space.
+    async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
+        loop {
+            let (upload, batch) = (upload.clone(), batch.clone());
+            let Some(need) = self.write(move |store| store.put(&upload, &batch)).await? else {
+                return Ok(());
+            };
+            let turn = self.turn_to_collect().await;
+            match self.run(turn, move |store, cancel| store.make_room(need, cancel)).await {
+                // Another upload may be first to take the room.
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(error) => tracing::warn!(target: "node", %error, "cannot make room for new content"),
+            }
+            return Err(self.store.no_space());
+        }
     }
 }

@@ -1,40 +1,42 @@
 //! Garbage collection, while uploads and pins go on (reference/embedded-node.md#garbage-collection).
 //!
-//! A collection marks what must stay, removes the rest from the index, and then compacts the packs. A block stays if:
+//! A collection removes blocks from the index, and then compacts the packs. It looks only at the blocks that no counted
+//! pin needs. One of these stays if:
 //! * it was written after the collection began;
-//! * it belongs to a pin, or to an upload or a pin that had begun before the collection;
+//! * it belongs to a pin that is not counted, or to an upload or a pin that had begun before the collection;
 //! * a later upload or pin found it stored. Those use [`BlockStore::locate_and_keep`].
+//!
+//! The caller makes sure that no other collection or upkeep runs.
 
 use super::{
-    BlockStore, Cancel, Result, lock,
+    BlockStore, Cancel, Result,
+    counts::Lacks,
+    ledger::{self, Entry, Place, Use},
+    lock,
     marks::Marks,
-    pages,
-    rows::{self, LOCATIONS, Location, NodePin, UPLOADED},
-    walk::{Followed, Visit},
+    rows::{self, Location, UPLOADED},
+    space::Need,
 };
 use cid::Cid;
 use cluster_core::ports::{
-    datastore::{Batch, Cursor, Durability, MAX_PAGE},
-    ipfs_connector::{IpfsError, IpfsPinStatus},
+    datastore::{Batch, Cursor, Durability},
+    ipfs_connector::IpfsError,
 };
-use std::sync::{Arc, Mutex};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
+
+/// So many blocks are removed in one commit. Uploads wait for one commit at most.
+const STEP: usize = 1024;
 
 /// The state of a running collection.
 pub(super) struct Collection {
-    /// Blocks from this location on were written after the collection began.
-    young: Location,
+    /// Blocks from this place on were written after the collection began.
+    young: Place,
+    /// The recoveries of the index so far. Another one may undo counts on which the collection relies.
+    reloads: u64,
     verdicts: Mutex<Verdicts>,
-}
-
-/// What a walk of all pins has found.
-pub(super) enum Pins {
-    Whole,
-    LackLeaves,
-    /// It is not known which blocks belong below `missing`.
-    LackLinks {
-        root: Box<Cid>,
-        missing: Box<Cid>,
-    },
 }
 
 /// No block is in both sets: whoever comes first decides.
@@ -46,23 +48,29 @@ struct Verdicts {
 
 impl Collection {
     /// Keeps a block, unless it is too late for that.
-    fn keep(&self, location: Location) -> bool {
+    fn keep(&self, place: Place) -> bool {
         let mut verdicts = lock(&self.verdicts);
-        let is_there = !verdicts.removed.has(location);
+        let is_there = !verdicts.removed.has(place);
         if is_there {
-            verdicts.kept.insert(location);
+            verdicts.kept.insert(place);
         }
         is_there
     }
 
-    fn is_garbage(&self, location: Location) -> bool {
-        location < self.young && !lock(&self.verdicts).kept.has(location)
+    /// Returns since when a block is garbage, if it is.
+    fn garbage_since(&self, place: Place, entry: Entry) -> Option<u64> {
+        let stamp = match entry.used {
+            Use::Pins(_) => return None,
+            Use::Held => 0,
+            Use::Unpinned(stamp) => stamp,
+        };
+        (place < self.young && !lock(&self.verdicts).kept.has(place)).then_some(stamp)
     }
 
     /// Decides to remove a block, unless somebody has kept it meanwhile.
-    fn remove(&self, location: Location) -> bool {
+    fn remove(&self, place: Place) -> bool {
         let mut verdicts = lock(&self.verdicts);
-        !verdicts.kept.has(location) && verdicts.removed.insert(location)
+        !verdicts.kept.has(place) && verdicts.removed.insert(place)
     }
 }
 
@@ -73,46 +81,74 @@ impl BlockStore {
         let collection = lock(&self.collection).clone();
         Ok(self
             .locate(key)?
-            .filter(|location| collection.is_none_or(|collection| collection.keep(*location))))
+            .filter(|location| collection.is_none_or(|collection| collection.keep(location.place()))))
     }
 
-    /// Removes all blocks that are neither pinned nor being added, and passes them to `report`. The caller makes sure that
-    /// only one collection runs.
+    /// Removes all blocks that are neither pinned nor being added, and passes them to `report`.
     pub(crate) fn collect(&self, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<()> {
+        self.check_pins_are_known()?;
         self.restore_lost(cancel)?;
-        let collection = {
-            // No batch of an upload is half done while this lock is held.
+        self.remove_garbage(u64::MAX, report, cancel)?;
+        self.compact(cancel)
+    }
+
+    /// Collects the oldest garbage until there is room for `need`. Returns whether there is.
+    pub(crate) fn make_room(&self, need: Need, cancel: &Cancel) -> Result<bool> {
+        let shortfall = || self.space.measured_shortfall(&*self.index, need);
+        if shortfall()? == 0 {
+            return Ok(true);
+        }
+        self.check_pins_are_known()?;
+        let before = self.figures().bytes;
+        // Less would not be worth the copying of a pack.
+        let mut least = self.space.pack_size() / 4;
+        self.compact(cancel)?;
+        while let short @ 1.. = shortfall()? {
+            if !self.remove_garbage(short.max(least), &drop, cancel)? {
+                self.squeeze(&shortfall, cancel)?;
+                break;
+            }
+            self.compact(cancel)?;
+            // Garbage that is spread over many packs gives no space back at first.
+            least = least.saturating_mul(2);
+        }
+        if let freed_bytes @ 1.. = before.saturating_sub(self.figures().bytes) {
+            tracing::info!(target: "node", freed_bytes, "collected the oldest garbage, because its space is needed");
+        }
+        Ok(shortfall()? == 0)
+    }
+
+    /// Removes about `goal` bytes of garbage from the index, the oldest first. Returns whether there was any.
+    fn remove_garbage(&self, goal: u64, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<bool> {
+        let collection = loop {
+            self.settle(cancel)?;
+            // While this lock is held, no batch of an upload is half done, and no block is lost.
             let packs = self.packs()?;
-            let collection = Arc::new(Collection { young: packs.end(), verdicts: Mutex::default() });
-            *lock(&self.collection) = Some(collection.clone());
-            collection
+            if !self.needs_recount()? {
+                let (young, reloads) = (packs.end(), packs.reloads());
+                let collection = Arc::new(Collection { young, reloads, verdicts: Mutex::default() });
+                *lock(&self.collection) = Some(collection.clone());
+                break collection;
+            }
         };
-        let swept = self.mark(cancel).and_then(|()| self.sweep(&collection, report, cancel));
+        let swept = self.mark(cancel).and_then(|()| self.sweep(&collection, goal, report, cancel));
         *lock(&self.collection) = None;
-        swept.and_then(|()| self.compact(cancel))
+        swept.map(|()| lock(&collection.verdicts).removed.iter().next().is_some())
     }
 
     fn mark(&self, cancel: &Cancel) -> Result<()> {
-        // Blocks pass from an upload to a running pin, and from there to a stored pin. Looking in the same order cannot
-        // miss blocks that pass on meanwhile.
+        // Blocks pass from an upload to a running pin, from there to a stored pin, and then into the counts. Looking in the
+        // same order cannot miss blocks that pass on meanwhile.
         self.visit_uploaded(Cursor::all(UPLOADED), |key| {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        let running = lock(&self.pinning).roots();
-        for cid in running {
-            let pin = NodePin { cid, status: IpfsPinStatus::Recursive, is_broken: false };
-            match self.walk(&pin, &Followed::new(), cancel, |_| Ok(())) {
-                // A recursive pin fails at the same block, and a direct pin needs only the root.
-                Ok(_) | Err(IpfsError::BadContent { .. }) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        let damage_before = self.figures().damaged_blocks;
-        match self.walk_pins(cancel)? {
-            Pins::Whole => self.forget_lost(damage_before),
-            Pins::LackLeaves => Ok(()),
-            Pins::LackLinks { root, missing } => Err(IpfsError::Storage {
+        let running = lock(&self.pinning).walking.clone();
+        running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
+        match self.count_pins(cancel)? {
+            Lacks::Nothing => self.forget_lost(),
+            Lacks::Leaves => Ok(()),
+            Lacks::Links { root, missing } => Err(IpfsError::Storage {
                 cause: format!(
                     "no garbage was collected: the pin {root} has lost the block {missing}, so it is not known which other \
                      blocks it needs. Wait until the block is fetched again, or remove the pin"
@@ -121,59 +157,81 @@ impl BlockStore {
         }
     }
 
-    /// Walks all pins, and notes those that lack a block.
-    pub(super) fn walk_pins(&self, cancel: &Cancel) -> Result<Pins> {
-        let (mut whole, mut found, mut after) = (Followed::new(), Pins::Whole, None);
-        loop {
-            let page = self.pins_after(after)?;
-            let Some(last) = page.last() else { return Ok(found) };
-            after = Some(last.cid);
-            for pin in page {
-                let mut is_whole = true;
-                let followed = self.walk(&pin, &whole, cancel, |visit| {
-                    if let Visit::Missing { cid, may_link } = visit {
-                        is_whole = false;
-                        if may_link {
-                            found = Pins::LackLinks { root: pin.cid.into(), missing: cid.into() };
-                        } else if matches!(found, Pins::Whole) {
-                            found = Pins::LackLeaves;
-                        }
-                    }
-                    Ok(())
-                })?;
-                // Only whole DAGs are skipped later, so that every pin that shares a lost block is found.
-                match is_whole {
-                    true => followed
-                        .into_iter()
-                        .for_each(|(codec, marks)| whole.entry(codec).or_default().add_all(marks)),
-                    false => self.note_broken(pin)?,
-                }
+    fn sweep(
+        &self,
+        collection: &Collection,
+        goal: u64,
+        report: &dyn Fn(Vec<Cid>),
+        cancel: &Cancel,
+    ) -> Result<()> {
+        let (oldest_of_packs, newest) = self.survey(collection, goal, cancel)?;
+        // Of the last unpin that is reached, a pack more than the goal may go. It is of little use once it lacks a part.
+        let (limit, mut chosen_bytes) = (goal.saturating_add(self.space.pack_size()), 0);
+        for (_, number) in oldest_of_packs.into_iter().filter(|(oldest, _)| *oldest <= newest) {
+            let mut garbage = ledger::of_pack(&*self.index, number)?;
+            garbage.retain(|(place, entry)| {
+                let goes = collection
+                    .garbage_since(*place, *entry)
+                    .is_some_and(|stamp| stamp < newest || (stamp == newest && chosen_bytes < limit));
+                chosen_bytes += if goes { entry.size } else { 0 };
+                goes
+            });
+            for step in self.identify(number, &garbage, cancel)?.chunks(STEP) {
+                cancel.check()?;
+                report(self.remove(collection, step)?);
             }
-        }
-    }
-
-    fn sweep(&self, collection: &Collection, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<()> {
-        for page in pages(&*self.index, Cursor::all(LOCATIONS), MAX_PAGE) {
-            cancel.check()?;
-            let mut garbage = Vec::new();
-            for (key, row) in page? {
-                let location = Location::decode(&row)?;
-                garbage.extend(collection.is_garbage(location).then_some((key, location)));
-            }
-            if garbage.is_empty() {
-                continue;
-            }
-            let (mut packs, mut batch, mut removed) = (self.packs()?, Batch::new(), Vec::new());
-            for (key, location) in garbage {
-                if self.locate(&key)? == Some(location) && collection.remove(location) {
-                    packs.remove(&key, location, &mut batch);
-                    removed.push(rows::cid_of(&key)?);
-                }
-            }
-            packs.commit(&*self.index, batch, Durability::Lazy)?;
-            drop(packs);
-            report(removed);
         }
         Ok(())
+    }
+
+    /// Returns the packs that have garbage, each after the stamp of its oldest and in that order, and the stamp up to which
+    /// garbage must go to reach `goal`.
+    fn survey(&self, collection: &Collection, goal: u64, cancel: &Cancel) -> Result<(Vec<(u64, u64)>, u64)> {
+        let packs = self.packs()?;
+        let loose = packs.all().iter().filter(|(_, pack)| pack.live_blocks > pack.pinned_blocks);
+        let loose: Vec<u64> = loose.map(|(number, _)| *number).collect();
+        drop(packs);
+        let (mut oldest_of_packs, mut bytes_by_stamp, mut sum) = (Vec::new(), BTreeMap::<u64, u64>::new(), 0);
+        for number in loose {
+            cancel.check()?;
+            let (mut oldest, mut kept) = (None::<u64>, Vec::new());
+            for (place, entry) in ledger::of_pack(&*self.index, number)? {
+                if let Some(stamp) = collection.garbage_since(place, entry) {
+                    oldest = Some(oldest.map_or(stamp, |oldest| oldest.min(stamp)));
+                    *bytes_by_stamp.entry(stamp).or_default() += entry.size;
+                    sum += entry.size;
+                } else if matches!(entry.used, Use::Unpinned(_)) && place < collection.young {
+                    kept.push(place);
+                }
+            }
+            oldest_of_packs.extend(oldest.map(|oldest| (oldest, number)));
+            while let Some(newest) = bytes_by_stamp.last_entry().filter(|newest| sum - newest.get() >= goal) {
+                sum -= newest.remove();
+            }
+            if !kept.is_empty() {
+                // Their space must not be offered as free.
+                let mut packs = self.packs()?;
+                packs.hold(kept.into_iter())?;
+                packs.commit(Batch::new(), Durability::Lazy)?;
+            }
+        }
+        oldest_of_packs.sort_unstable();
+        Ok((oldest_of_packs, bytes_by_stamp.pop_last().map_or(0, |(stamp, _)| stamp)))
+    }
+
+    fn remove(&self, collection: &Collection, blocks: &[(Vec<u8>, Location)]) -> Result<Vec<Cid>> {
+        let (mut packs, mut batch, mut removed) = (self.packs()?, Batch::new(), Vec::new());
+        if packs.reloads() != collection.reloads {
+            let cause = "a write to its index failed during the collection: try again".to_owned();
+            return Err(IpfsError::Storage { cause });
+        }
+        for (key, location) in blocks {
+            let is_loose = matches!(packs.use_of(location.place())?, Some(Use::Held | Use::Unpinned(_)));
+            if is_loose && collection.remove(location.place()) {
+                packs.remove(key, *location, &mut batch)?;
+                removed.push(rows::cid_of(key)?);
+            }
+        }
+        packs.commit(batch, Durability::Lazy).map(|()| removed)
     }
 }

@@ -2,8 +2,10 @@
 //! A pack with lost blocks is kept, because they may become readable again.
 
 use super::{
-    BlockStore, Cancel, Result, pack_file, pages,
-    rows::{LOCATIONS, Location},
+    BlockStore, Cancel, Result,
+    ledger::{self, Entry, Place},
+    pack_file, pages,
+    rows::{LOCATIONS, Location, Pack},
 };
 use bytes::Bytes;
 use cluster_core::ports::datastore::{Batch, Cursor, Durability, MAX_PAGE};
@@ -19,36 +21,53 @@ const STEP_BLOCKS: usize = 4096;
 
 impl BlockStore {
     pub(super) fn compact(&self, cancel: &Cancel) -> Result<()> {
-        let damage_before = self.figures().damaged_blocks;
-        let damaged = self.packs_with_lost_blocks()?;
+        let wasteful = self.choose(|pack| pack.dead_bytes() * GARBAGE_SHARE >= pack.bytes)?;
+        // At once, so that no block is copied to a pack that is compacted later.
         let mut packs = self.packs()?;
-        let wasteful = packs
-            .all()
-            .iter()
-            .filter(|(number, _)| !damaged.contains(number))
-            .filter(|(_, pack)| (pack.bytes - pack.live_bytes) * GARBAGE_SHARE >= pack.bytes);
-        let mut wasteful: Vec<_> = wasteful.map(|(number, pack)| (pack.live_bytes, *number)).collect();
-        wasteful.iter().for_each(|(_, number)| packs.seal(*number));
+        wasteful.iter().for_each(|(number, _)| packs.seal(*number));
         drop(packs);
-        // The emptiest first: they need the least room, and free some for the others.
-        wasteful.sort_unstable();
-        for (_, number) in wasteful {
-            let (mut step, mut bytes) = (Vec::new(), 0);
-            for (key, location) in self.blocks_in(number, cancel)? {
-                cancel.check()?;
-                bytes += location.length;
-                step.extend(self.read(&key, location)?.map(|block| (key, location, block)));
-                if bytes >= STEP_BYTES || step.len() >= STEP_BLOCKS {
-                    self.copy(std::mem::take(&mut step))?;
-                    bytes = 0;
-                }
+        wasteful.into_iter().try_for_each(|(number, _)| self.rewrite(number, cancel))
+    }
+
+    /// Compacts packs however little that gives back, if it brings `shortfall` to zero, and until it does.
+    pub(super) fn squeeze(&self, shortfall: &dyn Fn() -> Result<u64>, cancel: &Cancel) -> Result<()> {
+        let chosen = self.choose(|pack| pack.dead_bytes() > 0)?;
+        let mut left: u64 = chosen.iter().map(|(_, pack)| pack.dead_bytes()).sum();
+        for (number, pack) in chosen {
+            if !(1..=left).contains(&shortfall()?) {
+                break;
             }
-            self.copy(step)?;
-            if self.figures().damaged_blocks == damage_before
-                || !self.packs_with_lost_blocks()?.contains(&number)
-            {
-                self.packs()?.delete_if_empty(&*self.index, number)?;
+            self.packs()?.seal(number);
+            self.rewrite(number, cancel)?;
+            left -= pack.dead_bytes();
+        }
+        Ok(())
+    }
+
+    /// Lists the packs to compact. The emptiest come first: they need the least room, and free some for the others.
+    fn choose(&self, is_wanted: impl Fn(&Pack) -> bool) -> Result<Vec<(u64, Pack)>> {
+        let (damaged, packs) = (self.packs_with_lost_blocks()?, self.packs()?);
+        let chosen = packs.all().iter().filter(|(number, pack)| !damaged.contains(number) && is_wanted(pack));
+        let mut chosen: Vec<_> = chosen.map(|(number, pack)| (*number, *pack)).collect();
+        chosen.sort_by_key(|(_, pack)| pack.live_bytes * 1024 / pack.bytes.max(1));
+        Ok(chosen)
+    }
+
+    fn rewrite(&self, number: u64, cancel: &Cancel) -> Result<()> {
+        let (mut step, mut bytes) = (Vec::new(), 0);
+        for (key, location) in self.blocks_in(number, cancel)? {
+            cancel.check()?;
+            bytes += location.length;
+            step.extend(self.read(&key, location)?.map(|block| (key, location, block)));
+            if bytes >= STEP_BYTES || step.len() >= STEP_BLOCKS {
+                self.copy(std::mem::take(&mut step))?;
+                bytes = 0;
             }
+        }
+        self.copy(step)?;
+        // No other upkeep runs, so a block that was lost since the pack was chosen still has its recount ahead.
+        if !self.needs_recount()? || !self.packs_with_lost_blocks()?.contains(&number) {
+            self.packs()?.delete_if_empty(number)?;
         }
         Ok(())
     }
@@ -56,38 +75,48 @@ impl BlockStore {
     fn copy(&self, blocks: Vec<(Vec<u8>, Location, Bytes)>) -> Result<()> {
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         for (key, location, block) in blocks {
-            if self.locate(&key)? == Some(location) {
-                packs.remove(&key, location, &mut batch);
-                packs.append(&key, &pack_file::head(&key, &block), &block, &mut batch)?;
+            if packs.use_of(location.place())?.is_some() {
+                let used = packs.remove(&key, location, &mut batch)?;
+                packs.append(&key, &pack_file::head(&key, &block), &block, used, &mut batch)?;
             }
         }
-        packs.commit(&*self.index, batch, Durability::Lazy)
+        packs.commit(batch, Durability::Lazy)
     }
 
     /// Lists the blocks in a pack that the index points to, in the order of the file.
     pub(super) fn blocks_in(&self, number: u64, cancel: &Cancel) -> Result<Vec<(Vec<u8>, Location)>> {
-        let Some(pack) = self.packs()?.all().get(&number).copied().filter(|pack| pack.live_blocks > 0) else {
-            return Ok(Vec::new());
-        };
+        self.identify(number, &ledger::of_pack(&*self.index, number)?, cancel)
+    }
+
+    /// Finds the key and the location of `entries`, which are of the pack `number` and in its order.
+    pub(super) fn identify(
+        &self,
+        number: u64,
+        entries: &[(Place, Entry)],
+        cancel: &Cancel,
+    ) -> Result<Vec<(Vec<u8>, Location)>> {
+        let mut keys = pack_file::keys(&self.folder, number, entries.iter().map(|(_, entry)| entry.offset));
+        // Neighbours in the index share the blocks that it reads.
+        keys.sort_unstable();
+        keys.dedup();
+        let is_wanted =
+            |at: &Location| entries.binary_search_by_key(&at.place(), |(place, _)| *place).is_ok();
         let mut found = Vec::new();
-        for (ordinal, key) in (0..pack.blocks).zip(pack_file::keys(&self.folder, number)) {
+        for key in keys {
             cancel.check()?;
-            let location = self.locate(&key)?.filter(|at| (at.pack, at.ordinal) == (number, ordinal));
-            found.extend(location.map(|location| (key, location)));
+            found.extend(self.locate(&key)?.filter(is_wanted).map(|location| (key, location)));
         }
-        if (found.len() as u64) < pack.live_blocks {
+        if found.len() < entries.len() {
             // The pack is damaged, and only the index knows what is in it.
             found.clear();
             for page in pages(&*self.index, Cursor::all(LOCATIONS), MAX_PAGE) {
                 cancel.check()?;
                 for (key, row) in page? {
-                    found.extend(
-                        Some(Location::decode(&row)?).filter(|at| at.pack == number).map(|at| (key, at)),
-                    );
+                    found.extend(Some(Location::decode(&row)?).filter(is_wanted).map(|at| (key, at)));
                 }
             }
-            found.sort_unstable_by_key(|(_, location)| *location);
         }
+        found.sort_unstable_by_key(|(_, location)| *location);
         Ok(found)
     }
 }

@@ -2,10 +2,12 @@
 //! this may be the only copy (reference/embedded-node.md#damaged-blocks).
 
 use super::{
-    BlockStore, Cancel, Result, pack_file,
+    BlockStore, Cancel, Result,
+    ledger::Use,
+    pack_file,
     packs::Packs,
     pages,
-    rows::{self, DAMAGE, LOST, Location, META},
+    rows::{self, LOST, Location, META, RECOUNT},
 };
 use cluster_core::ports::datastore::{Batch, Cursor, Durability, MAX_PAGE};
 use std::collections::BTreeSet;
@@ -17,12 +19,11 @@ impl BlockStore {
             "a stored block is damaged; if a pin needs it, it is fetched again. Check the disk"
         );
         let mut batch = Batch::new();
-        batch.put(META, DAMAGE, []);
+        batch.put(META, RECOUNT, []);
         batch.put(LOST, key, location.encode());
-        packs.remove(key, location, &mut batch);
-        packs.commit(&*self.index, batch, Durability::Lazy)?;
+        packs.remove(key, location, &mut batch)?;
+        packs.commit(batch, Durability::Lazy)?;
         self.space.count_damage();
-        self.due.on_damage();
         Ok(())
     }
 
@@ -41,23 +42,23 @@ impl BlockStore {
             match (self.locate(key)?, block) {
                 (Some(_), _) => {}
                 (None, Some(block)) => {
-                    packs.append(key, &pack_file::head(key, &block), &block, &mut batch)?
+                    packs.append(key, &pack_file::head(key, &block), &block, Use::Held, &mut batch)?
                 }
                 (None, None) => return Ok(()),
             }
             batch.delete(LOST, key);
-            self.due.on_garbage();
-            packs.commit(&*self.index, batch, Durability::Lazy)
+            self.due.on_uncounted();
+            packs.commit(batch, Durability::Lazy)
         })
     }
 
-    /// Forgets the lost blocks, once no pin needs them. Stops if more were lost after `damage_before` was counted.
-    pub(super) fn forget_lost(&self, damage_before: u64) -> Result<()> {
+    /// Forgets the lost blocks, once no pin needs them. Stops if more are lost, for which that is not known.
+    pub(super) fn forget_lost(&self) -> Result<()> {
         for page in pages(&*self.index, Cursor::all(LOST), MAX_PAGE) {
             let (mut packs, mut batch) = (self.packs()?, Batch::new());
-            if self.figures().damaged_blocks == damage_before {
+            if !self.needs_recount()? {
                 page?.into_iter().for_each(|(key, _)| batch.delete(LOST, key));
-                packs.commit(&*self.index, batch, Durability::Lazy)?;
+                packs.commit(batch, Durability::Lazy)?;
             }
         }
         Ok(())

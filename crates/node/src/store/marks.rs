@@ -1,6 +1,6 @@
 //! A set of stored blocks.
 
-use super::rows::Location;
+use super::ledger::Place;
 use std::collections::HashMap;
 
 /// A set of stored blocks, as one bit for each place in a pack. Ten million blocks take about 7 MiB.
@@ -9,24 +9,25 @@ pub(super) struct Marks(HashMap<(u64, u64), u64>);
 
 impl Marks {
     /// Adds a block. Returns whether it is new.
-    pub(super) fn insert(&mut self, location: Location) -> bool {
-        let (word, bit) = place(location);
+    pub(super) fn insert(&mut self, place: Place) -> bool {
+        let (word, bit) = bit_of(place);
         let word = self.0.entry(word).or_default();
         std::mem::replace(word, *word | bit) & bit == 0
     }
 
-    pub(super) fn has(&self, location: Location) -> bool {
-        let (word, bit) = place(location);
+    pub(super) fn has(&self, place: Place) -> bool {
+        let (word, bit) = bit_of(place);
         self.0.get(&word).is_some_and(|word| word & bit != 0)
     }
 
-    pub(super) fn add_all(&mut self, other: Self) {
-        for (place, bits) in other.0 {
-            *self.0.entry(place).or_default() |= bits;
-        }
+    pub(super) fn iter(&self) -> impl Iterator<Item = Place> {
+        self.0.iter().flat_map(|(&(pack, word), &bits)| {
+            let set = (0..64).filter(move |bit| bits & (1 << bit) != 0);
+            set.map(move |bit| Place { pack, ordinal: word * 64 + bit })
+        })
     }
 }
 
-fn place(location: Location) -> ((u64, u64), u64) {
-    ((location.pack, location.ordinal / 64), 1 << (location.ordinal % 64))
+fn bit_of(place: Place) -> ((u64, u64), u64) {
+    ((place.pack, place.ordinal / 64), 1 << (place.ordinal % 64))
 }

@@ -7,14 +7,14 @@ use rustix::io::Errno;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io::{self, BufReader, Read},
+    io,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Length of the multihash (1 byte), length of the block (4 bytes), checksum of both (8 bytes).
-const HEADER: usize = 13;
+pub(super) const HEADER: usize = 13;
 
 const SUFFIX: &str = ".pack";
 
@@ -31,7 +31,12 @@ pub(super) fn list(folder: &Path) -> Result<BTreeMap<u64, u64>> {
             if let Some(number) =
                 entry.file_name().to_str().and_then(|name| name.strip_suffix(SUFFIX)?.parse().ok())
             {
-                packs.insert(number, fs::metadata(entry.path())?.len());
+                match fs::metadata(entry.path()) {
+                    Ok(metadata) => _ = packs.insert(number, metadata.len()),
+                    // A backup lists the packs while the node deletes some.
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                    Err(error) => return Err(error),
+                }
             }
         }
         Ok(packs)
@@ -66,20 +71,18 @@ pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Opti
 }
 
 /// Tells lost data from failures that will pass, such as too many open files.
-fn is_damage(error: &io::Error) -> bool {
+pub(super) fn is_damage(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
         || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG))
 }
 
-/// Reads the multihashes of the records, as far as the pack can be read. After a damaged header they are nonsense.
-pub(super) fn keys(folder: &Path, pack: u64) -> impl Iterator<Item = Vec<u8>> {
-    let mut file = File::open(path(folder, pack)).ok().map(BufReader::new);
-    std::iter::from_fn(move || {
-        let (file, mut header) = (file.as_mut()?, [0; HEADER]);
-        file.read_exact(&mut header).ok()?;
-        let mut key = vec![0; header[0].into()];
-        file.read_exact(&mut key).ok()?;
-        file.seek_relative(u32::from_le_bytes(*header[1..].first_chunk()?).into()).ok()?;
-        Some(key)
-    })
+/// Reads the multihashes of the records at `offsets`, as far as they can be read. They are not checked.
+pub(super) fn keys(folder: &Path, pack: u64, offsets: impl Iterator<Item = u64>) -> Vec<Vec<u8>> {
+    let Ok(file) = File::open(path(folder, pack)) else { return Vec::new() };
+    let mut head = [0; HEADER + u8::MAX as usize];
+    let key = |offset| {
+        let length = file.read_at(&mut head, offset).ok()?;
+        head[..length].get(HEADER..HEADER + usize::from(head[0])).map(<[u8]>::to_vec)
+    };
+    offsets.filter_map(key).collect()
 }

@@ -1,10 +1,10 @@
-//! The node's own pins. A pin is written only when all its blocks are stored.
+//! The node's own pins. A pin counts as pinned only when all its blocks are stored, but keeps what there is from its
+//! first attempt until it is removed.
 
 use super::{
     BlockStore, Cancel, Result, index_failed, lock,
-    marks::Marks,
-    rows::{NodePin, PINS},
-    walk::{Followed, Visit},
+    rows::{Health, NodePin, PINS, UNCOUNTED, UNPINS},
+    walk::Visit,
 };
 use cid::Cid;
 use cluster_core::{
@@ -14,51 +14,30 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinStatus, PinProgress},
     },
 };
-use std::collections::VecDeque;
 
 /// A pin reports its progress each time that it has found this many blocks.
 const REPORT_EVERY: u64 = 4096;
 
 /// Number of pins that are read at a time.
-const PAGE: usize = 1024;
+pub(super) const PAGE: usize = 1024;
 
-/// How many unfinished pins are remembered. Far fewer fetch blocks at any time.
-const UNFINISHED: usize = 1024;
-
-/// The roots of the pins that are being made. A collection keeps their blocks.
+/// What goes on with the pins at the moment.
 #[derive(Default)]
 pub(super) struct Pinning {
-    walking: Vec<Cid>,
-    /// These lacked a block, which the caller now fetches. The latest is last.
-    unfinished: VecDeque<Cid>,
+    /// The pins that are being made. A collection keeps their blocks.
+    pub(super) walking: Vec<NodePin>,
+    /// While the counts are set back to zero, no pin may add to them.
+    pub(super) is_resetting: bool,
 }
 
-impl Pinning {
-    pub(super) fn roots(&self) -> Vec<Cid> {
-        self.walking.iter().chain(&self.unfinished).copied().collect()
-    }
-
-    fn on_unfinished(&mut self, root: Cid) {
-        self.on_finished(&root);
-        if self.unfinished.len() == UNFINISHED {
-            self.unfinished.pop_front();
-        }
-        self.unfinished.push_back(root);
-    }
-
-    fn on_finished(&mut self, root: &Cid) {
-        self.unfinished.retain(|other| other != root);
-    }
-}
-
-/// Lists a root as walking until it is dropped.
-struct Walking<'a>(&'a BlockStore, Cid);
+/// Lists a pin as walking until it is dropped.
+struct Walking<'a>(&'a BlockStore, NodePin);
 
 impl Drop for Walking<'_> {
     fn drop(&mut self) {
-        let roots = &mut lock(&self.0.pinning).walking;
-        if let Some(place) = roots.iter().position(|root| *root == self.1) {
-            roots.swap_remove(place);
+        let pins = &mut lock(&self.0.pinning).walking;
+        if let Some(place) = pins.iter().position(|pin| *pin == self.1) {
+            pins.swap_remove(place);
         }
     }
 }
@@ -72,54 +51,70 @@ impl BlockStore {
         report: &dyn Fn(PinProgress),
         cancel: &Cancel,
     ) -> Result<()> {
-        let status = if depth == PinDepth::DIRECT { IpfsPinStatus::Direct } else { IpfsPinStatus::Recursive };
-        let (pin, uploads) = (NodePin { cid, status, is_broken: false }, self.uploads_of(&cid)?);
-        if uploads.is_empty() && self.stored_pin(&cid)? == Some(pin) {
+        let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&cid)?);
+        if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
             return Ok(());
         }
-        lock(&self.pinning).walking.push(cid);
-        let _walking = Walking(self, cid);
+        lock(&self.pinning).walking.push(wanted);
+        let _walking = Walking(self, wanted);
         let reloads_before = self.packs()?.reloads();
-        let damage_before = self.figures().damaged_blocks;
-        let (mut pinned, mut progress) =
-            (Marks::default(), PinProgress { bytes: Some(0), ..PinProgress::default() });
-        self.walk(&pin, &Followed::new(), cancel, |visit| match visit {
-            Visit::Missing { cid: missing, .. } => {
-                let mut pinning = lock(&self.pinning);
-                cancel.check()?;
-                pinning.on_unfinished(cid);
-                Err(IpfsError::MissingBlock(missing.into()))
-            }
+        let mut progress = PinProgress { bytes: Some(0), ..PinProgress::default() };
+        let walked = self.walk(&wanted, cancel, |visit| match visit {
+            Visit::Missing { cid: missing, .. } => Err(IpfsError::MissingBlock(missing.into())),
+            Visit::Invalid(error) => Err(error),
             Visit::Stored(location) => {
-                if pinned.insert(location) {
-                    progress.blocks += 1;
-                    progress.bytes = progress.bytes.map(|bytes| bytes + location.length);
-                    if progress.blocks.is_multiple_of(REPORT_EVERY) {
-                        report(progress);
-                    }
+                progress.blocks += 1;
+                progress.bytes = progress.bytes.map(|bytes| bytes + location.length);
+                if progress.blocks.is_multiple_of(REPORT_EVERY) {
+                    report(progress);
                 }
                 Ok(())
             }
-        })?;
-        report(progress);
+        });
         let mut batch = Batch::new();
-        batch.put(PINS, cid.to_bytes(), pin.encode());
-        for upload in uploads {
-            self.add_release_if_pinned(upload, &pinned, &mut batch)?;
+        if let Ok(blocks) = &walked {
+            report(progress);
+            for upload in uploads {
+                self.add_release_if_pinned(upload, blocks, &mut batch)?;
+            }
         }
         // Under the lock, so that a cancelled pin cannot overtake the unpin that follows it.
-        let mut pinning = lock(&self.pinning);
+        let pinning = lock(&self.pinning);
         cancel.check()?;
+        let blocks = match walked {
+            Ok(blocks) => blocks,
+            Err(error) => {
+                self.add_unfinished(wanted, &mut batch)?;
+                return self.commit(batch, Durability::Lazy).and(Err(error));
+            }
+        };
         let mut packs = self.packs()?;
         if packs.reloads() != reloads_before {
             let cause = "a failed write to its index may have lost blocks of the pin".to_owned();
             return Err(IpfsError::Storage { cause });
         }
-        packs.commit(&*self.index, batch, Durability::Flushed)?;
-        pinning.on_finished(&cid);
-        if self.figures().damaged_blocks != damage_before {
-            // The lost block may be one that the walk had passed, and the search for broken pins may have missed this pin.
-            self.due.on_damage();
+        let old = self.stored_pin(&cid)?;
+        let replaced = old.filter(|old| old.status != wanted.status);
+        replaced.into_iter().for_each(|old| self.add_unpin(old, &mut batch));
+        let is_counted = old.is_some_and(|old| old.is_counted && replaced.is_none())
+            || (!pinning.is_resetting && packs.count(&blocks)?);
+        add_pin(NodePin { health: Health::Whole, is_counted, ..wanted }, old, &mut batch);
+        packs.commit(batch, Durability::Flushed)?;
+        if replaced.is_some() {
+            self.due.on_unpin();
+        }
+        if !is_counted || old.is_some_and(|old| old.health == Health::Broken) {
+            self.due.on_uncounted();
+        }
+        Ok(())
+    }
+
+    /// Adds to `batch` that `pin` keeps its blocks, unless a stored pin does that. The caller holds the lock of the pins.
+    pub(super) fn add_unfinished(&self, pin: NodePin, batch: &mut Batch) -> Result<()> {
+        let old = self.stored_pin(&pin.cid)?;
+        if old.is_none_or(|old| old.status != pin.status && old.status == IpfsPinStatus::Direct) {
+            old.into_iter().for_each(|old| self.add_unpin(old, batch));
+            add_pin(pin, old, batch);
         }
         Ok(())
     }
@@ -128,34 +123,41 @@ impl BlockStore {
         if self.config.unpin_disable {
             return Err(IpfsError::UnpinDisabled);
         }
-        let mut pinning = lock(&self.pinning);
-        pinning.on_finished(cid);
-        if self.stored_pin(cid)?.is_some() {
-            let mut batch = Batch::new();
-            batch.delete(PINS, cid.to_bytes());
-            self.commit(batch, Durability::Flushed)?;
+        let _changing = lock(&self.pinning);
+        let Some(pin) = self.stored_pin(cid)? else { return Ok(()) };
+        let mut batch = Batch::new();
+        batch.delete(PINS, cid.to_bytes());
+        if !pin.is_counted {
+            batch.delete(UNCOUNTED, cid.to_bytes());
         }
-        self.due.on_garbage();
+        self.add_unpin(pin, &mut batch);
+        self.commit(batch, Durability::Flushed)?;
+        self.due.on_unpin();
+        if pin.health == Health::Broken {
+            self.due.on_uncounted();
+        }
         Ok(())
     }
 
-    /// Notes that `pin` lacks a block, unless it has changed since it was read.
-    pub(super) fn note_broken(&self, pin: NodePin) -> Result<()> {
+    /// Leaves the walk that takes `pin` out of the counts to the upkeep.
+    fn add_unpin(&self, pin: NodePin, batch: &mut Batch) {
+        batch.put(UNPINS, [&self.due.stamp().to_be_bytes(), &pin.cid.to_bytes()[..]].concat(), pin.encode());
+    }
+
+    /// Lets a broken pin hold up collections no longer. It still keeps the blocks that can be reached from its root.
+    pub(crate) fn abandon(&self, cid: &Cid) -> Result<()> {
         let _changing = lock(&self.pinning);
-        if !pin.is_broken && self.stored_pin(&pin.cid)? == Some(pin) {
+        if let Some(pin) = self.stored_pin(cid)?.filter(|pin| pin.health == Health::Broken) {
             let mut batch = Batch::new();
-            batch.put(PINS, pin.cid.to_bytes(), NodePin { is_broken: true, ..pin }.encode());
+            add_pin(NodePin { health: Health::Unfinished, ..pin }, Some(pin), &mut batch);
             self.commit(batch, Durability::Lazy)?;
-            self.due.on_broken(pin.cid);
+            self.due.on_uncounted();
         }
         Ok(())
     }
 
     pub(crate) fn pin_status(&self, cid: &Cid) -> Result<IpfsPinStatus> {
-        Ok(self
-            .stored_pin(cid)?
-            .filter(|pin| !pin.is_broken)
-            .map_or(IpfsPinStatus::Unpinned, |pin| pin.status))
+        Ok(self.stored_pin(cid)?.map_or(IpfsPinStatus::Unpinned, NodePin::shown))
     }
 
     /// Reads the next pins; none at the end.
@@ -169,5 +171,16 @@ impl BlockStore {
     pub(super) fn stored_pin(&self, cid: &Cid) -> Result<Option<NodePin>> {
         let key = cid.to_bytes();
         self.row(PINS, &key)?.map(|row| NodePin::decode(&key, &row)).transpose()
+    }
+}
+
+/// Adds the rows of `pin`, which takes the place of `old`, to `batch`.
+pub(super) fn add_pin(pin: NodePin, old: Option<NodePin>, batch: &mut Batch) {
+    let key = pin.cid.to_bytes();
+    batch.put(PINS, &key[..], pin.encode());
+    if !pin.is_counted {
+        batch.put(UNCOUNTED, key, []);
+    } else if old.is_some_and(|old| !old.is_counted) {
+        batch.delete(UNCOUNTED, key);
     }
 }

@@ -1,6 +1,6 @@
 //! Stores one batch of an upload.
 
-use super::{BlockStore, Result, pack_file, rows, uploads::Upload};
+use super::{BlockStore, Result, ledger::Use, pack_file, rows, space::Need, uploads::Upload};
 use cluster_core::ports::{
     content::{ContentBlock, MAX_BLOCK},
     datastore::Durability,
@@ -11,7 +11,8 @@ use std::collections::HashSet;
 
 impl BlockStore {
     /// Verifies and stores `blocks`, and protects them as part of `upload`. They are durable once the upload has ended.
-    pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<()> {
+    /// If there is no room for them, stores nothing, and returns what they need.
+    pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<Option<Need>> {
         verify(blocks)?;
         let mut seen = HashSet::new();
         let stored = blocks
@@ -35,21 +36,22 @@ impl BlockStore {
             }
         }
         let bytes = new.iter().map(|(_, head, data)| (head.len() + data.len()) as u64).sum();
-        if let Err(no_room) = self.space.check_room(&*self.index, keyed.len(), bytes) {
+        let need = Need { blocks: keyed.len() as u64, bytes };
+        if self.space.shortfall(&*self.index, need)? > 0 {
             // A full node must still get back what it has lost: until then it may not be able to collect garbage.
             let is_repair =
                 !new.is_empty() && new.iter().all(|(key, ..)| matches!(self.lost(key), Ok(Some(_))));
             if !is_repair {
-                return Err(no_room);
+                return Ok(Some(need));
             }
         }
         // The upload's row lists the stored blocks too.
         self.space.add_index_rows(keyed.len() - new.len());
         let mut batch = upload.rows_of_batch(keyed.iter().map(|(key, _)| key.as_slice()));
         for (key, head, data) in new {
-            packs.append(key, &head, data, &mut batch)?;
+            packs.append(key, &head, data, Use::Held, &mut batch)?;
         }
-        packs.commit(&*self.index, batch, Durability::Lazy)
+        packs.commit(batch, Durability::Lazy).map(|()| None)
     }
 }
 

@@ -1,11 +1,12 @@
 //! The rows of the index (reference/embedded-node.md#files).
 //!
 //! The index is a store of its own, so the names that trees have in the pinset's store mean nothing here. Each tree was
-//! chosen for how the engine treats it: `Elements` and `Pins` have Bloom filters, and `Blocks` suits long values.
+//! chosen for how the engine treats it: `Elements`, `Pins` and `Tracker` have Bloom filters, and `Blocks` suits long values.
 
-use super::{Result, failed};
+use super::{Result, failed, ledger::Place};
 use cid::{Cid, multihash::Multihash};
 use cluster_core::{
+    PinDepth,
     pinset::{RowReader, RowWriter},
     ports::{
         datastore::Tree,
@@ -20,8 +21,14 @@ pub(super) const LOCATIONS: Tree = Tree::Elements;
 pub(super) const LOST: Tree = Tree::Tombstones;
 /// Number of a pack → [`Pack`].
 pub(super) const PACKS: Tree = Tree::Heads;
+/// Number of a pack ‖ number of a row → [entries](super::ledger::Entry) of consecutive blocks.
+pub(super) const LEDGER: Tree = Tree::Tracker;
 /// CID → [`NodePin`].
 pub(super) const PINS: Tree = Tree::Pins;
+/// CID of a pin that is not counted → nothing.
+pub(super) const UNCOUNTED: Tree = Tree::ByPeer;
+/// Stamp ‖ CID → a removed [`NodePin`] whose blocks the ledger does not show as unpinned yet.
+pub(super) const UNPINS: Tree = Tree::ByExpiry;
 /// Number of an upload → when it was last written to, and the multihash of its last block.
 pub(super) const UPLOADS: Tree = Tree::Events;
 /// Multihash of an upload's last block ‖ number of the upload → nothing.
@@ -33,8 +40,16 @@ pub(super) const META: Tree = Tree::Meta;
 
 /// The number of the format.
 pub(super) const FORMAT: &[u8] = b"node-format";
-/// Exists from when a damaged block is dropped until the pins that lack it are found.
-pub(super) const DAMAGE: &[u8] = b"damage";
+/// A random number that names this index.
+pub(super) const STORAGE_ID: &[u8] = b"storage-id";
+/// The lowest number that a new pack may have.
+pub(super) const NEXT_PACK: &[u8] = b"next-pack";
+/// Exists while the ledger's counts cannot be relied on, as after the loss of a block.
+pub(super) const RECOUNT: &[u8] = b"damage";
+/// Exists while the node may lack pins: since when.
+pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
+/// The ID of the pinset that the node's pins come from.
+pub(super) const PINSET: &[u8] = b"pinset";
 /// The pack that was verified last, and when.
 pub(super) const VERIFIED: &[u8] = b"verified";
 
@@ -57,6 +72,11 @@ pub(super) fn decode<'a, T>(row: &'a [u8], read: impl FnOnce(&mut RowReader<'a>)
     value.ok_or_else(unreadable)
 }
 
+/// Encodes a value that is one number.
+pub(super) fn number_row(number: u64) -> Vec<u8> {
+    RowWriter::new(VERSION).int(number).finish()
+}
+
 /// Reads the number at the start of a key.
 pub(super) fn number_in(key: &[u8]) -> Result<u64> {
     key.first_chunk().map(|bytes| u64::from_be_bytes(*bytes)).ok_or_else(unreadable)
@@ -70,7 +90,7 @@ fn unreadable() -> IpfsError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(super) struct Location {
     pub(super) pack: u64,
-    /// How many blocks were written to the pack before this one.
+    /// See [`Place::ordinal`].
     pub(super) ordinal: u64,
     /// Where the block's record begins in the pack.
     pub(super) offset: u64,
@@ -82,6 +102,10 @@ pub(super) struct Location {
 }
 
 impl Location {
+    pub(super) fn place(self) -> Place {
+        Place { pack: self.pack, ordinal: self.ordinal }
+    }
+
     pub(super) fn encode(self) -> Vec<u8> {
         let row = RowWriter::new(VERSION).int(self.pack).int(self.ordinal).int(self.offset).int(self.length);
         row.byte(self.is_leaf.into()).finish()
@@ -102,15 +126,26 @@ pub(super) struct Pack {
     pub(super) bytes: u64,
     pub(super) live_blocks: u64,
     pub(super) live_bytes: u64,
+    /// The blocks that a counted pin needs.
+    pub(super) pinned_blocks: u64,
+    /// The bytes of the blocks that the ledger shows as unpinned.
+    pub(super) unpinned_bytes: u64,
 }
 
 impl Pack {
+    /// Returns the bytes that a compaction would give back.
+    pub(super) fn dead_bytes(self) -> u64 {
+        self.bytes.saturating_sub(self.live_bytes)
+    }
+
     pub(super) fn encode(self) -> Vec<u8> {
         RowWriter::new(VERSION)
             .int(self.blocks)
             .int(self.bytes)
             .int(self.live_blocks)
             .int(self.live_bytes)
+            .int(self.pinned_blocks)
+            .int(self.unpinned_bytes)
             .finish()
     }
 
@@ -121,6 +156,9 @@ impl Pack {
                 bytes: row.int()?,
                 live_blocks: row.int()?,
                 live_bytes: row.int()?,
+                // Format 1 ends here.
+                pinned_blocks: row.int().unwrap_or(0),
+                unpinned_bytes: row.int().unwrap_or(0),
             })
         })
     }
@@ -132,22 +170,48 @@ pub(crate) struct NodePin {
     pub(crate) cid: Cid,
     /// Direct or recursive.
     pub(crate) status: IpfsPinStatus,
-    /// Whether the pin has lost a block. It then counts as unpinned, but still protects its other blocks.
-    pub(crate) is_broken: bool,
+    pub(super) health: Health,
+    /// Whether the ledger's counts include this pin.
+    pub(super) is_counted: bool,
+}
+
+/// Whether a pin has its blocks. Only a whole pin counts as pinned, but each keeps the blocks that it has. The numbers
+/// are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Health {
+    Whole = 0,
+    /// It was whole, and has lost a block.
+    Broken = 1,
+    /// No attempt to make it has succeeded yet.
+    Unfinished = 2,
 }
 
 impl NodePin {
+    pub(super) fn unfinished(cid: Cid, depth: PinDepth) -> Self {
+        let status = if depth == PinDepth::DIRECT { IpfsPinStatus::Direct } else { IpfsPinStatus::Recursive };
+        Self { cid, status, health: Health::Unfinished, is_counted: false }
+    }
+
+    /// Returns the status that the node reports.
+    pub(crate) fn shown(self) -> IpfsPinStatus {
+        if self.health == Health::Whole { self.status } else { IpfsPinStatus::Unpinned }
+    }
+
     pub(super) fn encode(self) -> Vec<u8> {
         RowWriter::new(VERSION)
             .byte((self.status == IpfsPinStatus::Recursive).into())
-            .byte(self.is_broken.into())
+            .byte(self.health as u8)
+            .byte(self.is_counted.into())
             .finish()
     }
 
     pub(super) fn decode(key: &[u8], row: &[u8]) -> Result<Self> {
         decode(row, |row| {
             let status = if row.byte()? == 1 { IpfsPinStatus::Recursive } else { IpfsPinStatus::Direct };
-            Some(Self { cid: Cid::try_from(key).ok()?, status, is_broken: row.byte()? == 1 })
+            let health =
+                *[Health::Whole, Health::Broken, Health::Unfinished].get(usize::from(row.byte()?))?;
+            // Format 1 lacks the last byte.
+            Some(Self { cid: Cid::try_from(key).ok()?, status, health, is_counted: row.byte() == Some(1) })
         })
     }
 }

@@ -1,6 +1,6 @@
 //! How much space the node uses, and how much more it may use (reference/embedded-node.md#space).
 
-use super::{BlockStore, Result, file_failed, index_failed, rows::Pack};
+use super::{BlockStore, Result, file_failed, index_failed, lock, rows::Pack};
 use crate::NodeConfig;
 use cluster_core::ports::{
     Datastore,
@@ -8,7 +8,10 @@ use cluster_core::ports::{
 };
 use std::{
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    sync::atomic::{
+        AtomicU64,
+        Ordering::{Relaxed, SeqCst},
+    },
 };
 
 const MIB: u64 = 1 << 20;
@@ -28,6 +31,14 @@ pub struct NodeFigures {
     pub bytes: u64,
     /// Number of damaged blocks that were found since the start.
     pub damaged_blocks: u64,
+}
+
+/// The room that a batch of blocks needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Need {
+    pub(super) blocks: u64,
+    /// Bytes of the blocks that are not stored yet.
+    pub(super) bytes: u64,
 }
 
 pub(super) struct Space {
@@ -109,20 +120,25 @@ impl Space {
         Ok((used, self.limit.min(used + available.saturating_sub(DISK_RESERVE)).saturating_sub(reserve)))
     }
 
-    pub(super) fn stat(&self) -> Result<RepoStat> {
-        self.used_and_limit().map(|(used, limit)| RepoStat { repo_size: used, storage_max: limit.max(used) })
-    }
-
-    /// Fails unless there is room for a batch of `blocks` blocks, whose new ones have `bytes` in all.
-    pub(super) fn check_room(&self, index: &dyn Datastore, blocks: usize, bytes: u64) -> Result<()> {
+    /// Returns how many bytes must be freed before there is room for `need`.
+    pub(super) fn shortfall(&self, index: &dyn Datastore, need: Need) -> Result<u64> {
         if self.index_growth.load(Relaxed) > self.pack_size / 4 {
             self.measure_index(index)?;
         }
         let (used, limit) = self.used_and_limit()?;
         // Content that is stored already needs only rows, and may take a little of the reserve for them.
-        let of_reserve = if bytes == 0 { self.pack_size / 2 } else { 0 };
-        let fits = used + bytes + blocks as u64 * ROW_BYTES <= limit + of_reserve;
-        if fits { Ok(()) } else { Err(IpfsError::NoSpace { used, limit }) }
+        let of_reserve = if need.bytes == 0 { self.pack_size / 2 } else { 0 };
+        Ok((used + need.bytes + need.blocks * ROW_BYTES).saturating_sub(limit + of_reserve))
+    }
+
+    /// Like [`Space::shortfall`], but estimates nothing, because content is deleted for it.
+    pub(super) fn measured_shortfall(&self, index: &dyn Datastore, need: Need) -> Result<u64> {
+        self.measure_index(index).and_then(|()| self.shortfall(index, need))
+    }
+
+    /// Returns whether half of the reserve is gone, as when the limit was lowered or others have filled the disk.
+    pub(super) fn is_overdrawn(&self) -> Result<bool> {
+        self.used_and_limit().map(|(used, limit)| used > limit + self.pack_size)
     }
 }
 
@@ -142,8 +158,26 @@ impl BlockStore {
         }
     }
 
+    /// Garbage counts as free: it goes as soon as somebody asks for its space, and nobody asks a full peer.
     pub(crate) fn repo_stat(&self) -> Result<RepoStat> {
         self.space.measure_index(&*self.index)?;
-        self.space.stat()
+        let (garbage, (used, limit)) = (self.collectable_bytes()?, self.space.used_and_limit()?);
+        let repo_size = used.saturating_sub(garbage);
+        Ok(RepoStat { repo_size, storage_max: limit.max(repo_size) })
+    }
+
+    /// Returns about how many bytes a collection would free now.
+    pub(super) fn collectable_bytes(&self) -> Result<u64> {
+        if self.due.is_blocked.load(SeqCst) || self.needs_recount()? || self.unknown_pins()?.is_some() {
+            return Ok(0);
+        }
+        Ok(lock(&self.packs).all().values().map(|pack| pack.unpinned_bytes + pack.dead_bytes()).sum())
+    }
+
+    /// Returns the error for a batch that has no room.
+    pub(crate) fn no_space(&self) -> IpfsError {
+        self.space
+            .used_and_limit()
+            .map_or_else(|error| error, |(used, limit)| IpfsError::NoSpace { used, limit })
     }
 }

@@ -1,18 +1,16 @@
-//! What the node does by itself: it verifies blocks, finds the pins that lost one, and collects garbage when space is
-//! short (reference/embedded-node.md#damaged-blocks).
+//! What the node does by itself: it verifies blocks, keeps the counts up to date, and finds the pins that lost a block
+//! (reference/embedded-node.md#damaged-blocks).
 
 use super::{
-    BlockStore, Cancel, Result, index_failed, lock,
-    rows::{self, DAMAGE, META, VERIFIED, VERSION},
+    BlockStore, Cancel, Result, lock,
+    rows::{self, META, VERIFIED, VERSION},
+    space::Need,
 };
 use cid::Cid;
 use cluster_core::{
     UnixMillis,
     pinset::RowWriter,
-    ports::{
-        Datastore,
-        datastore::{Batch, Durability},
-    },
+    ports::datastore::{Batch, Durability},
 };
 use cluster_runtime::now;
 use std::{
@@ -24,18 +22,20 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Space is short when less than one byte in this many is free.
-const SHORT_SHARE: u64 = 10;
-
 /// How often the node tries to read the lost blocks again.
 const RESTORE_EVERY: Duration = Duration::from_mins(10);
 
 /// The work that waits for the next round of upkeep.
 pub(super) struct Due {
-    /// Whether there may be garbage that no collection has seen.
-    has_garbage: AtomicBool,
-    /// Whether a block was lost, and the pins that need it are not known yet.
-    has_damage: AtomicBool,
+    /// Whether pins were removed whose blocks the ledger does not show as unpinned yet.
+    has_unpins: AtomicBool,
+    /// Whether a walk of the pins that are not counted may find something new.
+    has_uncounted: AtomicBool,
+    /// Whether the last such walk found a pin that holds up all collections.
+    pub(super) is_blocked: AtomicBool,
+    /// Whether the pins that were already broken at the start have been reported.
+    pub(super) has_reported: AtomicBool,
+    last_stamp: Mutex<u64>,
     /// When the lost blocks were last read again.
     restored: Mutex<Option<Instant>>,
     /// Packs to verify at once.
@@ -45,23 +45,36 @@ pub(super) struct Due {
 }
 
 impl Due {
-    pub(super) fn open(index: &dyn Datastore, suspect_packs: Vec<u64>) -> Result<Self> {
-        let damage = index.snapshot().and_then(|view| view.get(META, DAMAGE)).map_err(index_failed)?;
-        Ok(Self {
-            has_garbage: true.into(),
-            has_damage: damage.is_some().into(),
-            suspect_packs: suspect_packs.into(),
+    pub(super) fn new() -> Self {
+        Self {
+            has_unpins: true.into(),
+            has_uncounted: true.into(),
+            is_blocked: false.into(),
+            has_reported: false.into(),
+            last_stamp: Mutex::default(),
+            suspect_packs: Mutex::default(),
             broken: Mutex::default(),
             restored: Mutex::default(),
-        })
+        }
     }
 
-    pub(super) fn on_garbage(&self) {
-        self.has_garbage.store(true, SeqCst);
+    /// Returns a number that orders the unpins: about the time in microseconds, and never the same twice.
+    pub(super) fn stamp(&self) -> u64 {
+        let mut last = lock(&self.last_stamp);
+        *last = (*last + 1).max(now().0 * 1000);
+        *last
     }
 
-    pub(super) fn on_damage(&self) {
-        self.has_damage.store(true, SeqCst);
+    pub(super) fn on_unpin(&self) {
+        self.has_unpins.store(true, SeqCst);
+    }
+
+    pub(super) fn on_uncounted(&self) {
+        self.has_uncounted.store(true, SeqCst);
+    }
+
+    pub(super) fn on_suspect(&self, packs: Vec<u64>) {
+        lock(&self.suspect_packs).extend(packs);
     }
 
     pub(super) fn on_broken(&self, pin: Cid) {
@@ -83,30 +96,22 @@ impl BlockStore {
             *lock(&self.due.restored) = Some(Instant::now());
             self.restore_lost(cancel)?;
         }
-        run_if(&self.due.has_damage, || self.find_broken_pins(cancel))?;
-        // Broken pins are reported before a collection, because they may make it fail.
-        let broken = std::mem::take(&mut *lock(&self.due.broken));
-        let space = self.space.stat()?;
-        if broken.is_empty() && (space.storage_max - space.repo_size) < space.storage_max / SHORT_SHARE {
-            run_if(&self.due.has_garbage, || {
-                self.collect(&drop, cancel)?;
-                let freed_bytes = space.repo_size.saturating_sub(self.figures().bytes);
-                tracing::info!(target: "node", freed_bytes, "collected garbage, because space for content is short");
-                Ok(())
-            })?;
+        if self.needs_recount()? {
+            self.due.on_unpin();
         }
-        Ok(broken)
-    }
-
-    fn find_broken_pins(&self, cancel: &Cancel) -> Result<()> {
-        self.walk_pins(cancel)?;
-        // Damage is noted under this lock.
-        let mut packs = self.packs()?;
-        let mut batch = Batch::new();
-        if !self.due.has_damage.load(SeqCst) {
-            batch.delete(META, DAMAGE);
+        run_if(&self.due.has_unpins, || self.settle(cancel))?;
+        run_if(&self.due.has_uncounted, || self.count_pins(cancel).map(drop))?;
+        if self.space.is_overdrawn()? && self.collectable_bytes()? >= self.space.pack_size() / 4 {
+            // An upload would have to wait for this, and the pinset may share the disk.
+            let made = self.make_room(Need { blocks: 0, bytes: 0 }, cancel);
+            // The pins that were found broken must be reported first, because they may be why it fails.
+            if lock(&self.due.broken).is_empty() {
+                made?;
+            }
         }
-        packs.commit(&*self.index, batch, Durability::Lazy)
+        // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
+        _ = self.index.tidy();
+        Ok(std::mem::take(&mut *lock(&self.due.broken)))
     }
 
     /// Verifies the packs one after the other, evenly spread over `verify_interval`.

@@ -1,7 +1,9 @@
 //! Protects the blocks of an upload from collections, also across restarts, until a pin holds them or they are released.
 
 use super::{
-    BlockStore, Result, all_rows, index_failed, lock,
+    BlockStore, Result, all_rows, index_failed,
+    ledger::Use,
+    lock,
     marks::Marks,
     pages,
     rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
@@ -119,8 +121,15 @@ impl BlockStore {
     pub(crate) fn release(&self, upload: u64) -> Result<()> {
         let mut batch = Batch::new();
         self.add_release(upload, &mut batch)?;
-        self.commit(batch, Durability::Lazy)?;
-        self.due.on_garbage();
+        let (mut blocks, stamp) = (Marks::default(), self.due.stamp());
+        self.visit_uploaded(batches_of(upload), |key| {
+            self.locate(key).map(|location| location.into_iter().for_each(|at| _ = blocks.insert(at.place())))
+        })?;
+        let mut packs = self.packs()?;
+        packs.change(blocks.iter(), |used| if used == Use::Held { Use::Unpinned(stamp) } else { used })?;
+        packs.commit(batch, Durability::Lazy)?;
+        // An unfinished pin may need some of them.
+        self.due.on_uncounted();
         Ok(())
     }
 
@@ -135,7 +144,7 @@ impl BlockStore {
     pub(super) fn add_release_if_pinned(&self, upload: u64, pinned: &Marks, batch: &mut Batch) -> Result<()> {
         let mut is_pinned = true;
         self.visit_uploaded(batches_of(upload), |key| {
-            is_pinned = is_pinned && self.locate(key)?.is_none_or(|location| pinned.has(location));
+            is_pinned = is_pinned && self.locate(key)?.is_none_or(|location| pinned.has(location.place()));
             Ok(())
         })?;
         if is_pinned { self.add_release(upload, batch) } else { Ok(()) }

@@ -226,6 +226,10 @@ impl IpfsConnector for Supplied {
         self.inner.id()
     }
 
+    fn storage_id(&self) -> Option<u64> {
+        self.inner.storage_id()
+    }
+
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
         self.inner.unpin(cid)
     }

@@ -1,0 +1,69 @@
+//! The `ipfs` commands, which work on a peer's content (reference/embedded-node.md).
+
+use super::CommandError;
+use crate::{
+    config::{Config, Environment, IpfsKind},
+    content, pin_adoption,
+    prepared::Prepared,
+    state::{self, BesideGo, OpenedState, StateError},
+};
+use cluster_core::ports::ipfs_connector::IpfsError;
+use std::path::{Path, PathBuf};
+
+/// The subcommands of `ipfs`.
+#[derive(Debug, Clone)]
+pub enum IpfsCommand {
+    /// Move the content of a stopped peer to Kubo or to the embedded node.
+    Move(IpfsKind),
+    /// Copy the content of the embedded node to this new or empty folder. The peer may run.
+    Backup(PathBuf),
+    /// Let the embedded node of a stopped peer take the present pinset for complete.
+    TrustPinset,
+}
+
+/// Why a command for the embedded node failed.
+#[derive(Debug, thiserror::Error)]
+pub enum NodeCommandError {
+    /// The peer has no node.
+    #[error("this command is for a peer with an embedded node, but this peer's content is in Kubo")]
+    HasKubo,
+    /// The pinset cannot be read.
+    #[error(transparent)]
+    State(#[from] StateError),
+    /// The node failed.
+    #[error(transparent)]
+    Node(#[from] IpfsError),
+}
+
+pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {
+    match command {
+        IpfsCommand::Move(to) => {
+            Ok(state::move_content(&Prepared::load(base, environment)?, to, environment)?)
+        }
+        IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder)
+            .map_err(|error| CommandError::Node { doing: "backing up content", error }),
+        IpfsCommand::TrustPinset => trust_pinset(&Prepared::load(base, environment)?)
+            .map_err(|error| CommandError::Node { doing: "trusting the pinset", error }),
+    }
+}
+
+fn back_up(base: &Path, config: &Config, folder: &Path) -> Result<(), NodeCommandError> {
+    let embedded = config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
+    let bytes = cluster_node::back_up(&base.join(&embedded.folder), folder)?;
+    tracing::info!(target: "service", bytes, "content backed up");
+    Ok(())
+}
+
+fn trust_pinset(prepared: &Prepared) -> Result<(), NodeCommandError> {
+    let embedded = prepared.config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
+    let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    let id = pin_adoption::pinset_id(&*opened.store).map_err(StateError::from)?;
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StateError::Thread)?;
+    let node = content::node(prepared, embedded)?;
+    runtime.block_on(pin_adoption::adopt(&node, opened.store.clone(), id))?;
+    node.close()?;
+    opened.store.close().map_err(StateError::from)?;
+    eprintln!("the node knows its pins. All other blocks are garbage.");
+    Ok(())
+}

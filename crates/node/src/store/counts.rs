@@ -1,0 +1,172 @@
+//! Keeps the ledger's counts equal to the pins. The caller makes sure that no other upkeep runs, so no block moves.
+//!
+//! A pin is *counted* if each of its blocks has it in its count. Only a pin with all its blocks can be, because the unpin
+//! must find the same blocks again. The other pins are listed, and each collection walks them. A lost block takes its
+//! count with it, so after damage everything is counted anew.
+
+use super::{
+    BlockStore, Cancel, Result, failed,
+    ledger::{self, Use},
+    lock, pages,
+    pins::{PAGE, add_pin},
+    rows::{self, Health, META, NodePin, RECOUNT, UNCOUNTED, UNPINS},
+    walk::Visit,
+};
+use cid::Cid;
+use cluster_core::ports::datastore::{Batch, Cursor, Durability};
+use std::sync::atomic::Ordering::SeqCst;
+
+/// What the pins lack that were once whole.
+pub(super) enum Lacks {
+    Nothing,
+    Leaves,
+    /// It is not known which blocks belong below `missing`.
+    Links {
+        root: Box<Cid>,
+        missing: Box<Cid>,
+    },
+}
+
+impl BlockStore {
+    pub(super) fn needs_recount(&self) -> Result<bool> {
+        Ok(self.row(META, RECOUNT)?.is_some())
+    }
+
+    /// Takes the removed pins out of the counts, and counts anew if that is due.
+    pub(super) fn settle(&self, cancel: &Cancel) -> Result<()> {
+        loop {
+            while self.needs_recount()? {
+                self.recount(cancel)?;
+            }
+            self.subtract_unpins(cancel)?;
+            if !self.needs_recount()? {
+                return Ok(());
+            }
+        }
+    }
+
+    fn subtract_unpins(&self, cancel: &Cancel) -> Result<()> {
+        for page in pages(&*self.index, Cursor::all(UNPINS), PAGE) {
+            for (key, row) in page? {
+                let stamp = rows::number_in(&key)?;
+                let pin = NodePin::decode(&key[size_of::<u64>()..], &row)?;
+                let blocks = self.walk(&pin, cancel, |_| Ok(()))?;
+                let (mut packs, mut batch) = (self.packs()?, Batch::new());
+                // A failed write may have undone the row, and with it the removal of the pin.
+                if self.row(UNPINS, &key)?.is_none() {
+                    continue;
+                }
+                packs.change(blocks.iter(), |used| match used {
+                    Use::Pins(_) if !pin.is_counted => used,
+                    Use::Pins(count @ 2..) => Use::Pins(count - 1),
+                    _ => Use::Unpinned(stamp),
+                })?;
+                batch.delete(UNPINS, key);
+                packs.commit(batch, Durability::Lazy)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Walks the pins that are not counted. Counts those that have all their blocks, and notes those that have lost one.
+    pub(super) fn count_pins(&self, cancel: &Cancel) -> Result<Lacks> {
+        let mut lacks = Lacks::Nothing;
+        for page in pages(&*self.index, Cursor::all(UNCOUNTED), PAGE) {
+            for (key, _) in page? {
+                if let Some(pin) = self.stored_pin(&Cid::try_from(key).map_err(failed)?)? {
+                    self.count_pin(pin, &mut lacks, cancel)?;
+                }
+            }
+        }
+        self.due.is_blocked.store(matches!(lacks, Lacks::Links { .. }), SeqCst);
+        self.due.has_reported.store(true, SeqCst);
+        Ok(lacks)
+    }
+
+    fn count_pin(&self, pin: NodePin, lacks: &mut Lacks, cancel: &Cancel) -> Result<()> {
+        let (mut is_whole, was_whole) = (true, pin.health != Health::Unfinished);
+        let blocks = self.walk(&pin, cancel, |visit| {
+            is_whole &= matches!(visit, Visit::Stored(_));
+            match visit {
+                Visit::Missing { cid, may_link: true } if was_whole => {
+                    *lacks = Lacks::Links { root: pin.cid.into(), missing: cid.into() };
+                }
+                Visit::Missing { .. } if was_whole && matches!(lacks, Lacks::Nothing) => {
+                    *lacks = Lacks::Leaves
+                }
+                _ => {}
+            }
+            Ok(())
+        })?;
+        let _changing = lock(&self.pinning);
+        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        if pin.is_counted || self.stored_pin(&pin.cid)? != Some(pin) {
+            return Ok(());
+        }
+        let is_counted = is_whole && packs.count(&blocks)?;
+        if !is_counted {
+            packs.hold(blocks.iter())?;
+        }
+        let is_broken = was_whole && !is_whole;
+        let now = NodePin { is_counted, health: if is_broken { Health::Broken } else { pin.health }, ..pin };
+        if now != pin {
+            add_pin(now, Some(pin), &mut batch);
+        }
+        packs.commit(batch, Durability::Lazy)?;
+        if is_broken && (now != pin || !self.due.has_reported.load(SeqCst)) {
+            self.due.on_broken(pin.cid);
+        }
+        Ok(())
+    }
+
+    /// Counts all pins from zero. If this is interrupted, or meets damage, it stays due.
+    fn recount(&self, cancel: &Cancel) -> Result<()> {
+        tracing::info!(target: "node", "counting the pins of each block; garbage is collected only afterwards");
+        let before = (self.packs()?.reloads(), self.figures().damaged_blocks);
+        lock(&self.pinning).is_resetting = true;
+        let reset = self.uncount_pins(cancel).and_then(|()| self.reset_counts(cancel));
+        lock(&self.pinning).is_resetting = false;
+        reset?;
+        self.count_pins(cancel)?;
+        // Damage is noted under this lock.
+        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        if (packs.reloads(), self.figures().damaged_blocks) == before {
+            batch.delete(META, RECOUNT);
+            tracing::info!(target: "node", "the pins of each block are counted");
+        }
+        packs.commit(batch, Durability::Lazy)
+    }
+
+    fn uncount_pins(&self, cancel: &Cancel) -> Result<()> {
+        let mut after = None;
+        loop {
+            cancel.check()?;
+            let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
+            let page = self.pins_after(after)?;
+            let Some(last) = page.last() else { return Ok(()) };
+            after = Some(last.cid);
+            page.into_iter().for_each(|pin| add_pin(NodePin { is_counted: false, ..pin }, None, &mut batch));
+            self.commit(batch, Durability::Lazy)?;
+        }
+    }
+
+    fn reset_counts(&self, cancel: &Cancel) -> Result<()> {
+        for page in pages(&*self.index, Cursor::all(UNPINS), PAGE) {
+            let mut batch = Batch::new();
+            page?.into_iter().for_each(|(key, _)| batch.delete(UNPINS, key));
+            self.commit(batch, Durability::Lazy)?;
+        }
+        let (numbers, stamp): (Vec<u64>, _) =
+            (self.packs()?.all().keys().copied().collect(), self.due.stamp());
+        for number in numbers {
+            cancel.check()?;
+            let places = ledger::of_pack(&*self.index, number)?.into_iter().map(|(place, _)| place);
+            let mut packs = self.packs()?;
+            packs.change(places, |used| {
+                if matches!(used, Use::Unpinned(_)) { used } else { Use::Unpinned(stamp) }
+            })?;
+            packs.commit(Batch::new(), Durability::Lazy)?;
+        }
+        Ok(())
+    }
+}

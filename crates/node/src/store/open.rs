@@ -1,0 +1,166 @@
+//! Opens the node's folder. The packs outrank the index: one that cannot be used is set aside, and built again
+//! (reference/embedded-node.md#when-the-index-is-built-again).
+
+use super::{
+    BlockStore, Result, failed, file_failed, index_failed,
+    ledger::{Entry, Ledger, Use},
+    pack_file,
+    packs::Packs,
+    pages,
+    rows::{
+        self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, STORAGE_ID, UNCOUNTED, UPLOADS,
+    },
+    space::Space,
+    upkeep::Due,
+    uploads::Uploads,
+};
+use crate::NodeConfig;
+use cluster_core::ports::{
+    Datastore,
+    datastore::{Batch, Cursor, Durability, MAX_PAGE, StoreError},
+    ipfs_connector::IpfsError,
+};
+use cluster_runtime::Sorter;
+use std::{
+    fs, io,
+    path::Path,
+    sync::{Arc, Mutex},
+};
+
+/// The number of the format of the node's files (reference/embedded-node.md#files).
+const FORMAT_NUMBER: u8 = 2;
+
+pub(super) const PACKS_FOLDER: &str = "packs";
+const INDEX: &str = "index";
+
+/// Where an index that was set aside stays until the pins are known.
+const OLD_INDEX: &str = "index.old";
+
+/// A file in the index's folder that says why the index must not be used again.
+const CONDEMNED: &str = "CONDEMNED";
+
+/// So many rows of each tree are read at the start.
+const SAMPLE: usize = 256;
+
+impl BlockStore {
+    pub(crate) fn open<E: Into<StoreError>>(
+        config: NodeConfig,
+        open_index: impl Fn(&Path) -> std::result::Result<Arc<dyn Datastore>, E>,
+    ) -> Result<Self> {
+        let (index, old) = (config.folder.join(INDEX), config.folder.join(OLD_INDEX));
+        let open = || Self::open_with(config.clone(), || open_index(&index).map_err(Into::into));
+        let opened = open();
+        let Some(why) = fs::read_to_string(index.join(CONDEMNED)).ok().filter(|_| opened.is_err()) else {
+            return opened;
+        };
+        tracing::warn!(target: "node", why, moved_to = %old.display(), "cannot use the index of the blocks; building it again from the packs");
+        remove_old_index(&config.folder)?;
+        let moved = fs::rename(&index, &old).and_then(|()| cluster_runtime::sync_parent(&index));
+        moved.map_err(|error| file_failed(&index, &error))?;
+        open()
+    }
+
+    fn open_with(
+        config: NodeConfig,
+        open_index: impl FnOnce() -> std::result::Result<Arc<dyn Datastore>, StoreError>,
+    ) -> Result<Self> {
+        let (folder, index_folder) = (config.folder.join(PACKS_FOLDER), config.folder.join(INDEX));
+        cluster_runtime::make_private_folder(&folder).map_err(|error| file_failed(&folder, &error))?;
+        let index = open_index().map_err(index_failed)?;
+        let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).map_err(index_failed)?;
+        if format.as_deref().is_some_and(|format| !matches!(format, [1..=FORMAT_NUMBER])) {
+            let cause = format!("a newer release wrote {}: install that release", config.folder.display());
+            return Err(IpfsError::Storage { cause });
+        }
+        if let Ok(cause) = fs::read_to_string(index_folder.join(CONDEMNED)) {
+            return Err(IpfsError::Storage { cause });
+        }
+        read_sample(&*index).map_err(index_failed)?;
+        if format.as_deref() != Some(&[FORMAT_NUMBER]) {
+            let mut batch = Batch::new();
+            if format.is_some() {
+                write_ledger(&*index, &config.folder)?;
+                batch.put(META, RECOUNT, []);
+            }
+            batch.put(META, FORMAT, [FORMAT_NUMBER]);
+            batch.put(META, STORAGE_ID, rows::number_row(rand::random()));
+            index.commit(batch, Durability::Flushed).map_err(index_failed)?;
+        }
+        let storage_id = super::meta_number(&*index, STORAGE_ID)?
+            .ok_or_else(|| condemn_index(&index_folder, "its index lacks a row"))?;
+        let space = Arc::new(Space::new(&config, &*index)?);
+        let packs = Mutex::new(Packs::open(&folder, index.clone(), space.clone())?);
+        let (uploads, due) = (Uploads::open(&*index)?, Due::new());
+        let (pinning, collection) = (Mutex::default(), Mutex::default());
+        let store =
+            Self { config, storage_id, index, folder, packs, space, pinning, uploads, collection, due };
+        match store.is_outdated()? {
+            true => {
+                Err(condemn_index(&index_folder, "its index and its packs were copied at different times"))
+            }
+            false => store.catch_up().map(|()| store),
+        }
+    }
+}
+
+/// Finds damage to a small index now, which would otherwise show only when a row is needed.
+fn read_sample(index: &dyn Datastore) -> std::result::Result<(), StoreError> {
+    let view = index.snapshot()?;
+    for tree in [LOCATIONS, LOST, LEDGER, PINS, UNCOUNTED, UPLOADS, META] {
+        for (key, _) in Cursor::all(tree).next_page_of(&*view, SAMPLE)? {
+            view.get(tree, &key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the ledger for an index of format 1, which has none. It can be interrupted and begun again.
+fn write_ledger(index: &dyn Datastore, scratch: &Path) -> Result<()> {
+    tracing::info!(target: "node", "converting the index of the blocks to format {FORMAT_NUMBER}");
+    let sort_failed = |error| file_failed(scratch, &error);
+    let mut by_place = Sorter::<Vec<u8>>::new(scratch.to_owned());
+    for page in pages(index, Cursor::all(LOCATIONS), MAX_PAGE) {
+        for (key, row) in page? {
+            let Location { pack, ordinal, length, .. } = Location::decode(&row)?;
+            // The size is part of the key only to come along.
+            let key = [pack, ordinal, pack_file::record_length(&key, length)].map(u64::to_be_bytes).concat();
+            by_place.add((key, row)).map_err(sort_failed)?;
+        }
+    }
+    let mut sorted = by_place.finish().map_err(sort_failed)?.peekable();
+    while sorted.peek().is_some() {
+        let (mut ledger, mut batch) = (Ledger::default(), Batch::new());
+        for row in sorted.by_ref().take(MAX_PAGE) {
+            let (key, row) = row.map_err(failed)?;
+            let (location, size) = (Location::decode(&row)?, rows::number_in(&key[2 * size_of::<u64>()..])?);
+            ledger.set(
+                index,
+                location.place(),
+                Some(Entry { offset: location.offset, size, used: Use::Held }),
+            )?;
+        }
+        ledger.write(&mut batch);
+        index.commit(batch, Durability::Lazy).map_err(index_failed)?;
+    }
+    Ok(())
+}
+
+/// Has the next start set aside the index in which `path` is, and returns the error that says so.
+pub(super) fn condemn_index(path: &Path, why: &str) -> IpfsError {
+    let index = path.ancestors().find(|folder| folder.ends_with(INDEX));
+    let advice = match index.map(|index| fs::write(index.join(CONDEMNED), why)) {
+        Some(Ok(())) => "restart the peer, which then builds the index again from the packs",
+        _ => {
+            "stop the peer and move the folder of the index away. The next start builds it again from the packs"
+        }
+    };
+    IpfsError::Storage { cause: format!("{why}: {advice}") }
+}
+
+pub(super) fn remove_old_index(folder: &Path) -> Result<()> {
+    let old = folder.join(OLD_INDEX);
+    match fs::remove_dir_all(&old) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_failed(&old, &error)),
+        _ => Ok(()),
+    }
+}

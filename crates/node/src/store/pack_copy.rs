@@ -1,0 +1,86 @@
+//! Copies the packs of a node that may be running (`docs/backup.md`). The index is left out: it is built again from them.
+//!
+//! Packs only grow, until one is deleted. By then its blocks are in another pack, which a plain copy of the folder may have
+//! passed or never listed. So the copy is complete only after a round in which no listed pack has vanished.
+
+use super::{Result, file_failed, open::PACKS_FOLDER, pack_file};
+use cluster_core::ports::ipfs_connector::IpfsError;
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+/// The name of the copy until it is complete.
+const PARTIAL: &str = "packs.partial";
+
+const LOG_EVERY: Duration = Duration::from_secs(5);
+
+/// Copies the content of the node in the folder `from` to the new or empty folder `to`, which a node can then open. The
+/// copy has every block that was stored at the start and is not collected meanwhile. Returns its size in bytes. Blocks.
+///
+/// # Errors
+/// When `to` is not empty, or a disk fails.
+pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
+    let (from, partial) = (from.join(PACKS_FOLDER), to.join(PARTIAL));
+    let mut listed = list_steadily(&from)?;
+    if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
+        let cause = format!("{} is not empty: name a new folder for each backup", to.display());
+        return Err(IpfsError::Storage { cause });
+    }
+    cluster_runtime::make_private_folder(&partial).map_err(|error| file_failed(&partial, &error))?;
+    let (mut copied, mut logged) = (BTreeMap::new(), Instant::now());
+    loop {
+        let mut has_vanished = false;
+        for (done, (&number, length)) in listed.iter().enumerate() {
+            if copied.get(&number) != Some(length) {
+                match copy(&pack_file::path(&from, number), &pack_file::path(&partial, number))? {
+                    Some(length) => _ = copied.insert(number, length),
+                    None => has_vanished = true,
+                }
+            }
+            if logged.elapsed() >= LOG_EVERY {
+                logged = Instant::now();
+                tracing::info!(target: "node", done = done + 1, of = listed.len(), "copying the packs");
+            }
+        }
+        if !has_vanished {
+            break;
+        }
+        listed = list_steadily(&from)?;
+    }
+    let finished = File::open(&partial)
+        .and_then(|folder| folder.sync_all())
+        .and_then(|()| fs::rename(&partial, to.join(PACKS_FOLDER)))
+        .and_then(|()| cluster_runtime::sync_parent(&partial));
+    finished.map(|()| copied.values().sum()).map_err(|error| file_failed(&partial, &error))
+}
+
+/// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
+fn list_steadily(folder: &Path) -> Result<BTreeMap<u64, u64>> {
+    let mut before = pack_file::list(folder)?;
+    loop {
+        let now = pack_file::list(folder)?;
+        if now.keys().eq(before.keys()) {
+            return Ok(now);
+        }
+        before = now;
+    }
+}
+
+/// Copies a pack and returns its length; `None` if it is gone.
+fn copy(from: &Path, to: &Path) -> Result<Option<u64>> {
+    let mut source = match File::open(from) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        other => other.map_err(|error| file_failed(from, &error))?,
+    };
+    let copied = File::create(to).and_then(|mut copy| {
+        let length = io::copy(&mut source, &mut copy)?;
+        copy.sync_all().map(|()| Some(length))
+    });
+    copied.map_err(|error| IpfsError::Storage {
+        cause: format!("cannot copy {} to {}: {error}", from.display(), to.display()),
+    })
+}

@@ -1,0 +1,81 @@
+//! Packs do not say what is pinned. So after the index has learnt blocks from them, nothing is collected until the caller
+//! names the pins (reference/embedded-node.md#when-the-index-is-built-again).
+
+use super::{
+    BlockStore, Cancel, Result, lock, meta_number, open,
+    rows::{self, META, NodePin, PINS_UNKNOWN, PINSET},
+};
+use cid::Cid;
+use cluster_core::{
+    PinDepth, UnixMillis,
+    ports::{
+        datastore::{Batch, Durability},
+        ipfs_connector::IpfsError,
+    },
+};
+
+/// Says that the node may lack pins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnknownPins {
+    /// When the node found blocks that its index did not know.
+    pub since: UnixMillis,
+    /// The ID of the pinset that the node served before, if its index still knows that.
+    pub pinset: Option<u64>,
+}
+
+impl BlockStore {
+    pub(crate) fn unknown_pins(&self) -> Result<Option<UnknownPins>> {
+        let Some(since) = meta_number(&*self.index, PINS_UNKNOWN)? else { return Ok(None) };
+        Ok(Some(UnknownPins { since: UnixMillis(since), pinset: meta_number(&*self.index, PINSET)? }))
+    }
+
+    pub(super) fn check_pins_are_known(&self) -> Result<()> {
+        let cause = "no garbage was collected: its index was built again from the packs, and it is not known yet which \
+                     blocks are pinned. The peer's log says what it waits for";
+        self.unknown_pins()?.map_or(Ok(()), |_| Err(IpfsError::Storage { cause: cause.to_owned() }))
+    }
+
+    pub(crate) fn adopt_pins(
+        &self,
+        pinset: u64,
+        mut next_page: impl FnMut() -> Result<Option<Vec<(Cid, PinDepth)>>>,
+        cancel: &Cancel,
+    ) -> Result<()> {
+        let (were_unknown, reloads_before) = (self.unknown_pins()?.is_some(), self.packs()?.reloads());
+        let mut batch = Batch::new();
+        if were_unknown {
+            while self.adopt_page(&mut next_page)? {
+                cancel.check()?;
+            }
+            // Until they are counted, their blocks would be offered as free space.
+            self.settle(cancel)?;
+            self.count_pins(cancel)?;
+            batch.delete(META, PINS_UNKNOWN);
+        } else if meta_number(&*self.index, PINSET)? == Some(pinset) {
+            return Ok(());
+        }
+        batch.put(META, PINSET, rows::number_row(pinset));
+        let mut packs = self.packs()?;
+        if packs.reloads() != reloads_before {
+            return Err(IpfsError::Storage {
+                cause: "a failed write to its index may have lost pins".to_owned(),
+            });
+        }
+        packs.commit(batch, Durability::Flushed)?;
+        drop(packs);
+        if were_unknown {
+            tracing::info!(target: "node", "the pins are known: garbage can be collected again");
+        }
+        open::remove_old_index(&self.config.folder)
+    }
+
+    fn adopt_page(&self, next_page: impl FnOnce() -> Result<Option<Vec<(Cid, PinDepth)>>>) -> Result<bool> {
+        // Read under the lock, or a root could be adopted right after its unpin, and would be kept for ever.
+        let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
+        let Some(roots) = next_page()? else { return Ok(false) };
+        for (cid, depth) in roots {
+            self.add_unfinished(NodePin::unfinished(cid, depth), &mut batch)?;
+        }
+        self.commit(batch, Durability::Lazy).map(|()| true)
+    }
+}
