@@ -72,8 +72,7 @@ impl Node {
     /// # Errors
     /// When the disk fails, or a collection is not safe.
     pub async fn upkeep(&self) -> Result<Vec<Cid>> {
-        let turn = self.upkeep.clone().lock_owned().await;
-        self.run(turn, BlockStore::upkeep).await
+        self.run(self.turn_to_collect().await, BlockStore::upkeep).await
     }
 
     /// Returns whether the node may lack pins, because its packs had blocks that its index did not know. It then collects
@@ -85,14 +84,14 @@ impl Node {
         self.read(BlockStore::unknown_pins).await
     }
 
-    /// Makes collections wait until the result is dropped, so that they do not fail a moment before the pins are known.
+    /// Makes collections and the upkeep wait until the result is dropped, as they should until [`Node::adopt_pins`] has run.
     pub fn defer_collections(&self) -> impl Send + use<> {
         self.deferral.clone().try_write_owned()
     }
 
-    /// Notes that the node's pins are those of the pinset with the ID `pinset`. If they were unknown, calls `next_page` until
-    /// it returns `None`, and keeps the blocks of all these roots as if an attempt to pin them had failed. No pin of the
-    /// node changes during a call of `next_page`, which may block.
+    /// Tells the node the pins of the pinset with the ID `pinset`, after which they count as known. Calls `next_page` until
+    /// it returns `None`, and keeps the blocks of the roots that are not pinned as if an attempt to pin them had failed. No
+    /// pin of the node changes during a call of `next_page`, which may block.
     ///
     /// # Errors
     /// When the disk or `next_page` fails. The pins then stay unknown.

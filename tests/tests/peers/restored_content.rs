@@ -50,6 +50,12 @@ fn shell(peer: &ContentPeer) -> Machine {
     machine
 }
 
+/// Runs shell commands in the peer's folder.
+fn run(machine: &Machine, text: &str) {
+    let (status, printed) = machine.try_run(&format!("cd \"$IPFS_CLUSTER_PATH\"; {text}")).unwrap();
+    assert!(status.success(), "{printed}");
+}
+
 /// Backs up a peer while content is added, unpinned and collected, destroys it, and restores it.
 fn follow_the_guide(peer: &mut ContentPeer, is_alone: bool) -> Machine {
     let kept: Vec<_> = (0..3).map(|seed| add(peer, seed, 2 << 20)).collect();
@@ -122,22 +128,33 @@ fn a_running_peer_is_backed_up_and_restored_into_its_cluster() {
 fn an_index_from_before_an_add_loses_nothing_and_empty_files_are_not_needed() {
     let mut peer = ContentPeer::start(Holder::Node, &[SMALL]).unwrap();
     let (first, machine) = (add(&peer, 1, 8000), shell(&peer));
-    let run = |text: &str| {
-        let (status, printed) = machine.try_run(&format!("cd \"$IPFS_CLUSTER_PATH\"; {text}")).unwrap();
-        assert!(status.success(), "{printed}");
-    };
     peer.peer.stop().unwrap();
-    run("cp -R blocks/index older");
+    run(&machine, "cp -R blocks/index older");
     peer.peer.start().unwrap();
     let later = add(&peer, 2, 5 << 20);
     peer.peer.stop().unwrap();
-    run("rm -r blocks/index; mv older blocks/index; find store blocks -empty -delete");
+    run(&machine, "rm -r blocks/index; mv older blocks/index; find store blocks -empty -delete");
     peer.peer.start().unwrap();
     until_collected(&peer);
     assert!(has(&peer, &first) && has(&peer, &later));
     assert_eq!(peer.ctl(&["pin", "ls"]).unwrap().lines().count(), 2);
     peer.ctl(&["pin", "rm", "--wait", &later.0]).unwrap();
     peer.until("it is collected", || Ok(is_collected(&peer) && !has(&peer, &later))).unwrap();
+}
+
+#[test]
+fn an_index_from_before_a_pin_of_stored_content_loses_nothing() {
+    let mut peer = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let (file, machine) = (add(&peer, 1, 600_000), shell(&peer));
+    peer.ctl(&["pin", "rm", "--wait", &file.0]).unwrap();
+    peer.peer.stop().unwrap();
+    run(&machine, "cp -R blocks/index older");
+    peer.peer.start().unwrap();
+    peer.ctl(&["pin", "add", "--wait", &file.0]).unwrap();
+    peer.peer.stop().unwrap();
+    run(&machine, "rm -r blocks/index; mv older blocks/index");
+    peer.peer.start().unwrap();
+    assert!(is_collected(&peer) && has(&peer, &file));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The background job that lets the embedded node collect garbage again, once the pinset can be relied on
+//! The background job that tells the embedded node at each start which pins it must keep, once the pinset can be relied on
 //! (reference/embedded-node.md#when-the-index-is-built-again).
 
 use crate::pin_adoption;
@@ -65,7 +65,7 @@ enum Doubt {
 }
 
 impl NodePins {
-    /// Returns the job, which ends once the node knows its pins. That is at once unless its index was built again.
+    /// Returns the job, which ends once the node knows its pins. It waits for the pinset only if the index was built again.
     pub(super) fn job(self) -> impl Future<Output = ()> {
         let deferral = self.node.defer_collections();
         self.adopt(Some(deferral))

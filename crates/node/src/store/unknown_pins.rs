@@ -43,16 +43,15 @@ impl BlockStore {
     ) -> Result<()> {
         let (were_unknown, reloads_before) = (self.unknown_pins()?.is_some(), self.packs()?.reloads());
         let mut batch = Batch::new();
+        // Also if the pins count as known: an index from a backup may lack a pin whose blocks it has.
+        while self.adopt_page(&mut next_page)? {
+            cancel.check()?;
+        }
         if were_unknown {
-            while self.adopt_page(&mut next_page)? {
-                cancel.check()?;
-            }
             // Until they are counted, their blocks would be offered as free space.
             self.settle(cancel)?;
             self.count_pins(cancel)?;
             batch.delete(META, PINS_UNKNOWN);
-        } else if meta_number(&*self.index, PINSET)? == Some(pinset) {
-            return Ok(());
         }
         batch.put(META, PINSET, rows::number_row(pinset));
         let mut packs = self.packs()?;
@@ -74,8 +73,13 @@ impl BlockStore {
         let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
         let Some(roots) = next_page()? else { return Ok(false) };
         for (cid, depth) in roots {
-            self.add_unfinished(NodePin::unfinished(cid, depth), &mut batch)?;
+            let pin = NodePin::unfinished(cid, depth);
+            // Without its root, a pin would keep nothing, and every collection would have to look at it.
+            if self.pin_status(&cid)? != pin.status && self.has(&cid)? {
+                self.add_unfinished(pin, &mut batch)?;
+            }
         }
+        self.due.on_uncounted();
         self.commit(batch, Durability::Lazy).map(|()| true)
     }
 }
