@@ -85,11 +85,11 @@ impl BlockRelease {
     }
 
     /// Removes from `late` (the block streams that timed out and are about to be released) any stream that a pending
-    /// pin may still need, meaning that it ended within [`PIN_LIMIT`] of the pin's creation. A pin is ignored if the
+    /// pin or a surplus copy may still need, meaning that it ended within [`PIN_LIMIT`] of the pin's creation. A pin is ignored if the
     /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content.
     async fn keep_awaited(&self, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
         let waiting: Vec<TrackedState> =
-            TrackedState::ALL.into_iter().filter(|state| state.wants_pin()).collect();
+            TrackedState::ALL.into_iter().filter(|state| state.wants_pin() || state.is_kept()).collect();
         let mut cursor = TrackedCursor::of(&waiting, BTreeSet::new());
         while !late.is_empty() {
             let page;
