@@ -7,6 +7,7 @@ mod browse;
 mod calls;
 mod changes;
 mod cluster_api;
+mod complete_copies;
 mod confirming;
 mod contested;
 mod forgetting;
@@ -117,6 +118,7 @@ struct Shared {
     config: PeerConfig,
     parts: PeerParts,
     checks: RecentChecks,
+    questions: complete_copies::OpenQuestions,
 }
 
 /// One peer; a handle that is cheap to clone.
@@ -132,7 +134,12 @@ impl std::fmt::Debug for Peer {
 impl Peer {
     /// Makes a peer.
     pub fn new(config: PeerConfig, parts: PeerParts) -> Self {
-        Self(Arc::new(Shared { config, parts, checks: RecentChecks::default() }))
+        Self(Arc::new(Shared {
+            config,
+            parts,
+            checks: RecentChecks::default(),
+            questions: Default::default(),
+        }))
     }
 
     fn config(&self) -> &PeerConfig {

@@ -244,7 +244,7 @@ fn two_holders(holder: Holder) -> (ContentPeer, ContentPeer, Vec<String>) {
     let impatient = [("CLUSTER_PINRECOVERINTERVAL", "1s"), ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s")];
     let first = ContentPeer::start(Holder::Node, &[]).unwrap();
     let second = first.add_peer(holder, &impatient).unwrap();
-    let add = |seed| {
+    let add = |seed: u64| {
         fs::write(first.path("file"), random_bytes(seed << 32, 300_000)).unwrap();
         first.add(&first.path("file"), &[]).unwrap()
     };

@@ -85,8 +85,9 @@ impl Kubo {
             }
         }
         // A lost disk takes all blocks, so two samples show it.
-        for sample in [held.first(), held.get(1..).and_then(<[_]>::last)].into_iter().flatten() {
-            if self.has_lost_root(sample.cid).await {
+        let samples = [held.first(), held.iter().skip(1).next_back()].map(|pin| pin.map(|pin| pin.cid));
+        for sample in samples.into_iter().flatten() {
+            if self.has_lost_root(sample).await {
                 let with_root =
                     |pin: IpfsPin| async move { (!self.has_lost_root(pin.cid).await).then_some(pin) };
                 return Ok(stream::iter(held).filter_map(with_root).collect().await);

@@ -15,7 +15,7 @@ use cluster_core::{
 use futures_util::future::join_all;
 
 /// Number of pins in one call. The other peer's IPFS daemon must look them all up within the call's time limit.
-const PINS_PER_CALL: usize = 512;
+pub(super) const PINS_PER_CALL: usize = 512;
 
 /// How an older release answers a method that it lacks.
 const NO_SUCH_METHOD: &str = "rpc: can't find method";

@@ -11,11 +11,6 @@ use cluster_core::{
         consensus::{Applied, Operation, Precondition, Rejection, SubmitError},
     },
 };
-use futures_util::future::join_all;
-use std::time::Duration;
-
-/// How long an edit waits to learn whether a holder's copy is complete. A wrong guess costs a transfer, but no content.
-const HOLDER_LIMIT: Duration = Duration::from_secs(2);
 
 impl Peer {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
@@ -84,7 +79,8 @@ impl Peer {
             return ranked.extend(unranked);
         }
         let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
-        let complete = self.complete_among(if some_must_go { &holders } else { &unranked }, current).await;
+        let complete =
+            self.complete_among(if some_must_go { &holders } else { &unranked }, &current.key()).await;
         ranked.extend(unranked.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
         if some_must_go {
             // Of the other holders, the earlier ones have had more time to fetch the content.
@@ -93,16 +89,5 @@ impl Peer {
                 |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
             ranked.sort_by_key(|peer| (!is_wanted(peer), standing(peer)));
         }
-    }
-
-    /// Returns those of `peers` that confirm a copy of `pin`.
-    async fn complete_among(&self, peers: &[PeerId], pin: &Pin) -> Vec<PeerId> {
-        let heard = self.parts().metrics.members();
-        let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|peer| async move {
-            let answer =
-                tokio::time::timeout(HOLDER_LIMIT, self.confirmation_of(*peer, vec![pin.key()])).await;
-            matches!(answer, Ok(Ok(answer)) if !answer.pins.is_empty()).then_some(*peer)
-        });
-        join_all(answers).await.into_iter().flatten().collect()
     }
 }

@@ -46,14 +46,14 @@ impl Peer {
         }
         // A follower only stops listening to the peer, and Raft refuses to remove its last voter.
         let takes_copies_away = !self.config().follower && !self.is_last_voter(&peer);
-        let has_copied = takes_copies_away && !force && self.copy_from(peer).await?;
+        let is_dispensable = takes_copies_away && !force && self.copy_from(peer).await?;
         if let Some(members) = members {
             // Demote the peer to a non-voter first, so that if this fails, it has lost none of its pins yet.
             match members.change(MemberChange::Demote(peer)).await {
                 Ok(()) | Err(MembershipError::NotMember { .. }) => {}
                 Err(error) => return Err(error.into()),
             }
-            if has_copied || self.config().repinning {
+            if is_dispensable || self.config().repinning {
                 self.reallocate(Loss::Forgotten(peer), |_| true).await?;
             }
             members.change(MemberChange::Remove(peer)).await?;
@@ -68,8 +68,8 @@ impl Peer {
         })
     }
 
-    /// Returns once no pin needs a copy that `peer` has, or at once if `peer` is not running. Returns whether copies
-    /// were made.
+    /// Returns once no pin needs a copy that `peer` has, or at once if `peer` is not running. Returns whether it is
+    /// running.
     ///
     /// # Errors
     /// [`ApiError::PinsAtRisk`] if some copies cannot be made, or take long. Those that were begun go on.
@@ -79,7 +79,7 @@ impl Peer {
         loop {
             let (at_risk, copying) = self.widen_pins_at_risk(leaving).await?;
             if at_risk == 0 {
-                return Ok(fewest.is_some());
+                return Ok(true);
             }
             if fewest.is_none_or(|fewest| at_risk < fewest) {
                 tracing::info!(target: "cluster", %peer, at_risk, copying, "copying pins before a peer is removed");

@@ -1,0 +1,65 @@
+//! Finds out which holders of a pin have a complete copy, so that an edit can drop the others first. Edits that run at the
+//! same time share their calls.
+
+use super::{Peer, confirming::PINS_PER_CALL};
+use cluster_core::{PeerId, PinKey, ports::PeerSet};
+use futures_util::future::join_all;
+use std::{
+    collections::{HashMap, HashSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::sync::oneshot;
+
+/// How long a question waits for others to the same peer.
+const GATHER: Duration = Duration::from_millis(5);
+
+/// How long an edit waits for an answer. A wrong guess costs a transfer, but no content.
+const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+
+type Question = (PinKey, oneshot::Sender<bool>);
+
+/// For each peer, the questions of the next call. Each belongs to a running request, which bounds their number.
+#[derive(Default)]
+pub(super) struct OpenQuestions(Mutex<HashMap<PeerId, Vec<Question>>>);
+
+impl OpenQuestions {
+    fn lock(&self) -> MutexGuard<'_, HashMap<PeerId, Vec<Question>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Peer {
+    /// Returns those of `peers` that confirm a copy of `key`.
+    pub(super) async fn complete_among(&self, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
+        let heard = self.parts().metrics.members();
+        let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|&peer| {
+            let (sender, answer) = oneshot::channel();
+            let mut open = self.0.questions.lock();
+            let questions = open.entry(peer).or_insert_with(|| {
+                tokio::spawn(self.clone().put_questions(peer));
+                Vec::new()
+            });
+            questions.push((key.clone(), sender));
+            async move { (answer.await == Ok(true)).then_some(peer) }
+        });
+        join_all(answers).await.into_iter().flatten().collect()
+    }
+
+    async fn put_questions(self, peer: PeerId) {
+        tokio::time::sleep(GATHER).await;
+        let mut questions = self.0.questions.lock().remove(&peer).unwrap_or_default();
+        while !questions.is_empty() {
+            let asked = questions.split_off(questions.len().saturating_sub(PINS_PER_CALL));
+            let keys = asked.iter().map(|(key, _)| key.clone()).collect();
+            let Ok(Ok(answer)) = tokio::time::timeout(ANSWER_LIMIT, self.confirmation_of(peer, keys)).await
+            else {
+                return;
+            };
+            let confirmed: HashSet<_> = answer.pins.iter().map(|pin| PinKey::from_cid(&pin.cid)).collect();
+            for (key, sender) in asked {
+                _ = sender.send(confirmed.contains(&key));
+            }
+        }
+    }
+}
