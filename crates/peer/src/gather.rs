@@ -133,7 +133,8 @@ impl Merging {
 pub(crate) fn failed(template: &PinStatusOnPeer, error: &str) -> PinStatusOnPeer {
     PinStatusOnPeer {
         status: TrackerStatus::ClusterError,
-        error: error.to_owned(),
+        // libp2p reports a failed dial on several lines, but a status has one.
+        error: error.replace('\n', ""),
         timestamp: cluster_runtime::now(),
         ..template.clone()
     }

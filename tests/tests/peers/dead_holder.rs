@@ -79,7 +79,7 @@ impl Scene {
         let entries = self.list(method, path);
         let failed = entries.iter().filter(|entry| {
             let line = &entry["peer_map"][self.holder.peer.id()];
-            line["status"] == "cluster_error" && line["error"] != ""
+            line["status"] == "cluster_error" && line["error"].as_str().unwrap().lines().count() == 1
         });
         let cids: Vec<String> = failed.map(|entry| entry["cid"].as_str().unwrap().to_owned()).collect();
         assert_eq!(Cids::from_iter(cids.clone()).len(), cids.len(), "{path}");

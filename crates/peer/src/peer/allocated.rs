@@ -101,12 +101,17 @@ impl Peer {
     /// refuses calls, and nobody else would report on its pins.
     pub(super) async fn call_absent(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
         let count = keys.len();
-        let absent = |cause: &dyn std::fmt::Display| CallError::Failed {
-            message: format!("the peer is down or has left the cluster: {cause}"),
+        let absent = |what: &str| CallError::Failed {
+            message: format!("the peer is down or has left the cluster: {what}"),
+        };
+        let plain = |error| match error {
+            // The details are a list of old addresses, which would be repeated for every pin.
+            CallError::Unreachable { .. } => absent("it cannot be reached"),
+            error => absent(&error.to_string()),
         };
         match timeout(ABSENT_LIMIT, self.call_peer(peer, keys, call)).await {
-            Ok(answers) => answers.into_iter().map(|answer| answer.map_err(|error| absent(&error))).collect(),
-            Err(_) => vec![Err(absent(&format_args!("no answer within {}s", ABSENT_LIMIT.as_secs()))); count],
+            Ok(answers) => answers.into_iter().map(|answer| answer.map_err(plain)).collect(),
+            Err(_) => vec![Err(absent("it does not answer in time")); count],
         }
     }
 
