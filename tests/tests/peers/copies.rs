@@ -14,8 +14,8 @@ use std::fs;
 
 const MIB: usize = 1 << 20;
 
-/// A node with this setting has room for less than 30 MiB.
-const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "30MB");
+/// A node with this setting has room for less than 56 MiB.
+const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB");
 
 fn json_of(peer: &ContentPeer, path: &str) -> Value {
     serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
@@ -64,7 +64,7 @@ fn edits_keep_the_holder(consensus: &'static str) {
     let briefly = ("CLUSTER_DISK_METRICTTL", "4s");
     let small = ContentPeer::start_with_consensus(consensus, Holder::Node, &[SMALL, briefly]).unwrap();
     let mut holder = small.add_peer(Holder::Node, &[briefly]).unwrap();
-    let (cid, blocks) = put(&holder, 1, 32 * MIB);
+    let (cid, blocks) = put(&holder, 1, 58 * MIB);
     let holders = json!([holder.peer.id()]);
     holder.peer.stop().unwrap();
     holder.peer.set_variable(SMALL.0, SMALL.1);
@@ -105,7 +105,7 @@ fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     ];
     let mut small = ContentPeer::start(Holder::Node, &[&hasty[..], &[SMALL]].concat()).unwrap();
     let mut holder = small.add_peer(Holder::Node, &hasty).unwrap();
-    let (cid, blocks) = put(&holder, 2, 32 * MIB);
+    let (cid, blocks) = put(&holder, 2, 58 * MIB);
     small.until_status(&cid, "\"remote\"").unwrap();
     holder.peer.stop().unwrap();
     small.until("the pin has moved", || Ok(allocations(&small, &cid) == json!([small.peer.id()]))).unwrap();

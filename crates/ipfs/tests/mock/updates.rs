@@ -102,7 +102,7 @@ async fn what_is_pinned_already_is_not_updated() {
     let kubo = Kubo::new(config(&mock)).unwrap();
     mock.seed([cid(OLD), cid(NEW)], PinnedAs::Recursive);
     update(&kubo, PinDepth::RECURSIVE).await.unwrap();
-    assert_eq!(endpoints(&mock), [Endpoint::PinLs]);
+    assert_eq!(endpoints(&mock), [Endpoint::PinLs, Endpoint::BlockStat]);
 }
 
 #[tokio::test]

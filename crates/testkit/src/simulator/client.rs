@@ -21,16 +21,29 @@ pub(super) struct Clients {
     lasting: Vec<Cid>,
     peers: Vec<PeerId>,
     made: u64,
+    /// How many moves per thousand are of the second lasting pin.
+    share_of_second: u32,
+    /// How often each lasting pin was moved.
+    moved: [usize; LASTING],
     /// Earlier requests that have a request ID, kept so that they can be sent again.
     past: Vec<(Peer, Request)>,
 }
 
 impl Clients {
-    pub(super) fn new(keys: usize, peers: Vec<PeerId>) -> Self {
+    pub(super) fn new(keys: usize, peers: Vec<PeerId>, chance: &mut Chance) -> Self {
         // Identity CIDs, each with one byte of inline content.
         let cid = |n: usize| PinKey::from_bytes(&[1, 0x55, 0, 1, n as u8]).map(|key| key.cid());
+        let share_of_second = if chance.permille(300) { 800 } else { 50 };
         let mut lasting: Vec<Cid> = (0..LASTING + keys).filter_map(|n| cid(n).ok()).collect();
-        Self { keys: lasting.split_off(LASTING), lasting, peers, made: 0, past: Vec::new() }
+        Self {
+            keys: lasting.split_off(LASTING),
+            lasting,
+            peers,
+            made: 0,
+            share_of_second,
+            moved: [0; LASTING],
+            past: Vec::new(),
+        }
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = PinKey> + '_ {
@@ -41,15 +54,16 @@ impl Clients {
     /// copies. It mostly moves among few peers, so that it often comes back to one that has just lost it.
     pub(super) fn next_move(&mut self, chance: &mut Chance) -> Request {
         self.made += 1;
-        let number = usize::from(chance.permille(300));
+        let number = usize::from(chance.permille(self.share_of_second));
         let mut pin = Pin::new(self.lasting[number]);
         pin.options.name = format!("move {}", self.made);
         let min = number + 1 + usize::from(chance.permille(30));
         let max = min + usize::from(chance.permille(30));
         pin.options.replication = ReplicationFactors { min: min as i32, max: max as i32 };
         let among = if chance.permille(30) { self.peers.len() } else { max + 1 };
-        let mut peers = self.peers[..among].to_vec();
-        pin.allocations = (0..max).map(|_| peers.swap_remove(chance.index(peers.len()))).collect();
+        self.moved[number] += 1;
+        pin.allocations =
+            self.peers[..among].iter().cycle().skip(self.moved[number]).take(max).copied().collect();
         Request { operation: Operation::new(OperationKind::Pin(Box::new(pin))), repeats: 0 }
     }
 

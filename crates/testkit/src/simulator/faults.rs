@@ -29,8 +29,8 @@ pub(super) struct Faults {
     pub(super) slow_answers: u32,
     /// Pin requests per thousand that take several seconds if the content has to be fetched.
     pub(super) slow_fetches: u32,
-    /// Requests per thousand that move a pin which is never removed.
-    pub(super) moves: u32,
+    /// Number of requests, one after the other, that move a pin which is never removed.
+    pub(super) moves: u64,
     /// Whether all faults have ended. Then all content can be had from outside the cluster.
     pub(super) is_over: bool,
 }
@@ -43,7 +43,7 @@ impl Faults {
         };
         let (lost, repeated, slow) = (rate(400), rate(200), rate(150));
         let (corrupt, unanswered, failed_commits, failed_jobs) = (rate(60), rate(200), rate(40), rate(300));
-        let (slow_answers, slow_fetches, moves) = (rate(1000), rate(1500), rate(1200));
+        let (slow_answers, slow_fetches) = (rate(700), rate(1500));
         let replicas = 5 + chance.index(3);
         Self {
             replicas,
@@ -62,7 +62,7 @@ impl Faults {
             failed_jobs,
             slow_answers,
             slow_fetches,
-            moves,
+            moves: chance.within(0..50),
             is_over: false,
         }
     }

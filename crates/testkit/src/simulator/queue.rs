@@ -25,6 +25,8 @@ pub(super) struct Request {
 pub(super) enum Happening {
     /// A client makes a new request.
     Client,
+    /// A client moves a pin that is never removed.
+    Move,
     /// A client repeats a request that got no answer.
     Request(Request),
     /// A broadcast arrives.

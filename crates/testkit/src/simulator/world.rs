@@ -73,7 +73,7 @@ impl World {
         Ok(Self {
             seed,
             trace,
-            clients: Clients::new(faults.keys, peers),
+            clients: Clients::new(faults.keys, peers, &mut chance),
             chance,
             queue: Queue::default(),
             now: BEGIN,
@@ -138,6 +138,14 @@ impl World {
                 self.plan_in(at, peer, Happening::Client);
             }
         }
+        let (mut at, pause) = (0, self.chance.within(2000..8000));
+        for _ in 0..self.faults.moves {
+            at += self.chance.within(0..pause);
+            let peer = self.chance.index(3);
+            if at < duration {
+                self.plan_in(at, peer, Happening::Move);
+            }
+        }
         for _ in 0..self.faults.crashes {
             let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
             self.plan_in(at, peer, Happening::Crash);
@@ -186,6 +194,10 @@ impl World {
         let alive = |life: u32| self.replicas[peer].process.is_some() && self.replicas[peer].life == life;
         match happening {
             Happening::Client => self.on_client(peer),
+            Happening::Move => {
+                let request = self.clients.next_move(&mut self.chance);
+                self.on_request(peer, request)
+            }
             Happening::Request(request) => self.on_request(peer, request),
             Happening::Gossip { author, payload } => self.on_gossip(peer, author, &payload),
             Happening::BlockRequest { life, id } if alive(life) => self.on_block_request(peer, id),
@@ -236,17 +248,13 @@ impl World {
     fn on_client(&mut self, peer: Peer) -> Result<()> {
         let model = &self.replicas[peer].model;
         let tag = |key: &cluster_core::PinKey| model.shown(key.as_bytes()).map(|value| Etag::of(&value));
-        let request = if self.chance.permille(self.faults.moves) {
-            self.clients.next_move(&mut self.chance)
-        } else {
-            self.clients.next(&mut self.chance, peer, self.now, tag)
-        };
-        self.copies.on_request(&request.operation);
+        let request = self.clients.next(&mut self.chance, peer, self.now, tag);
         self.on_request(peer, request)
     }
 
     fn on_request(&mut self, peer: Peer, request: Request) -> Result<()> {
         let now = self.now;
+        self.copies.on_request(&request.operation);
         let Some(process) = self.replicas[peer].working() else {
             self.repeat_later(peer, request);
             return Ok(());
