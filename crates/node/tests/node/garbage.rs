@@ -110,7 +110,7 @@ async fn a_partial_copy_is_neither_offered_nor_taken_until_it_is_unpinned() {
     node.close().unwrap();
     drop(node);
     let node = open_small(folder.path(), 16);
-    assert_eq!(free_mebibytes(&node).await, 1 + 1);
+    assert_eq!(free_mebibytes(&node).await, 2);
     assert!(matches!(large(2, 3).add(&node).await, Err(IpfsError::NoSpace { .. })));
     assert!(is_whole(&node, &partial).await && !is_pinned(&node, &partial).await);
     node.unpin(partial.root).await.unwrap();
