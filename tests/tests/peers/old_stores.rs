@@ -2,7 +2,7 @@
 
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::{
-    mock_kubo::{MockKubo, PinnedAs},
+    mock_kubo::{Endpoint, MockKubo, PinnedAs},
     service::{Programs, Service},
     waiting::eventually,
 };
@@ -51,14 +51,19 @@ async fn upgrade(format: &str, consensus: &str) {
         Service::init_with(&program, &["--consensus", consensus], &base, &ipfs.api(), &[]).unwrap();
     peer.set_identity(&owner()).unwrap();
     copy_store(&old.join("store"), &base.join("store"));
-    assert_eq!(peer.run(&["state", "export"]).unwrap(), fs::read_to_string(old.join("export.json")).unwrap());
+    let export = fs::read_to_string(old.join("export.json")).unwrap();
+    assert_eq!(peer.run(&["state", "export"]).unwrap(), export);
+    let pinned = export.lines().filter(|line| line.contains("pinned-"));
+    let cid_in =
+        |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["cid"].as_str().unwrap().parse();
+    ipfs.seed(pinned.map(|line| cid_in(line).unwrap()), PinnedAs::Recursive);
 
     peer.start().unwrap();
     let (client, new) = (client_of(&peer).await.unwrap(), ipfs_path(&made_up_cid(1).unwrap()).unwrap());
     client.pin(&new, &PinOptions { name: "new".into(), ..PinOptions::default() }).await.unwrap();
     eventually("all nine pins are pinned", || names(&peer, "/pins?local=true&filter=pinned").len() == 9)
         .await;
-    assert_eq!(ipfs.pin_count(PinnedAs::Recursive), 4, "the new pin, and the three that were queued");
+    assert_eq!(ipfs.calls(Endpoint::PinAdd), 4, "the new pin, and the three that were queued");
     assert_eq!(names(&peer, "/allocations?name-prefix=queued"), ["queued-10", "queued-8", "queued-9"]);
     assert_eq!(names(&peer, "/allocations?meta-n=3"), ["pinned-3"]);
     peer.stop().unwrap();
@@ -80,4 +85,14 @@ async fn format_4_with_the_merkle_crdt() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn format_4_with_raft() {
     upgrade("format-4", "raft").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_5_with_the_merkle_crdt() {
+    upgrade("format-5", "crdt").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_5_with_raft() {
+    upgrade("format-5", "raft").await;
 }

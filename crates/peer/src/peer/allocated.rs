@@ -1,10 +1,10 @@
-//! Asks the peers to which pins are allocated for their statuses. Other members are reported as `remote` without being
-//! contacted (reference/rest-api.md#endpoints).
+//! Asks the peers to which pins are allocated for their statuses. Other members are reported as `remote`, and asked only
+//! whether they keep a surplus copy (reference/rest-api.md#endpoints).
 
 use super::Peer;
 use crate::{gather::failed, status::unpinned};
 use cluster_core::{
-    PeerId, Pin, PinKey, TrackerStatus,
+    Cid, PeerId, Pin, PinKey, TrackerStatus,
     ports::{
         cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
         rpc::CallError,
@@ -12,7 +12,10 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeSet, HashMap},
+    time::Duration,
+};
 use tokio::time::timeout;
 
 /// Maximum number of concurrent calls to a peer that answers for only one pin at a time.
@@ -20,6 +23,9 @@ const CALLS_AT_ONCE: usize = 32;
 
 /// How long to wait for a peer that is no member. It is most likely dead, and would delay every request for statuses.
 const ABSENT_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long to wait for a member to which the pins are not allocated. Its answer only adds a detail.
+const SURPLUS_LIMIT: Duration = Duration::from_secs(1);
 
 /// What to ask of a peer about each pin.
 #[derive(Clone, Copy)]
@@ -62,12 +68,13 @@ impl Peer {
             if pin.is_everywhere() { members.contains(peer) } else { pin.allocations.contains(peer) }
         };
         let answers = peers.iter().map(|peer| {
-            let keys = pins.iter().filter(|pin| is_allocated(pin, peer)).map(Pin::key).collect();
-            let is_member = members.contains(peer);
+            let keys =
+                |wanted| pins.iter().filter(|pin| is_allocated(pin, peer) == wanted).map(Pin::key).collect();
+            let (keys, others, is_member) = (keys(true), keys(false), members.contains(peer));
             async move {
                 match is_member {
-                    true => self.call_peer(*peer, keys, call).await,
-                    false => self.call_absent(*peer, keys, call).await,
+                    true => tokio::join!(self.call_peer(*peer, keys, call), self.surplus_on(*peer, others)),
+                    false => (self.call_absent(*peer, keys, call).await, HashMap::new()),
                 }
             }
         });
@@ -80,7 +87,7 @@ impl Peer {
                 GlobalPinStatus { pin, created, peers: Vec::with_capacity(members.len()) }
             })
             .collect();
-        for (peer, answers) in peers.iter().zip(answers) {
+        for (peer, (answers, mut surplus)) in peers.iter().zip(answers) {
             let (template, is_member, mut answers) =
                 (self.template(*peer), members.contains(peer), answers.into_iter());
             for status in &mut statuses {
@@ -89,12 +96,25 @@ impl Peer {
                     Some(Ok(local)) => Some(local.on_peer),
                     Some(Err(CallError::Refused { .. })) => None,
                     Some(Err(error)) => Some(failed(&template, &error.to_string())),
-                    None => is_member
-                        .then(|| PinStatusOnPeer { status: TrackerStatus::Remote, ..template.clone() }),
+                    None => is_member.then(|| {
+                        let remote = || PinStatusOnPeer { status: TrackerStatus::Remote, ..template.clone() };
+                        surplus.remove(&status.pin.cid).unwrap_or_else(remote)
+                    }),
                 });
             }
         }
         statuses
+    }
+
+    /// Returns the statuses of those of `keys` of which the member `peer` keeps a surplus copy. Go peers keep none.
+    async fn surplus_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
+        if keys.is_empty() || !self.is_of_this_suite(&peer) {
+            return HashMap::new();
+        }
+        let answer = timeout(SURPLUS_LIMIT, self.calls(peer).statuses_of(keys).try_concat()).await;
+        let statuses = answer.into_iter().flatten().flatten();
+        let kept = statuses.filter(|local| !local.on_peer.surplus.is_empty());
+        kept.map(|local| (local.pin.cid, local.on_peer)).collect()
     }
 
     /// Like [`Peer::call_peer`], for a peer that is no member. Even its refusal is an error, because a removed peer
@@ -145,12 +165,16 @@ impl Peer {
         answers
     }
 
-    /// Builds the status of a CID that is not in the pinset. Other members are reported as unpinned without being
-    /// contacted. The local status is looked up, because this peer may still be unpinning the CID.
+    /// Builds the status of a CID that is not in the pinset. Other members are reported as unpinned, unless
+    /// they keep it for a successor. The local status is looked up, because this peer may still be unpinning the CID.
     async fn unpinned_everywhere(&self, key: &PinKey) -> Result<GlobalPinStatus, ApiError> {
         let local = self.local_status(key).await?;
         let others = self.peers_to_call().into_iter().filter(|peer| *peer != self.config().id);
-        let mut peers: Vec<PinStatusOnPeer> = others.map(|peer| unpinned(&self.template(peer))).collect();
+        let others = others.map(|peer| async move {
+            let kept = self.surplus_on(peer, vec![key.clone()]).await.into_values().next();
+            kept.unwrap_or_else(|| unpinned(&self.template(peer)))
+        });
+        let mut peers = join_all(others).await;
         peers.push(local.on_peer);
         peers.sort_by_cached_key(|status| status.peer.to_base58());
         Ok(GlobalPinStatus { pin: local.pin, created: local.created, peers })
