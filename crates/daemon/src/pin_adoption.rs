@@ -11,12 +11,9 @@ use std::sync::Arc;
 /// Number of pins that are read from the store at a time. The node's pins wait for one such page at most.
 const PAGE: usize = 256;
 
-/// Returns whether a pin in this state may have blocks on this peer that must stay. A new state does, until it is named here.
+/// Returns whether a pin in this state may have blocks on this peer that must stay.
 pub(crate) fn keeps_content(state: TrackedState) -> bool {
-    !matches!(
-        state,
-        TrackedState::Remote | TrackedState::Sharded | TrackedState::UnpinQueued | TrackedState::UnpinError
-    )
+    state.may_hold() && !state.wants_unpin()
 }
 
 /// Returns a number that changes whenever the store is made anew or replaced. Blocks.

@@ -56,6 +56,11 @@ pub enum TrackerInput {
         /// Revision of the tracker row before the other peers were asked.
         revision: u64,
     },
+    /// The IPFS daemon has content of a pin that the store knows only as another peer's, as after a restore.
+    Found {
+        /// Key of the pin.
+        key: PinKey,
+    },
     /// A user asked for a failed pin or unpin to be retried immediately.
     Recover {
         /// Key of the pin.
@@ -72,6 +77,7 @@ impl TrackerInput {
             | Self::Failed { key, .. }
             | Self::Missing { key, .. }
             | Self::Released { key, .. }
+            | Self::Found { key }
             | Self::Recover { key } => key,
         }
     }
@@ -84,7 +90,7 @@ impl TrackerInput {
             | Self::Failed { revision, .. }
             | Self::Missing { revision, .. }
             | Self::Released { revision, .. } => Some(*revision),
-            Self::Recover { .. } => None,
+            Self::Found { .. } | Self::Recover { .. } => None,
         }
     }
 }
@@ -155,6 +161,12 @@ impl Mutation<'_> {
                 };
                 row.revision = self.next_revision();
             }
+            TrackerInput::Found { .. } if old.state == TrackedState::Remote => {
+                let Some(before) = Before::read(self.staged, &key)? else {
+                    return Ok(TrackerOutcome::Ignored);
+                };
+                row = TrackerRow::surplus(self.next_revision(), &before.pin, now);
+            }
             TrackerInput::Recover { .. } if old.state.is_waiting() => {
                 row.state = match old.state {
                     TrackedState::UnpinError => TrackedState::UnpinQueued,
@@ -171,6 +183,7 @@ impl Mutation<'_> {
             | TrackerInput::Failed { .. }
             | TrackerInput::Missing { .. }
             | TrackerInput::Released { .. }
+            | TrackerInput::Found { .. }
             | TrackerInput::Recover { .. } => return Ok(TrackerOutcome::Ignored),
         }
         self.put_tracker(&key, row, Some(&old));

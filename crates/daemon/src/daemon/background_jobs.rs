@@ -88,6 +88,7 @@ impl Assembly {
                 node,
                 store: self.opened.store.clone(),
                 consensus: self.consensus.port.clone(),
+                tracker: self.consensus.tracker.clone(),
                 ready: self.consensus.ready.clone(),
                 network: self.swarm.network(),
                 joins: !bootstrap.addresses.is_empty(),

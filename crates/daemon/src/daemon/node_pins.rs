@@ -5,16 +5,19 @@ use crate::pin_adoption;
 use cluster_core::{
     Cid, PinKey, UnixMillis,
     pinset::{
+        TrackedState, TrackerInput, TrackerOutcome,
         counters::Counters,
         read::{self, TrackedCursor},
     },
     ports::{
-        Consensus, Datastore, Network,
+        Consensus, ContentBlocks, Datastore, Network,
         datastore::{MAX_PAGE, StoreError},
         ipfs_connector::IpfsError,
     },
 };
 use cluster_node::{Node, UnknownPins};
+use cluster_peer::TrackerPort;
+use futures_util::future::join_all;
 use std::{
     collections::BTreeSet,
     sync::Arc,
@@ -42,6 +45,7 @@ pub(super) struct NodePins {
     pub(super) node: Node,
     pub(super) store: Arc<dyn Datastore>,
     pub(super) consensus: Arc<dyn Consensus>,
+    pub(super) tracker: Arc<dyn TrackerPort>,
     /// Whether Raft has caught up.
     pub(super) ready: watch::Receiver<bool>,
     pub(super) network: Arc<dyn Network>,
@@ -103,8 +107,35 @@ impl NodePins {
             if !is_same && !self.read(move |store| has_pin_from_before(store, since)).await? {
                 return Err(Doubt::Unrelated);
             }
+            if !is_same {
+                self.find_surplus_copies().await?;
+            }
         }
         Ok(pin_adoption::adopt(&self.node, self.store.clone(), id).await?)
+    }
+
+    /// Makes a surplus copy of each pin that is allocated to other peers, but whose root is here. A new store does not know
+    /// that this peer held it, perhaps as the only one.
+    async fn find_surplus_copies(&self) -> Result<(), Doubt> {
+        let mut cursor = TrackedCursor::of(&[TrackedState::Remote], BTreeSet::new());
+        loop {
+            let page;
+            (page, cursor) = self.read(move |store| Ok((cursor.next_page(store, MAX_PAGE)?, cursor))).await?;
+            if page.is_empty() {
+                // The node is about to forget that it was in doubt.
+                return Ok(self.read(|store| store.sync()).await?);
+            }
+            let mut found = Vec::new();
+            for key in page.into_iter().map(|tracked| tracked.key) {
+                if self.node.has_block(key.cid()).await? {
+                    found.push(self.tracker.transition(TrackerInput::Found { key }));
+                }
+            }
+            // A row that has changed meanwhile, or a failed write, is seen in the next attempt.
+            if join_all(found).await.contains(&TrackerOutcome::Ignored) {
+                return Err(Doubt::Behind);
+            }
+        }
     }
 
     /// Abandons those of the `broken` pins that the pinset does not want here: nobody would repair or remove them. An index

@@ -6,10 +6,10 @@
 use super::{
     BlockStore, Result, file_failed,
     ledger::{self, Use},
-    pack_file,
+    meta_number, pack_file,
     pack_scan::{Record, Scan},
     packs::Packs,
-    rows::{self, META, PINS_UNKNOWN, RECOUNT},
+    rows::{self, META, PINS_UNKNOWN, PINSET, READ_DAMAGE, RECOUNT},
 };
 use cluster_core::ports::datastore::{Batch, Durability};
 use std::{
@@ -94,7 +94,12 @@ impl BlockStore {
             new.insert(key.to_vec());
             packs.enter(key, block, (number, offset), Use::Unpinned(stamp), &mut batch)?;
         }
-        packs.grow(number, scan.finish().map_err(failed)?);
+        let (length, is_damaged) = scan.finish().map_err(failed)?;
+        packs.grow(number, length);
+        // What a crash leaves after the end that the index knows was never part of a pin.
+        if is_damaged && meta_number(&*self.index, PINSET)?.is_none() {
+            batch.put(META, READ_DAMAGE, []);
+        }
         if !new.is_empty() && self.unknown_pins()?.is_none() {
             batch.put(META, PINS_UNKNOWN, rows::number_row(cluster_runtime::now().0));
         }

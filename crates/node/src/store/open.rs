@@ -46,7 +46,12 @@ impl BlockStore {
         open_index: impl Fn(&Path) -> std::result::Result<Arc<dyn Datastore>, E>,
     ) -> Result<Self> {
         let (index, old) = (config.folder.join(INDEX), config.folder.join(OLD_INDEX));
-        let open = || Self::open_with(config.clone(), || open_index(&index).map_err(Into::into));
+        let open_once = || Self::open_with(config.clone(), || open_index(&index).map_err(Into::into));
+        // On a full disk, the new index needs the room of the old one.
+        let open = || match open_once() {
+            Err(_) if old.exists() => remove_old_index(&config.folder).and_then(|()| open_once()),
+            opened => opened,
+        };
         let opened = open();
         let Some(why) = fs::read_to_string(index.join(CONDEMNED)).ok().filter(|_| opened.is_err()) else {
             return opened;

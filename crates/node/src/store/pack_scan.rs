@@ -63,8 +63,9 @@ impl Scan {
         Ok(None)
     }
 
-    /// Cuts off a record of which only the beginning was written, and syncs the pack. Returns its length.
-    pub(super) fn finish(mut self) -> io::Result<u64> {
+    /// Cuts off a record of which only the beginning was written, and syncs the pack. Returns its length, and whether
+    /// it is damaged.
+    pub(super) fn finish(mut self) -> io::Result<(u64, bool)> {
         let Range { start, mut end } = self.rest;
         let rest = self.bytes_at(start)?;
         let is_torn =
@@ -74,10 +75,11 @@ impl Scan {
             File::options().write(true).open(&self.path)?.set_len(start)?;
             end = start;
         }
-        if let bytes @ 1.. = self.damaged + (end - start) {
+        let bytes = self.damaged + (end - start);
+        if bytes > 0 {
             tracing::warn!(target: "node", file = %self.path.display(), bytes, "a part of a pack is damaged; the blocks before and after it are kept");
         }
-        self.file.sync_data().map(|()| end)
+        self.file.sync_data().map(|()| (end, bytes > 0))
     }
 
     /// Returns the bytes from `offset` on: enough for any record, or all that are left.

@@ -46,6 +46,8 @@ pub(super) const NEXT_PACK: &[u8] = b"next-pack";
 pub(super) const RECOUNT: &[u8] = b"damage";
 /// Exists while the node may lack pins: since when.
 pub(super) const PINS_UNKNOWN: &[u8] = b"pins-unknown";
+/// Exists while the pins are unknown, if a pack that was read for the index is damaged.
+pub(super) const READ_DAMAGE: &[u8] = b"read-damage";
 /// The ID of the pinset that the node's pins come from.
 pub(super) const PINSET: &[u8] = b"pinset";
 /// The pack that was verified last, and when.

@@ -3,7 +3,7 @@
 
 use super::{
     BlockStore, Cancel, Result, lock, meta_number, open,
-    rows::{self, META, NodePin, PINS_UNKNOWN, PINSET},
+    rows::{self, Health, META, NodePin, PINS_UNKNOWN, PINSET, READ_DAMAGE},
 };
 use cid::Cid;
 use cluster_core::{
@@ -42,9 +42,9 @@ impl BlockStore {
         cancel: &Cancel,
     ) -> Result<()> {
         let (were_unknown, reloads_before) = (self.unknown_pins()?.is_some(), self.packs()?.reloads());
-        let mut batch = Batch::new();
+        let (mut batch, is_damaged) = (Batch::new(), self.row(META, READ_DAMAGE)?.is_some());
         // Also if the pins count as known: an index from a backup may lack a pin whose blocks it has.
-        while self.adopt_page(&mut next_page)? {
+        while self.adopt_page(&mut next_page, is_damaged)? {
             cancel.check()?;
         }
         if were_unknown {
@@ -53,6 +53,7 @@ impl BlockStore {
             self.count_pins(cancel)?;
             batch.delete(META, PINS_UNKNOWN);
         }
+        batch.delete(META, READ_DAMAGE);
         batch.put(META, PINSET, rows::number_row(pinset));
         let mut packs = self.packs()?;
         if packs.reloads() != reloads_before {
@@ -68,14 +69,20 @@ impl BlockStore {
         open::remove_old_index(&self.config.folder)
     }
 
-    fn adopt_page(&self, next_page: impl FnOnce() -> Result<Option<Vec<(Cid, PinDepth)>>>) -> Result<bool> {
+    fn adopt_page(
+        &self,
+        next_page: impl FnOnce() -> Result<Option<Vec<(Cid, PinDepth)>>>,
+        is_damaged: bool,
+    ) -> Result<bool> {
         // Read under the lock, or a root could be adopted right after its unpin, and would be kept for ever.
         let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
         let Some(roots) = next_page()? else { return Ok(false) };
         for (cid, depth) in roots {
-            let pin = NodePin::unfinished(cid, depth);
-            // Without its root, a pin would keep nothing, and every collection would have to look at it.
-            if self.pin_status(&cid)? != pin.status && self.has(&cid)? {
+            // A block that a pin lacks may be a damaged one, with intact blocks below it that must stay.
+            let health = if is_damaged { Health::Broken } else { Health::Unfinished };
+            let pin = NodePin { health, ..NodePin::unfinished(cid, depth) };
+            // Otherwise a pin without its root would keep nothing, and every collection would have to look at it.
+            if self.pin_status(&cid)? != pin.status && (is_damaged || self.has(&cid)?) {
                 self.add_unfinished(pin, &mut batch)?;
             }
         }

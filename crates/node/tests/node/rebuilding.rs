@@ -169,6 +169,22 @@ async fn damage_inside_a_pack_costs_only_the_damaged_block() {
 }
 
 #[tokio::test]
+async fn blocks_below_a_root_that_a_rebuild_finds_damaged_are_kept() {
+    let folder = tempfile::tempdir().unwrap();
+    let (file, later) = (file(1, 20), file(2, 1));
+    add(folder.path(), &[&file, &later]).await;
+    damage(folder.path(), &file.blocks[20].data, 10);
+    fs::remove_dir_all(folder.path().join("index")).unwrap();
+    let node = open(folder.path());
+    adopt(&node, &[&file, &later]).await;
+    assert!(collect(&node).await.unwrap_err().to_string().contains("has lost the block"));
+    assert_eq!(file.count_in(&node).await.unwrap(), 20);
+    file.add(&node).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), 0);
+    assert!(is_whole(&node, &file).await && is_whole(&node, &later).await);
+}
+
+#[tokio::test]
 async fn a_rebuild_that_fails_half_way_goes_on_at_the_next_start() {
     let folder = tempfile::tempdir().unwrap();
     let file = FileBlocks::random(1, 24, 1 << 18).unwrap();
