@@ -15,6 +15,7 @@ mod joining;
 mod listing;
 mod local_status;
 mod membership;
+mod pins_at_risk;
 mod placing;
 mod reallocating;
 mod repinning;
@@ -119,6 +120,7 @@ struct Shared {
     parts: PeerParts,
     checks: RecentChecks,
     questions: complete_copies::OpenQuestions,
+    removals: retiring::Removals,
 }
 
 /// One peer; a handle that is cheap to clone.
@@ -139,6 +141,7 @@ impl Peer {
             parts,
             checks: RecentChecks::default(),
             questions: Default::default(),
+            removals: Default::default(),
         }))
     }
 

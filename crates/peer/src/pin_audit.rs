@@ -26,7 +26,10 @@ const PAGE: usize = 256;
 /// How soon a reason for doubt is acted on.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// How often one pin is compared without such a reason. This notices an empty daemon whose restart nobody saw.
+/// Number of pins in a sample.
+const SAMPLE: usize = 16;
+
+/// How often a sample of the pins is compared without such a reason. This notices an empty daemon whose restart nobody saw.
 const SAMPLE_EVERY: Duration = Duration::from_secs(5);
 
 /// A background job that finds the pins that the IPFS daemon has lost, and has the tracker pin them again.
@@ -36,6 +39,8 @@ pub struct PinAudit {
     tracker: Arc<dyn TrackerPort>,
     watch: IpfsWatch,
     sampled: Instant,
+    /// Where the next sample is taken.
+    samples: Cursor,
 }
 
 impl std::fmt::Debug for PinAudit {
@@ -49,9 +54,11 @@ impl Rounds for PinAudit {
         // While the daemon is down, the watch logs that, and raises a doubt once it is back.
         if self.sampled.elapsed() >= SAMPLE_EVERY {
             self.sampled = Instant::now();
-            if let Ok((_, 1..)) = self.compare(&mut pinned(), 1).await {
+            let mut samples = self.samples.clone();
+            if let Ok((_, 1..)) = self.compare(&mut samples, SAMPLE).await {
                 self.watch.doubt();
             }
+            self.samples = if samples.is_done() { pinned() } else { samples };
         }
         if self.watch.take_doubt()
             && let Err(error) = self.compare_all().await
@@ -76,7 +83,7 @@ impl PinAudit {
         watch: IpfsWatch,
     ) -> Self {
         watch.doubt();
-        Self { store, ipfs, tracker, watch, sampled: Instant::now() }
+        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned() }
     }
 
     async fn compare_all(&self) -> Result<(), ApiError> {

@@ -125,6 +125,7 @@ impl TrackerWorker {
                 // Skip ticks while earlier events are still queued because the store is unreadable.
                 _ = tick.tick(), if self.events.is_empty() => {
                     self.events.extend(self.failing.then_some(TrackerEvent::Resync));
+                    self.tracker.set_members(self.witnesses.trusted_members());
                     self.events.push_back(self.tick());
                 }
                 () = tokio::time::sleep(TICK), if !self.events.is_empty() => {}

@@ -10,7 +10,7 @@ use cluster_tests::{
     one_peer::port_in,
 };
 use serde_json::{Value, json};
-use std::fs;
+use std::{fs, process::Command};
 
 const MIB: usize = 1 << 20;
 
@@ -190,6 +190,42 @@ fn a_removal_that_would_take_needed_copies_is_refused_unless_it_is_forced() {
     assert!(!staying.ctl(&["peers", "ls"]).unwrap().contains(leaving.peer.id()));
 }
 
+#[test]
+fn a_peer_whose_kubo_is_down_is_not_taken_to_hold_nothing() {
+    let staying = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let mut leaving = staying.add_peer(Holder::Kubo, &[]).unwrap();
+    until_offers(&staying, 2);
+    let (cid, _) = put(&leaving, 30, 1000);
+    staying.until_status(&cid, "\"remote\"").unwrap();
+    leaving.kubo.as_mut().unwrap().kill().unwrap();
+    pin(&leaving, &cid, &["--replication", "1", "--name", "edited"]);
+    leaving.until_status(&cid, "\"pin_error\"").unwrap();
+    let refusal = staying.ctl(&["peers", "rm", "--forget", leaving.peer.id()]).unwrap_err().to_string();
+    assert!(refusal.contains("1 pin is at risk"), "{refusal}");
+}
+
+#[test]
+fn two_peers_that_are_removed_together_do_not_vouch_for_each_other() {
+    let staying = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let leaving = [(); 2].map(|()| staying.add_peer(Holder::Node, &[]).unwrap());
+    until_offers(&leaving[0], 3);
+    fs::write(staying.path("file"), random_bytes(31, 4 * MIB)).unwrap();
+    let holders = format!("{},{}", leaving[0].peer.id(), leaving[1].peer.id());
+    let cid =
+        leaving[0].add(&staying.path("file"), &["--rmin", "1", "--rmax", "2", "--allocs", &holders]).unwrap();
+    leaving.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+    staying.until_status(&cid, "\"remote\"").unwrap();
+    until_offers(&staying, 3);
+    let blocks = leaving[0].own_blocks(&cid).unwrap();
+    std::thread::scope(|threads| {
+        for peer in &leaving {
+            threads.spawn(|| staying.ctl(&["peers", "rm", "--forget", peer.peer.id()]).unwrap());
+        }
+    });
+    drop(leaving);
+    assert_survives(&staying, &cid, &blocks);
+}
+
 fn shared_blocks_outlast_replacements(consensus: &'static str, holder: Holder) {
     let peer = ContentPeer::start_with_consensus(consensus, holder, &[]).unwrap();
     let (site, laptop) = (peer.path("site"), Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap());
@@ -273,12 +309,18 @@ fn a_node_on_a_new_disk_says_so_and_fetches_again() {
     assert_loss_is_shown_and_mended(&mut first, &second, &cids);
 }
 
+/// Returns the Kubo of `peer`, which from now on keeps its ports when it restarts.
+fn with_fixed_ports(peer: &mut ContentPeer) -> &mut Kubo {
+    let kubo = peer.kubo.as_mut().unwrap();
+    kubo.ipfs(&["config", "Addresses.API", kubo.api()]).unwrap();
+    kubo.ipfs(&["config", "Addresses.Gateway", &format!("/ip4/127.0.0.1/tcp/{}", peer.gateway)]).unwrap();
+    kubo
+}
+
 fn kubo_returns_without(folders: &[&str]) {
     let (mut first, mut second, cids) = two_holders(Holder::Kubo);
     first.peer.stop().unwrap();
-    let kubo = second.kubo.as_mut().unwrap();
-    kubo.ipfs(&["config", "Addresses.API", kubo.api()]).unwrap();
-    kubo.ipfs(&["config", "Addresses.Gateway", &format!("/ip4/127.0.0.1/tcp/{}", second.gateway)]).unwrap();
+    let kubo = with_fixed_ports(&mut second);
     kubo.kill().unwrap();
     for folder in folders {
         fs::remove_dir_all(kubo.repo_path().join(folder)).unwrap();
@@ -295,4 +337,48 @@ fn a_kubo_that_returns_with_its_id_but_without_its_volume_is_noticed() {
 #[test]
 fn a_kubo_that_still_lists_its_pins_but_has_no_blocks_is_noticed() {
     kubo_returns_without(&["blocks"]);
+}
+
+/// The way of `docs/backup.md`: Kubo stops for the copy, and the peer keeps running.
+#[test]
+fn a_kubo_from_a_backup_has_its_content_and_the_peer_knows_what_it_lacks() {
+    let mut peer = ContentPeer::start(Holder::Kubo, &[]).unwrap();
+    let (backup, (early, blocks)) = (peer.path("backup"), put(&peer, 20, MIB));
+    let kubo = with_fixed_ports(&mut peer);
+    kubo.stop().unwrap();
+    assert!(Command::new("cp").arg("-Rp").arg(kubo.repo_path()).arg(&backup).status().unwrap().success());
+    kubo.run().unwrap();
+    let (late, _) = put(&peer, 21 << 32, MIB);
+
+    peer.peer.stop().unwrap();
+    let kubo = peer.kubo.as_mut().unwrap();
+    kubo.stop().unwrap();
+    fs::remove_dir_all(kubo.repo_path()).unwrap();
+    fs::rename(backup, kubo.repo_path()).unwrap();
+    kubo.run().unwrap();
+    peer.peer.start().unwrap();
+    let pinned = || peer.ctl(&["status", "--local", "--filter", "pinned"]);
+    peer.until("the loss is shown", || Ok(!pinned()?.contains(&late))).unwrap();
+    assert!(pinned().unwrap().contains(&early));
+    assert!(peer.own_blocks(&early).unwrap() == blocks);
+}
+
+#[test]
+fn content_from_a_backup_is_a_surplus_copy_if_its_pin_has_moved() {
+    let mut other = ContentPeer::start(Holder::Node, &[SMALL]).unwrap();
+    let mut restored = other.add_peer(Holder::Node, &[]).unwrap();
+    let (cid, blocks) = put(&restored, 40, 58 * MIB);
+    other.until_status(&cid, "\"remote\"").unwrap();
+    until_offers(&other, 2);
+    pin(&other, &cid, &["--replication", "2"]);
+    restored.peer.stop().unwrap();
+    pin(&other, &cid, &["--replication", "1", "--allocations", other.peer.id()]);
+    for lost in ["store", "blocks/index"] {
+        fs::remove_dir_all(restored.peer.base().join(lost)).unwrap();
+    }
+    restored.peer.start().unwrap();
+    restored.until("garbage is collected", || Ok(restored.ctl(&["ipfs", "gc", "--local"]).is_ok())).unwrap();
+    restored.until_status(&cid, "\"surplus\"").unwrap();
+    other.peer.stop().unwrap();
+    assert_survives(&restored, &cid, &blocks);
 }

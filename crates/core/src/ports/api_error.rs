@@ -52,8 +52,8 @@ pub enum ApiError {
     ForgetSelf,
     /// A peer was not removed, because it has copies that pins need.
     #[error(
-        "the peer was not removed: {at_risk} {} at risk, with too few complete copies on other peers. Copies are being \
-         made for {copying} of them: try again later. `peers rm --force` removes the peer regardless",
+        "the peer was not removed: {at_risk} {} at risk, with too few complete copies on other peers. Other peers are \
+         fetching {copying} of them: try again later. `peers rm --force` removes the peer regardless",
         if *at_risk == 1 { "pin is" } else { "pins are" }
     )]
     PinsAtRisk {

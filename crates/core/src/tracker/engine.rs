@@ -9,7 +9,7 @@ use super::{
     retries::Retries,
 };
 use crate::{
-    PinKey, UnixMillis,
+    PeerId, PinKey, UnixMillis,
     pinset::{TrackedState, TrackerInput, TrackerRow, TrackerSignal, read},
     ports::{
         datastore::{Snapshot, StoreError, Tree},
@@ -124,6 +124,11 @@ impl Tracker {
     /// Notes whether the consensus says that the pinset lacks changes on which the cluster has agreed.
     pub fn set_behind(&mut self, is_behind: bool) {
         self.catching_up.set_behind(is_behind);
+    }
+
+    /// Names the members that can confirm a pin that is on every peer.
+    pub fn set_members(&mut self, members: Vec<PeerId>) {
+        self.releases.members = members;
     }
 
     /// Returns the number of running jobs.

@@ -41,6 +41,8 @@ struct Kept {
 /// Decides when to ask about kept copies, and which of them may go.
 #[derive(Debug)]
 pub(super) struct Releases {
+    /// The peers that are asked about a successor which is on every peer.
+    pub(super) members: Vec<PeerId>,
     pass: Option<Cursor>,
     /// The page whose answers are awaited.
     asked: Option<Vec<Kept>>,
@@ -54,7 +56,7 @@ pub(super) struct Releases {
 
 impl Releases {
     pub(super) fn new() -> Self {
-        Self { pass: None, asked: None, ended: UnixMillis(0), left: 0, idle_passes: 0 }
+        Self { members: Vec::new(), pass: None, asked: None, ended: UnixMillis(0), left: 0, idle_passes: 0 }
     }
 
     /// Notes that there may be a new kept copy.
@@ -98,7 +100,7 @@ impl Releases {
                 None => unfinished_successors(view, &tracked.key)?,
             };
             for (pin, _) in &needs {
-                for peer in &pin.allocations {
+                for peer in if pin.is_everywhere() { &self.members } else { &pin.allocations } {
                     questions.entry(*peer).or_default().insert(pin.key());
                 }
             }

@@ -91,6 +91,12 @@ impl Peer {
 }
 
 impl Witnesses for Peer {
+    fn trusted_members(&self) -> Vec<PeerId> {
+        let mut members = self.parts().metrics.members();
+        members.retain(|peer| self.parts().trust.is_trusted(peer));
+        members
+    }
+
     fn ask(&self, mut questions: Questions) -> BoxFuture<'static, Option<Confirmations>> {
         let peer = self.clone();
         Box::pin(async move {

@@ -15,7 +15,8 @@ use cluster_core::{
 impl Peer {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
     pub(super) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let placement = Placement { priority: wanted, blacklist: excluded };
+        let blacklist = [excluded, &self.0.removals.peers()].concat();
+        let placement = Placement { priority: wanted, blacklist: &blacklist };
         self.parts().metrics.rank(&self.config().allocate_by, placement, self.may_hold())
     }
 
@@ -73,6 +74,7 @@ impl Peer {
             != PinOptions {
                 replication: wish.replication,
                 user_allocations: named.clone(),
+                pin_update: wish.pin_update,
                 ..current.options.clone()
             };
         if is_edited && factors == current.options.replication && holders.iter().all(is_wanted) {

@@ -1,6 +1,6 @@
 //! Reallocation: chooses other peers for the pins of a lost peer.
 
-use super::Peer;
+use super::{Peer, pins_at_risk::CHANGED_AT_ONCE};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
     allocation::allocate,
@@ -12,6 +12,7 @@ use cluster_core::{
         datastore::{Cursor, Tree},
     },
 };
+use futures_util::{StreamExt, TryStreamExt, stream};
 
 /// Number of rows read at a time from the pins-by-peer index.
 const PAGE: usize = 256;
@@ -70,10 +71,14 @@ impl Peer {
             if matches!(loss, Loss::Silent(_)) && self.parts().metrics.members().contains(&lost) {
                 break;
             }
-            for (index, _) in page {
-                let key = index.strip_prefix(prefix.as_slice()).and_then(|key| PinKey::from_bytes(key).ok());
-                let Some(key) = key.filter(|key| our_turn(&key.cid())) else { continue };
-                match self.reallocate_pin(loss, key).await? {
+            let keys =
+                page.iter().filter_map(|(index, _)| PinKey::from_bytes(index.get(prefix.len()..)?).ok());
+            let keys = Vec::from_iter(keys.filter(|key| our_turn(&key.cid())));
+            let mut outcomes = stream::iter(keys)
+                .map(|key| self.reallocate_pin(loss, key))
+                .buffer_unordered(CHANGED_AT_ONCE);
+            while let Some(outcome) = outcomes.try_next().await? {
+                match outcome {
                     Outcome::Moved => reallocated.moved += 1,
                     Outcome::Short => reallocated.short += 1,
                     Outcome::Unchanged => {}

@@ -83,7 +83,13 @@ async fn read(ipfs: Arc<dyn IpfsConnector>, scratch: PathBuf, pages: mpsc::Sende
         });
         let (listed, failure) = sorted(listed, scratch.clone(), file_error).await;
         let mut listed = listed.chain(stream::iter(failure.map(Err)));
-        while let Some(page) = listed.next().await {
+        while let Some(mut page) = listed.next().await {
+            // Kubo still lists its pins after the loss of their blocks. These are fetched again in key order.
+            if let Some(last) = page.iter().flatten().last().map(|(key, _)| key.cid())
+                && matches!(ipfs.has_block(last).await, Ok(false))
+            {
+                page = Err(format!("it lists the pin {last}, but lacks its root block"));
+            }
             let has_failed = page.is_err();
             let pins =
                 page.map(|page| page.iter().map(|(key, _)| IpfsPin { cid: key.cid(), status }).collect());

@@ -2,6 +2,7 @@
 
 use crate::Informers;
 use cluster_core::{
+    PeerId,
     pinset::{TrackerInput, TrackerOutcome},
     ports::{BoxFuture, Datastore, IpfsConnector},
     tracker::{Confirmations, InFlight, Questions},
@@ -36,6 +37,9 @@ impl<I: Send + 'static> TrackerPort for Pinset<I> {
 
 /// The other peers, which can confirm their copies.
 pub trait Witnesses: Send + Sync + 'static {
+    /// Returns the trusted peers that can be heard.
+    fn trusted_members(&self) -> Vec<PeerId>;
+
     /// Asks the peers whose word counts, each with a deadline. Returns `None` if their answers could not be judged, because
     /// this peer does not know its own IPFS daemon yet.
     fn ask(&self, questions: Questions) -> BoxFuture<'static, Option<Confirmations>>;

@@ -256,6 +256,10 @@ fn pinned(store: &MemoryStore) -> u64 {
 struct Nobody;
 
 impl Witnesses for Nobody {
+    fn trusted_members(&self) -> Vec<PeerId> {
+        Vec::new()
+    }
+
     fn ask(&self, _: Questions) -> BoxFuture<'static, Option<Confirmations>> {
         Box::pin(std::future::ready(None))
     }

@@ -199,3 +199,14 @@ fn an_unpin_that_an_older_release_decided_without_asking_is_taken_back() {
     assert_eq!([0, 1, 2].map(|n| w.state(&key(n))), [Some(TrackedState::Surplus); 3]);
     assert_eq!(check::check(&*w.store, &w.local).unwrap().mismatches, [""; 0]);
 }
+
+#[test]
+fn a_successor_on_every_peer_may_be_confirmed_by_any_member() {
+    let (mut w, b) = (World::new(), PeerId::random());
+    w.tracker.set_members(vec![b]);
+    w.submit([add(0)]);
+    w.finish_all();
+    w.submit([update(0, 1), remove(0)]);
+    w.confirm(&[(b, b)]);
+    assert!(w.is_unpinning(0));
+}
