@@ -174,8 +174,9 @@ pub(crate) enum PeersCommand {
     },
     /// Remove a peer from the cluster
     ///
-    /// If the peer is running, the copies that pins need are first made on other peers. If that is not possible, or takes
-    /// long, the command fails and says how many pins are at risk.
+    /// If the peer is running, the copies that pins need are first made on other peers.
+    ///
+    /// If that is not possible, or takes long, the command fails and says how many pins are at risk.
     ///
     /// With Raft the peer stops, and its pins are reallocated unless disable_repinning is set.
     ///
@@ -187,7 +188,7 @@ pub(crate) enum PeersCommand {
         /// Stop trusting the peer and refuse its connections until it is added again; its pins are reallocated
         #[arg(long)]
         forget: bool,
-        /// Remove the peer even if it has copies that pins need, without copying them first
+        /// Do not copy first, even if the peer has copies that pins need
         #[arg(long)]
         force: bool,
     },

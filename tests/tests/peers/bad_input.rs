@@ -138,16 +138,16 @@ async fn a_second_process_with_the_same_folder_or_port_is_refused() {
     }
 
     let programs = Programs::build().unwrap();
-    let mut other = Service::init(&programs.service, &one.path("other"), &one.ipfs.api(), &[]).unwrap();
+    let ipfs = MockKubo::start().await.unwrap();
+    let mut other = Service::init(&programs.service, &one.path("other"), &ipfs.api(), &[]).unwrap();
     other.set_variable("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", one.peer.rest());
-    let calls = one.ipfs.log().len();
     let taken = last_line(&other.command(&["daemon"]).unwrap());
     assert!(taken.contains("taken by another process") && taken.contains(one.peer.rest()), "{taken}");
     assert!(
         taken.contains("api.restapi.http_listen_multiaddress"),
         "the error does not name the remedy: {taken}"
     );
-    assert_eq!(one.ipfs.log().len(), calls, "a peer that cannot have its port called the IPFS daemon");
+    assert!(ipfs.log().is_empty(), "a peer that cannot have its port called the IPFS daemon");
     expect_kept(&one, &cid).await;
 }
 

@@ -30,6 +30,7 @@ mod kubo_trouble;
 mod live_go;
 mod metrics;
 mod migrating;
+mod moving_pins;
 mod names;
 mod node_speed;
 mod old_stores;

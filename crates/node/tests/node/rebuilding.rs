@@ -162,8 +162,10 @@ async fn damage_inside_a_pack_costs_only_the_damaged_block() {
         assert_eq!(file.count_in(&node).await.unwrap(), 20, "at {shift}");
         assert!(fs::read(&packs(folder.path())[0]).unwrap() == before);
         adopt(&node, &[&file]).await;
-        assert_eq!(collect(&node).await.unwrap(), 0);
+        // For all that the node knows, the lost block had links.
+        assert!(collect(&node).await.unwrap_err().to_string().contains("has lost the block"));
         file.add(&node).await.unwrap();
+        assert_eq!(collect(&node).await.unwrap(), 0);
         assert!(is_whole(&node, &file).await);
     }
 }
