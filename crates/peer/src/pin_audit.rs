@@ -41,6 +41,8 @@ pub struct PinAudit {
     sampled: Instant,
     /// Where the next sample is taken.
     samples: Cursor,
+    /// Number of lost pins that were found since all pins were last compared.
+    lost: usize,
 }
 
 impl std::fmt::Debug for PinAudit {
@@ -83,22 +85,14 @@ impl PinAudit {
         watch: IpfsWatch,
     ) -> Self {
         watch.doubt();
-        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned() }
+        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned(), lost: 0 }
     }
 
-    async fn compare_all(&self) -> Result<(), ApiError> {
-        let (mut cursor, began, mut all_lost) = (pinned(), now(), 0);
+    async fn compare_all(&mut self) -> Result<(), ApiError> {
+        let (mut cursor, began) = (pinned(), now());
         while !cursor.is_done() {
             let page_began = Instant::now();
             let (compared, lost) = self.compare(&mut cursor, PAGE).await?;
-            if lost > 0 && all_lost == 0 {
-                tracing::error!(
-                    target: "pintracker",
-                    "the IPFS daemon has lost pins, as after a change of its disk; looking for all of them, and \
-                     fetching them again"
-                );
-            }
-            all_lost += lost;
             if lost == 0 {
                 // Leave the daemon half of its time, as long as all is well.
                 tokio::time::sleep(page_began.elapsed()).await;
@@ -108,14 +102,14 @@ impl PinAudit {
             }
         }
         self.watch.set_lost_before(None);
-        if all_lost > 0 {
-            tracing::warn!(target: "pintracker", lost = all_lost, "queued all pins that the IPFS daemon has lost");
+        if let lost @ 1.. = std::mem::take(&mut self.lost) {
+            tracing::warn!(target: "pintracker", lost, "queued all pins that the IPFS daemon has lost");
         }
         Ok(())
     }
 
     /// Compares the next `limit` pins, and marks the lost ones. Returns how many were compared, and how many are lost.
-    async fn compare(&self, cursor: &mut Cursor, limit: usize) -> Result<(usize, usize), ApiError> {
+    async fn compare(&mut self, cursor: &mut Cursor, limit: usize) -> Result<(usize, usize), ApiError> {
         let mut next = cursor.clone();
         let (next, mut page) = read_store(&self.store, move |store| {
             let view = store.snapshot()?;
@@ -139,7 +133,16 @@ impl PinAudit {
                 next_attempt: now(),
             })
         });
-        let marked = join_all(marks).await;
-        Ok((compared, marked.into_iter().filter(|outcome| *outcome == TrackerOutcome::Applied).count()))
+        let lost =
+            join_all(marks).await.into_iter().filter(|outcome| *outcome == TrackerOutcome::Applied).count();
+        if lost > 0 && self.lost == 0 {
+            tracing::error!(
+                target: "pintracker",
+                "the IPFS daemon has lost pins, as after a change of its disk; looking for all of them, and fetching them \
+                 again"
+            );
+        }
+        self.lost += lost;
+        Ok((compared, lost))
     }
 }
