@@ -137,7 +137,9 @@ impl Peers {
     pub(super) fn collect_garbage(&self) -> Result<()> {
         self.running().try_for_each(|peer| {
             let unpins = || get::<Value>(peer, "/pins?local=true&filter=unpin_queued,unpinning");
-            self.until("the unpins end", || unpins().is_some_and(|unpins| unpins.is_empty()));
+            // Replaced content stays for as long as the new version does not fit anywhere.
+            let is_kept = |unpin: &Value| unpin["peer_map"][peer.peer.id()]["surplus"].is_string();
+            self.until("the unpins end", || unpins().is_some_and(|unpins| unpins.iter().all(is_kept)));
             peer.ctl(&["ipfs", "gc", "--local"]).map(drop)
         })
     }
