@@ -252,9 +252,9 @@ impl Tracker {
         let Some((key, Running { action, outdated, .. })) = self.running.remove_entry(key) else {
             return Ok(());
         };
-        if outdated && action == Action::Unpin {
-            // The CID may have been re-added to the pinset while it was being unpinned. A listing in progress may still
-            // report it as pinned on the daemon, so that entry must be ignored.
+        if action == Action::Unpin {
+            // The CID may have been re-added to the pinset, even if the signal for that has not come yet. A listing in
+            // progress may still report it as pinned on the daemon, so that entry must be ignored.
             self.listing.on_removed(&key);
         }
         let transition = match (action, result) {
