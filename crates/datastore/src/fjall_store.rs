@@ -30,11 +30,12 @@ use engine::Engine;
 use fjall::{OwnedWriteBatch, PersistMode};
 use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
+use parking_lot::{Mutex, MutexGuard};
 use remains::Remains;
 use rows::StoredRow;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// After a failed write, [`Datastore::recover`] first writes at least this many bytes, to test whether the disk accepts
 /// data again.
@@ -159,10 +160,6 @@ impl FjallStore {
         self.gate.fail(error)
     }
 
-    fn writer(&self) -> MutexGuard<'_, CommitMarker> {
-        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns the fjall handle for writing, or an error if the store is read-only or closed.
     fn engine(&self) -> Result<Arc<Engine>, StoreError> {
         self.gate.writable(|opened| Arc::clone(&opened.engine))
@@ -198,7 +195,7 @@ impl FjallStore {
     /// Replaces the shared `View` with a fresh one, so that fjall can delete files that only the old view references.
     /// Does nothing while a write is in progress.
     fn refresh(&self) {
-        if let Ok(writer) = self.writer.try_lock() {
+        if let Some(writer) = self.writer.try_lock() {
             self.publish(&writer);
         }
     }
@@ -231,7 +228,7 @@ impl Datastore for FjallStore {
     }
 
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError> {
-        let mut writer = self.writer();
+        let mut writer = self.writer.lock();
         let engine = self.engine()?;
         if batch.is_empty() {
             return match durability {
@@ -279,13 +276,13 @@ impl Datastore for FjallStore {
     }
 
     fn sync(&self) -> Result<(), StoreError> {
-        let mut writer = self.writer();
+        let mut writer = self.writer.lock();
         let engine = self.engine()?;
         self.persist(&mut writer, &engine)
     }
 
     fn recover(&self) -> Result<(), StoreError> {
-        let mut writer = self.writer();
+        let mut writer = self.writer.lock();
         match self.gate.writable(|opened| opened.engine.is_poisoned()) {
             Ok(false) => return Ok(()),
             // A fjall background thread has failed, but no commit has hit the error yet. Mark the store read-only now.
@@ -317,7 +314,7 @@ impl Datastore for FjallStore {
 
     fn tidy(&self) -> Result<(), StoreError> {
         let (engine, last) = {
-            let writer = self.writer();
+            let writer = self.writer.lock();
             (self.engine()?, writer.number)
         };
         let rows = engine.space(Space::Indexes).approximate_len() as u64;
@@ -330,7 +327,7 @@ impl Datastore for FjallStore {
     }
 
     fn close(&self) -> Result<(), StoreError> {
-        let _writer = self.writer();
+        let _writer = self.writer.lock();
         let Some(Opened { view, engine }) = self.gate.close()? else { return Ok(()) };
         drop(view);
         let settled = engine.settle();

@@ -1,10 +1,10 @@
 //! The state of an opened store: open, read-only after a failed write, or closed.
 
 use cluster_core::ports::datastore::StoreError;
+use parking_lot::RwLock;
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant};
 
 /// How long recovery from a failed write waits for open snapshots to be dropped.
@@ -31,20 +31,12 @@ impl<H> Gate<H> {
         Self { folder: folder.to_owned(), state: RwLock::new(State::Open(handle)) }
     }
 
-    fn state(&self) -> RwLockReadGuard<'_, State<H>> {
-        self.state.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn state_mut(&self) -> RwLockWriteGuard<'_, State<H>> {
-        self.state.write().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Checks that the store is writable, then calls `pick` with the engine handle and returns its result.
     ///
     /// # Errors
     /// [`StoreError::ReadOnly`] after a failed write, [`StoreError::Closed`].
     pub(crate) fn writable<T>(&self, pick: impl FnOnce(&H) -> T) -> Result<T, StoreError> {
-        match &*self.state() {
+        match &*self.state.read() {
             State::Open(handle) => Ok(pick(handle)),
             State::Failed { cause, .. } => Err(self.read_only(cause)),
             State::Closed => Err(StoreError::Closed),
@@ -57,7 +49,7 @@ impl<H> Gate<H> {
     /// [`StoreError::ReadOnly`] while a recovery has dropped the old handle and not opened a new one,
     /// [`StoreError::Closed`].
     pub(crate) fn readable<T>(&self, pick: impl FnOnce(&H) -> T) -> Result<T, StoreError> {
-        match &*self.state() {
+        match &*self.state.read() {
             State::Open(handle) | State::Failed { handle: Some(handle), .. } => Ok(pick(handle)),
             State::Failed { handle: None, cause } => Err(self.read_only(cause)),
             State::Closed => Err(StoreError::Closed),
@@ -66,7 +58,7 @@ impl<H> Gate<H> {
 
     /// Calls `pick` with the handle, if the store is healthy and that needs no waiting.
     pub(crate) fn at_once<T>(&self, pick: impl FnOnce(&H) -> Option<T>) -> Option<T> {
-        match &*self.state.try_read().ok()? {
+        match &*self.state.try_read()? {
             State::Open(handle) => pick(handle),
             State::Failed { .. } | State::Closed => None,
         }
@@ -74,7 +66,7 @@ impl<H> Gate<H> {
 
     /// Calls `change` on the engine handle. Does nothing if the store is read-only or closed.
     pub(crate) fn change(&self, change: impl FnOnce(&mut H)) {
-        if let State::Open(handle) = &mut *self.state_mut() {
+        if let State::Open(handle) = &mut *self.state.write() {
             change(handle);
         }
     }
@@ -93,7 +85,7 @@ impl<H> Gate<H> {
             }
             other => other.to_string(),
         };
-        let mut state = self.state_mut();
+        let mut state = self.state.write();
         *state = match std::mem::replace(&mut *state, State::Closed) {
             State::Open(handle) => {
                 tracing::error!(store = %self.folder.display(), %cause, "a write failed: the store is read-only until it recovers");
@@ -110,7 +102,7 @@ impl<H> Gate<H> {
     /// # Errors
     /// [`StoreError::ReadOnly`] if readers still use the handle after `READERS_DEADLINE`.
     pub(crate) fn drop_failed(&self, is_read: impl Fn(&H) -> bool) -> Result<(), StoreError> {
-        let mut state = self.state_mut();
+        let mut state = self.state.write();
         let State::Failed { handle, cause } = &mut *state else { return Ok(()) };
         let deadline = Instant::now() + READERS_DEADLINE;
         while handle.as_ref().is_some_and(&is_read) {
@@ -125,7 +117,7 @@ impl<H> Gate<H> {
 
     /// Installs a newly opened engine handle, making the store writable again.
     pub(crate) fn reopen(&self, handle: H) {
-        *self.state_mut() = State::Open(handle);
+        *self.state.write() = State::Open(handle);
     }
 
     /// Marks the store as closed and returns its handle, or `None` if it was already closed.
@@ -133,7 +125,7 @@ impl<H> Gate<H> {
     /// # Errors
     /// [`StoreError::ReadOnly`] after a failed write: lazy commits may be lost.
     pub(crate) fn close(&self) -> Result<Option<H>, StoreError> {
-        match std::mem::replace(&mut *self.state_mut(), State::Closed) {
+        match std::mem::replace(&mut *self.state.write(), State::Closed) {
             State::Open(handle) => Ok(Some(handle)),
             State::Failed { cause, .. } => Err(self.read_only(&cause)),
             State::Closed => Ok(None),

@@ -10,8 +10,10 @@ pub use fail_mode::FailMode;
 use crate::EngineKind;
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use memory_snapshot::MemorySnapshot;
-use state::{FOLDER, Left, Locked, Mode, State};
+use parking_lot::RwLock;
+use state::{FOLDER, Left, Mode, State};
 use std::path::Path;
+use std::sync::Arc;
 
 /// A [`Datastore`] in memory. It is deterministic: it uses no threads, clocks or random numbers.
 ///
@@ -19,7 +21,7 @@ use std::path::Path;
 /// Snapshots copy no data, and the cost of a commit depends only on its size.
 #[derive(Clone, Default)]
 pub struct MemoryStore {
-    state: Locked,
+    state: Arc<RwLock<State>>,
 }
 
 impl MemoryStore {
@@ -43,7 +45,7 @@ impl MemoryStore {
         if let Some(batch) = survivor {
             left.apply(batch, Durability::Flushed);
         }
-        Self { state: Locked::new(left) }
+        Self { state: Arc::new(RwLock::new(left)) }
     }
 
     /// Makes the next commit or sync fail. [`FailMode::Unknown`] skips `Durability::Lazy` commits and fails the next

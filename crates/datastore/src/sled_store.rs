@@ -15,9 +15,10 @@ use crate::sync_failure::{self, SyncFailure};
 use crate::{EngineKind, OpenError, durable_file, engine_marker};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use engine::Engine;
+use parking_lot::{Mutex, MutexGuard};
 use sled_snapshot::SledSnapshot;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The subfolder of the store that holds sled's files.
 const DATABASE: &str = "sled";
@@ -94,10 +95,6 @@ impl SledStore {
         })
     }
 
-    fn writer(&self) -> MutexGuard<'_, ()> {
-        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn flush(&self, engine: &Engine, _writer: &MutexGuard<'_, ()>) -> Result<(), StoreError> {
         engine.flush().map_err(|error| self.fail(engine, error))
     }
@@ -148,7 +145,7 @@ impl Datastore for SledStore {
     }
 
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError> {
-        let writer = self.writer();
+        let writer = self.writer.lock();
         let engine = self.gate.writable(Arc::clone)?;
         if batch.is_empty() {
             return match durability {
@@ -170,13 +167,13 @@ impl Datastore for SledStore {
     }
 
     fn sync(&self) -> Result<(), StoreError> {
-        let writer = self.writer();
+        let writer = self.writer.lock();
         let engine = self.gate.writable(Arc::clone)?;
         self.flush(&engine, &writer)
     }
 
     fn recover(&self) -> Result<(), StoreError> {
-        let _writer = self.writer();
+        let _writer = self.writer.lock();
         match self.gate.writable(|engine| engine.is_exported()) {
             Ok(false) => return Ok(()),
             Ok(true) => return Err(StoreError::Busy),
@@ -215,7 +212,7 @@ impl Datastore for SledStore {
     }
 
     fn close(&self) -> Result<(), StoreError> {
-        let _writer = self.writer();
+        let _writer = self.writer.lock();
         let Some(engine) = self.gate.close()? else { return Ok(()) };
         if let Err(error) = engine.flush() {
             if engine.lost_writes() {

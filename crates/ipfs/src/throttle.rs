@@ -1,9 +1,7 @@
 //! Rate-limits requests while the IPFS daemon is unreachable (reference/behaviour.md#calls-to-ipfs).
 
-use std::{
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::time::Duration;
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
@@ -43,7 +41,7 @@ impl Throttle {
     /// # Cancel safety
     /// Dropping the future does not use up a time slot.
     pub(crate) async fn pass(&self) {
-        if self.lock().next.is_none() {
+        if self.state.lock().next.is_none() {
             return;
         }
         // This cannot fail, because nobody closes the semaphore.
@@ -55,7 +53,7 @@ impl Throttle {
 
     /// Records a transport failure, and starts throttling after too many consecutive failures.
     pub(crate) fn failed(&self, cause: &str) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         cause.clone_into(&mut state.cause);
         state.failures = state.failures.saturating_add(1);
         if state.failures > FREE_FAILURES && state.next.is_none() {
@@ -70,13 +68,13 @@ impl Throttle {
 
     /// Returns the most recent transport error if requests are being throttled, otherwise `None`.
     pub(crate) fn why(&self) -> Option<String> {
-        let state = self.lock();
+        let state = self.state.lock();
         state.next.map(|_| state.cause.clone())
     }
 
     /// Resets the failure count and stops throttling. Called for any response from the daemon, even an error.
     pub(crate) fn answered(&self) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.failures = 0;
         if state.next.take().is_some() {
             tracing::info!(target: "ipfshttp", "the IPFS daemon can be reached again");
@@ -85,7 +83,7 @@ impl Throttle {
 
     /// Claims a time slot and returns `None` if a request may be sent now. Otherwise returns the time of the next slot.
     fn take_turn(&self) -> Option<Instant> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let next = state.next?;
         let now = Instant::now();
         if now < next {
@@ -93,10 +91,6 @@ impl Throttle {
         }
         state.next = Some(now + INTERVAL);
         None
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

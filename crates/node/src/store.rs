@@ -50,12 +50,13 @@ use cluster_core::{
 use cluster_unixfs::cid_format;
 use collect::Collection;
 use packs::Packs;
+use parking_lot::{Mutex, MutexGuard};
 use pins::Pinning;
 use rows::{LOCATIONS, Location, META};
 use space::Space;
 use std::{
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 use upkeep::Due;
 use uploads::Uploads;
@@ -80,7 +81,7 @@ pub(crate) struct BlockStore {
 
 impl BlockStore {
     pub(crate) fn close(&self) -> Result<()> {
-        let _packs = lock(&self.packs);
+        let _packs = self.packs.lock();
         self.index.close().map_err(index_failed)
     }
 
@@ -118,7 +119,7 @@ impl BlockStore {
 
     /// Locks the packs. After a failed write, first reloads their state from the index.
     fn packs(&self) -> Result<MutexGuard<'_, Packs>> {
-        let mut packs = lock(&self.packs);
+        let mut packs = self.packs.lock();
         packs.recover()?;
         Ok(packs)
     }
@@ -150,10 +151,6 @@ fn pages(index: &dyn Datastore, mut cursor: Cursor, page: usize) -> impl Iterato
 /// Reads all rows of `cursor`. Use it only where these are few.
 fn all_rows(index: &dyn Datastore, cursor: Cursor) -> Result<Vec<Row>> {
     Ok(pages(index, cursor, MAX_PAGE).collect::<Result<Vec<_>>>()?.concat())
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub(crate) fn failed(error: impl std::error::Error + 'static) -> IpfsError {

@@ -2,10 +2,8 @@
 
 use super::fixture::{Fixture, get};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
-use std::sync::{
-    Mutex,
-    atomic::{AtomicBool, Ordering},
-};
+use parking_lot::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 const TREES: [Tree; 2] = [Tree::RaftLog, Tree::Requests];
 
@@ -22,7 +20,7 @@ pub(super) fn one_order(fixture: &mut dyn Fixture) {
                 scope.spawn(move || write_numbers(store, tree, next, floor + 200, thread));
             }
         });
-        let end = *next.lock().unwrap();
+        let end = *next.lock();
         assert_eq!(numbers(&*store), (0..end).collect::<Vec<_>>(), "round {round}");
         if !fixture.crash(store) {
             return;
@@ -38,7 +36,7 @@ pub(super) fn one_order(fixture: &mut dyn Fixture) {
 
 fn write_numbers(store: &dyn Datastore, tree: Tree, next: &Mutex<u32>, end: u32, thread: u32) {
     loop {
-        let mut next = next.lock().unwrap();
+        let mut next = next.lock();
         if *next >= end {
             return;
         }

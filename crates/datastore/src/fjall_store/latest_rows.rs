@@ -4,7 +4,7 @@
 //! follows some twenty pointers, most of them to memory that the processor has not cached.
 
 use fjall::Slice;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::{Mutex, MutexGuard};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Number of rows in the cache. A row replaces the one whose key has the same hash.
@@ -41,7 +41,7 @@ impl LatestRows {
     }
 
     fn slot(&self, key: &[u8]) -> MutexGuard<'_, Option<LatestRow>> {
-        self.0[xxh3_64(key) as usize % SLOTS].lock().unwrap_or_else(PoisonError::into_inner)
+        self.0[xxh3_64(key) as usize % SLOTS].lock()
     }
 }
 

@@ -2,8 +2,9 @@
 //! decompression of a block.
 
 use cluster_core::ports::datastore::StoreError;
+use parking_lot::Mutex;
 use std::panic::resume_unwind;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::LazyLock;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -33,7 +34,7 @@ pub(super) fn read(
     let parts = Mutex::new(lookups.chunks_mut(PART));
     // Reads the next part, and returns how many came after it.
     let read_part = || -> Result<usize, StoreError> {
-        let mut parts = parts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = parts.lock();
         let (part, left) = (parts.next().unwrap_or_default(), parts.len());
         drop(parts);
         for (key, value) in part {
@@ -77,11 +78,11 @@ mod tests {
     fn slow_reads_are_shared_among_threads_and_keep_their_order() {
         let (keys, threads) = (keys(200), Mutex::new(HashSet::new()));
         let values = read(&Vec::from_iter(keys.iter().rev().map(|key| &key[..])), |key| {
-            threads.lock().unwrap().insert(thread::current().id());
+            threads.lock().insert(thread::current().id());
             // The first part is slow. The next one lasts until another thread has joined in.
             thread::sleep(FROM_DISK / 8);
             let began = Instant::now();
-            while usize::from(key[0]) == PART && threads.lock().unwrap().len() < 2 {
+            while usize::from(key[0]) == PART && threads.lock().len() < 2 {
                 assert!(began.elapsed() < Duration::from_secs(60), "no other thread reads");
                 thread::yield_now();
             }

@@ -1,19 +1,21 @@
 //! Read snapshots of the in-memory store.
 
-use super::state::Locked;
+use super::state::State;
 use crate::stored_key::is_empty_range;
 use cluster_core::ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree};
+use parking_lot::RwLock;
 use std::ops::Bound;
+use std::sync::Arc;
 
 /// A read snapshot as of commit number `at`. The store retains the row versions it sees until it is dropped.
 pub(super) struct MemorySnapshot {
-    state: Locked,
+    state: Arc<RwLock<State>>,
     at: u64,
 }
 
 impl MemorySnapshot {
     /// Creates a snapshot as of commit `at`. The caller must already have registered `at` in `State::views`.
-    pub(super) fn new(state: Locked, at: u64) -> Self {
+    pub(super) fn new(state: Arc<RwLock<State>>, at: u64) -> Self {
         Self { state, at }
     }
 }

@@ -3,35 +3,13 @@
 use super::{fail_mode::FailMode, versions::Versions};
 use crate::views::Views;
 use cluster_core::ports::datastore::{Batch, Durability, StoreError};
-use std::{
-    io,
-    path::PathBuf,
-    sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
-};
+use std::{io, path::PathBuf};
 
 /// Placeholder path for error messages, since an in-memory store has no folder.
 pub(super) const FOLDER: &str = "(memory)";
 
 fn folder() -> PathBuf {
     PathBuf::from(FOLDER)
-}
-
-/// A shared handle to the `State`, held by the store and its snapshots.
-#[derive(Clone, Default)]
-pub(super) struct Locked(Arc<RwLock<State>>);
-
-impl Locked {
-    pub(super) fn new(state: State) -> Self {
-        Self(Arc::new(RwLock::new(state)))
-    }
-
-    pub(super) fn read(&self) -> RwLockReadGuard<'_, State> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn write(&self) -> RwLockWriteGuard<'_, State> {
-        self.0.write().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 #[derive(Default)]

@@ -2,11 +2,11 @@
 
 use crate::durable_file;
 use cluster_core::ports::datastore::StoreError;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 /// Name of sled's log file, which holds all pages except oversized ones.
 pub(super) const LOG: &str = "db";
@@ -51,7 +51,7 @@ impl DataFiles {
     }
 
     fn try_sync(&self) -> Result<(), StoreError> {
-        let mut synced = self.synced.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut synced = self.synced.lock();
         let blobs: BTreeSet<PathBuf> = durable_file::entries(&self.blobs)?.into_iter().collect();
         if blobs.iter().any(|blob| !synced.contains(blob)) {
             // Syncing every blob is cheap, because blobs are rare. Long values are split up (see `pieces`), so only

@@ -10,12 +10,13 @@ use crate::folder_lock::FolderLock;
 use crate::stored_key::{KeyForm, StoredRange};
 use crate::views::Views;
 use cluster_core::ports::datastore::{Batch, MAX_PAGE, Row, StoreError};
+use parking_lot::{Mutex, RwLock};
 use sled::{Db, IVec};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 /// Key of the row that stores the layout version; it sorts after all other keys. The row also detects data loss: it is
 /// missing if sled has silently replaced a lost log with an empty one.
@@ -83,40 +84,28 @@ impl Engine {
         Ok(first.is_some_and(|(key, _)| *key != LAYOUT_KEY))
     }
 
-    fn recent(&self) -> RwLockReadGuard<'_, Recent> {
-        self.recent.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn recent_mut(&self) -> RwLockWriteGuard<'_, Recent> {
-        self.recent.write().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn views(&self) -> MutexGuard<'_, Views> {
-        self.views.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Registers a new snapshot, and returns the number of the latest commit visible to it.
     pub(super) fn begin_view(&self, is_long: bool) -> u64 {
         // Keep `recent` locked until the snapshot is registered, so that the row versions it needs cannot be pruned in
         // between.
-        let recent = self.recent();
-        self.views().add(recent.visible(), is_long);
+        let recent = self.recent.read();
+        self.views.lock().add(recent.visible(), is_long);
         recent.visible()
     }
 
     /// Unregisters a snapshot of commit `at`.
     pub(super) fn end_view(&self, at: u64, is_long: bool) {
-        self.views().remove(at, is_long);
+        self.views.lock().remove(at, is_long);
     }
 
     /// Returns whether a `long_snapshot` is open. Any rows written meanwhile would stay in memory until it is dropped.
     pub(super) fn is_exported(&self) -> bool {
-        self.views().any_long()
+        self.views.lock().any_long()
     }
 
     /// Returns the size in bytes of the commits not yet written to sled.
     pub(super) fn pending_bytes(&self) -> usize {
-        self.recent().pending_bytes()
+        self.recent.read().pending_bytes()
     }
 
     /// Adds a commit to the in-memory overlay without making it visible to snapshots. Only one thread may write at a
@@ -128,7 +117,7 @@ impl Engine {
         }
         let mut staged = Vec::with_capacity(rows.len());
         {
-            let recent = self.recent();
+            let recent = self.recent.read();
             for (key, value) in rows {
                 let before = match recent.has(&key) {
                     true => None,
@@ -137,13 +126,13 @@ impl Engine {
                 staged.push(StagedRow { key: key.into(), value: value.map(Arc::from), before });
             }
         }
-        self.recent_mut().stage(staged);
+        self.recent.write().stage(staged);
         Ok(())
     }
 
     /// Makes all commits visible to new snapshots.
     pub(super) fn show(&self) {
-        let mut recent = self.recent_mut();
+        let mut recent = self.recent.write();
         recent.show();
         self.prune_in(&mut recent);
     }
@@ -153,7 +142,7 @@ impl Engine {
     /// Commits reach sled only here, so each batch is on disk before the next is written. sled depends on that
     /// ordering: it reuses old log segments, and ignores unreadable segments on the assumption that they are obsolete.
     pub(super) fn flush(&self) -> Result<(), StoreError> {
-        let changes = self.recent().changes();
+        let changes = self.recent.read().changes();
         if !changes.is_empty() {
             let mut batch = sled::Batch::default();
             for change in &changes {
@@ -164,7 +153,7 @@ impl Engine {
             self.tree.call("write", |tree| tree.apply_batch(batch).and_then(|()| tree.flush()))?;
             self.files.sync()?;
         }
-        let mut recent = self.recent_mut();
+        let mut recent = self.recent.write();
         recent.written();
         recent.show();
         self.prune_in(&mut recent);
@@ -178,17 +167,17 @@ impl Engine {
 
     /// Drops old row versions that no open read snapshot can still see.
     pub(super) fn prune(&self) {
-        self.prune_in(&mut self.recent_mut());
+        self.prune_in(&mut self.recent.write());
     }
 
     fn prune_in(&self, recent: &mut Recent) {
-        let oldest = self.views().oldest().unwrap_or_else(|| recent.visible());
+        let oldest = self.views.lock().oldest().unwrap_or_else(|| recent.visible());
         recent.prune(oldest);
     }
 
     /// Reads a row as of commit `at`.
     pub(super) fn get(&self, key: &[u8], at: u64) -> Result<Option<Vec<u8>>, StoreError> {
-        let recent = self.recent();
+        let recent = self.recent.read();
         match recent.get(key, at) {
             Some(value) => Ok(value.as_deref().map(<[u8]>::to_vec)),
             None => self.held(key),
@@ -226,7 +215,7 @@ impl Engine {
     ) -> Result<Vec<Row>, StoreError> {
         // Keep `recent` locked for the whole scan. Otherwise the writer could move a row from `recent` to sled between
         // our reads of the two, and we would miss it.
-        let recent = self.recent();
+        let recent = self.recent.read();
         let [from, to] = [&range.0, &range.1].map(|bound| bound.as_ref().map(Vec::as_slice));
         let over = recent.range(from, to, at);
         let held = self.tree.call("read", |tree| Ok(tree.range(range.clone())))?;

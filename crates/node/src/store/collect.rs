@@ -12,7 +12,6 @@ use super::{
     BlockStore, Cancel, Result,
     counts::Lacks,
     ledger::{self, Entry, Place, Use},
-    lock,
     marks::Marks,
     rows::{self, Location, UPLOADED},
     space::Need,
@@ -22,10 +21,8 @@ use cluster_core::ports::{
     datastore::{Batch, Cursor, Durability},
     ipfs_connector::IpfsError,
 };
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex},
-};
+use parking_lot::Mutex;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// So many blocks are removed in one commit. Uploads wait for one commit at most.
 const STEP: usize = 1024;
@@ -49,7 +46,7 @@ struct Verdicts {
 impl Collection {
     /// Keeps a block, unless it is too late for that.
     fn keep(&self, place: Place) -> bool {
-        let mut verdicts = lock(&self.verdicts);
+        let mut verdicts = self.verdicts.lock();
         let is_there = !verdicts.removed.has(place);
         if is_there {
             verdicts.kept.insert(place);
@@ -64,12 +61,12 @@ impl Collection {
             Use::Held => 0,
             Use::Unpinned(stamp) => stamp,
         };
-        (place < self.young && !lock(&self.verdicts).kept.has(place)).then_some(stamp)
+        (place < self.young && !self.verdicts.lock().kept.has(place)).then_some(stamp)
     }
 
     /// Decides to remove a block, unless somebody has kept it meanwhile.
     fn remove(&self, place: Place) -> bool {
-        let mut verdicts = lock(&self.verdicts);
+        let mut verdicts = self.verdicts.lock();
         !verdicts.kept.has(place) && verdicts.removed.insert(place)
     }
 }
@@ -78,7 +75,7 @@ impl BlockStore {
     /// Looks up a block, and makes sure that a running collection does not remove it.
     pub(super) fn locate_and_keep(&self, key: &[u8]) -> Result<Option<Location>> {
         // In this order, because the collection may remove the block and end right after the lookup.
-        let collection = lock(&self.collection).clone();
+        let collection = self.collection.lock().clone();
         Ok(self
             .locate(key)?
             .filter(|location| collection.is_none_or(|collection| collection.keep(location.place()))))
@@ -127,13 +124,13 @@ impl BlockStore {
             if !self.needs_recount()? {
                 let (young, reloads) = (packs.end(), packs.reloads());
                 let collection = Arc::new(Collection { young, reloads, verdicts: Mutex::default() });
-                *lock(&self.collection) = Some(collection.clone());
+                *self.collection.lock() = Some(collection.clone());
                 break collection;
             }
         };
         let swept = self.mark(cancel).and_then(|()| self.sweep(&collection, goal, report, cancel));
-        *lock(&self.collection) = None;
-        swept.map(|()| lock(&collection.verdicts).removed.iter().next().is_some())
+        *self.collection.lock() = None;
+        swept.map(|()| collection.verdicts.lock().removed.iter().next().is_some())
     }
 
     fn mark(&self, cancel: &Cancel) -> Result<()> {
@@ -143,7 +140,7 @@ impl BlockStore {
             cancel.check()?;
             self.locate_and_keep(key).map(drop)
         })?;
-        let running = lock(&self.pinning).walking.clone();
+        let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
         match self.count_pins(cancel)? {
             Lacks::Nothing => self.forget_lost(),

@@ -7,7 +7,7 @@
 use super::{
     BlockStore, Cancel, Result, failed,
     ledger::{self, Use},
-    lock, pages,
+    pages,
     pins::{PAGE, add_pin},
     rows::{self, Health, META, NodePin, RECOUNT, UNCOUNTED, UNPINS},
     walk::Visit,
@@ -98,7 +98,7 @@ impl BlockStore {
             }
             Ok(())
         })?;
-        let _changing = lock(&self.pinning);
+        let _changing = self.pinning.lock();
         let (mut packs, mut batch) = (self.packs()?, Batch::new());
         if pin.is_counted || self.stored_pin(&pin.cid)? != Some(pin) {
             return Ok(());
@@ -123,9 +123,9 @@ impl BlockStore {
     fn recount(&self, cancel: &Cancel) -> Result<()> {
         tracing::info!(target: "node", "counting the pins of each block; garbage is collected only afterwards");
         let before = (self.packs()?.reloads(), self.figures().damaged_blocks);
-        lock(&self.pinning).is_resetting = true;
+        self.pinning.lock().is_resetting = true;
         let reset = self.uncount_pins(cancel).and_then(|()| self.reset_counts(cancel));
-        lock(&self.pinning).is_resetting = false;
+        self.pinning.lock().is_resetting = false;
         reset?;
         self.count_pins(cancel)?;
         // Damage is noted under this lock.
@@ -141,7 +141,7 @@ impl BlockStore {
         let mut after = None;
         loop {
             cancel.check()?;
-            let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
+            let (_changing, mut batch) = (self.pinning.lock(), Batch::new());
             let page = self.pins_after(after)?;
             let Some(last) = page.last() else { return Ok(()) };
             after = Some(last.cid);

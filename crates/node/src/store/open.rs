@@ -19,11 +19,8 @@ use cluster_core::ports::{
     ipfs_connector::IpfsError,
 };
 use cluster_runtime::Sorter;
-use std::{
-    fs, io,
-    path::Path,
-    sync::{Arc, Mutex},
-};
+use parking_lot::Mutex;
+use std::{fs, io, path::Path, sync::Arc};
 
 /// The number of the format of the node's files (reference/embedded-node.md#files).
 const FORMAT_NUMBER: u8 = 2;

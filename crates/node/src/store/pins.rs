@@ -2,7 +2,7 @@
 //! first attempt until it is removed.
 
 use super::{
-    BlockStore, Cancel, Result, index_failed, lock,
+    BlockStore, Cancel, Result, index_failed,
     rows::{Health, NodePin, PINS, UNCOUNTED, UNPINS},
     walk::Visit,
 };
@@ -35,7 +35,7 @@ struct Walking<'a>(&'a BlockStore, NodePin);
 
 impl Drop for Walking<'_> {
     fn drop(&mut self) {
-        let pins = &mut lock(&self.0.pinning).walking;
+        let pins = &mut self.0.pinning.lock().walking;
         if let Some(place) = pins.iter().position(|pin| *pin == self.1) {
             pins.swap_remove(place);
         }
@@ -55,7 +55,7 @@ impl BlockStore {
         if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
             return Ok(());
         }
-        lock(&self.pinning).walking.push(wanted);
+        self.pinning.lock().walking.push(wanted);
         let _walking = Walking(self, wanted);
         let reloads_before = self.packs()?.reloads();
         let mut progress = PinProgress { bytes: Some(0), ..PinProgress::default() };
@@ -79,7 +79,7 @@ impl BlockStore {
             }
         }
         // Under the lock, so that a cancelled pin cannot overtake the unpin that follows it.
-        let pinning = lock(&self.pinning);
+        let pinning = self.pinning.lock();
         cancel.check()?;
         let blocks = match walked {
             Ok(blocks) => blocks,
@@ -123,7 +123,7 @@ impl BlockStore {
         if self.config.unpin_disable {
             return Err(IpfsError::UnpinDisabled);
         }
-        let _changing = lock(&self.pinning);
+        let _changing = self.pinning.lock();
         let Some(pin) = self.stored_pin(cid)? else { return Ok(()) };
         let mut batch = Batch::new();
         batch.delete(PINS, cid.to_bytes());
@@ -146,7 +146,7 @@ impl BlockStore {
 
     /// Lets a broken pin hold up collections no longer. It still keeps the blocks that can be reached from its root.
     pub(crate) fn abandon(&self, cid: &Cid) -> Result<()> {
-        let _changing = lock(&self.pinning);
+        let _changing = self.pinning.lock();
         if let Some(pin) = self.stored_pin(cid)?.filter(|pin| pin.health == Health::Broken) {
             let mut batch = Batch::new();
             add_pin(NodePin { health: Health::Unfinished, ..pin }, Some(pin), &mut batch);

@@ -1,6 +1,6 @@
 //! How much space the node uses, and how much more it may use (reference/embedded-node.md#space).
 
-use super::{BlockStore, Result, file_failed, index_failed, lock, rows::Pack};
+use super::{BlockStore, Result, file_failed, index_failed, rows::Pack};
 use crate::NodeConfig;
 use cluster_core::ports::{
     Datastore,
@@ -171,7 +171,7 @@ impl BlockStore {
         if self.due.is_blocked.load(SeqCst) || self.needs_recount()? || self.unknown_pins()?.is_some() {
             return Ok(0);
         }
-        Ok(lock(&self.packs).all().values().map(|pack| pack.unpinned_bytes + pack.dead_bytes()).sum())
+        Ok(self.packs.lock().all().values().map(|pack| pack.unpinned_bytes + pack.dead_bytes()).sum())
     }
 
     /// Returns the error for a batch that has no room.

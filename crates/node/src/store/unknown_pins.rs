@@ -2,7 +2,7 @@
 //! names the pins (reference/embedded-node.md#when-the-index-is-built-again).
 
 use super::{
-    BlockStore, Cancel, Result, lock, meta_number, open,
+    BlockStore, Cancel, Result, meta_number, open,
     rows::{self, Health, META, NodePin, PINS_UNKNOWN, PINSET, READ_DAMAGE},
 };
 use cid::Cid;
@@ -75,7 +75,7 @@ impl BlockStore {
         is_damaged: bool,
     ) -> Result<bool> {
         // Read under the lock, or a root could be adopted right after its unpin, and would be kept for ever.
-        let (_changing, mut batch) = (lock(&self.pinning), Batch::new());
+        let (_changing, mut batch) = (self.pinning.lock(), Batch::new());
         let Some(roots) = next_page()? else { return Ok(false) };
         for (cid, depth) in roots {
             // A block that a pin lacks may be a damaged one, with intact blocks below it that must stay.

@@ -2,7 +2,7 @@
 //! (reference/embedded-node.md#damaged-blocks).
 
 use super::{
-    BlockStore, Cancel, Result, lock,
+    BlockStore, Cancel, Result,
     rows::{self, META, VERIFIED, VERSION},
     space::Need,
 };
@@ -13,12 +13,10 @@ use cluster_core::{
     ports::datastore::{Batch, Durability},
 };
 use cluster_runtime::now;
+use parking_lot::Mutex;
 use std::{
     ops::Bound::{Excluded, Unbounded},
-    sync::{
-        Mutex,
-        atomic::{AtomicBool, Ordering::SeqCst},
-    },
+    sync::atomic::{AtomicBool, Ordering::SeqCst},
     time::{Duration, Instant},
 };
 
@@ -60,7 +58,7 @@ impl Due {
 
     /// Returns a number that orders the unpins: about the time in microseconds, and never the same twice.
     pub(super) fn stamp(&self) -> u64 {
-        let mut last = lock(&self.last_stamp);
+        let mut last = self.last_stamp.lock();
         *last = (*last + 1).max(now().0 * 1000);
         *last
     }
@@ -74,11 +72,11 @@ impl Due {
     }
 
     pub(super) fn on_suspect(&self, packs: Vec<u64>) {
-        lock(&self.suspect_packs).extend(packs);
+        self.suspect_packs.lock().extend(packs);
     }
 
     pub(super) fn on_broken(&self, pin: Cid) {
-        lock(&self.broken).push(pin);
+        self.broken.lock().push(pin);
     }
 }
 
@@ -89,11 +87,11 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
-        let suspect_packs = std::mem::take(&mut *lock(&self.due.suspect_packs));
+        let suspect_packs = std::mem::take(&mut *self.due.suspect_packs.lock());
         suspect_packs.into_iter().try_for_each(|pack| self.verify(pack, cancel))?;
         self.verify_next_if_due(cancel)?;
-        if lock(&self.due.restored).is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
-            *lock(&self.due.restored) = Some(Instant::now());
+        if self.due.restored.lock().is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
+            *self.due.restored.lock() = Some(Instant::now());
             self.restore_lost(cancel)?;
         }
         if self.needs_recount()? {
@@ -105,13 +103,13 @@ impl BlockStore {
             // An upload would have to wait for this, and the pinset may share the disk.
             let made = self.make_room(Need { blocks: 0, bytes: 0 }, cancel);
             // The pins that were found broken must be reported first, because they may be why it fails.
-            if lock(&self.due.broken).is_empty() {
+            if self.due.broken.lock().is_empty() {
                 made?;
             }
         }
         // The lists of uncounted and of removed pins leave deletion markers behind. A failure shows at the next write.
         _ = self.index.tidy();
-        Ok(std::mem::take(&mut *lock(&self.due.broken)))
+        Ok(std::mem::take(&mut *self.due.broken.lock()))
     }
 
     /// Verifies the packs one after the other, evenly spread over `verify_interval`.

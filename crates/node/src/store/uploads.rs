@@ -3,7 +3,6 @@
 use super::{
     BlockStore, Result, all_rows, index_failed,
     ledger::Use,
-    lock,
     marks::Marks,
     pages,
     rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
@@ -19,11 +18,12 @@ use cluster_core::{
         kept_blocks::KeptStream,
     },
 };
+use parking_lot::Mutex;
 use std::{
     collections::HashSet,
     ops::Bound::Unbounded,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
 };
@@ -74,14 +74,14 @@ impl Upload {
 
 impl Drop for Upload {
     fn drop(&mut self) {
-        lock(&self.running).remove(&self.number);
+        self.running.lock().remove(&self.number);
     }
 }
 
 impl BlockStore {
     pub(crate) fn begin_upload(&self) -> Upload {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
-        lock(&self.uploads.running).insert(number);
+        self.uploads.running.lock().insert(number);
         Upload { number, batches: AtomicU64::default(), running: self.uploads.running.clone() }
     }
 
@@ -110,7 +110,7 @@ impl BlockStore {
         let mut ended = Vec::new();
         for (key, row) in all_rows(&*self.index, Cursor::all(UPLOADS))? {
             let number = rows::number_in(&key)?;
-            if !lock(&self.uploads.running).contains(&number) {
+            if !self.uploads.running.lock().contains(&number) {
                 let time = rows::decode(&row, |row| row.int())?;
                 ended.push(KeptStream { id: number.to_string(), ended: UnixMillis(time), last: None });
             }

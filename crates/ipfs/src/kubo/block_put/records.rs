@@ -8,6 +8,7 @@ use cluster_core::{
     ports::{ipfs_connector::IpfsError, kept_blocks::KeptStream},
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, sync_parent};
+use parking_lot::Mutex;
 use std::{
     collections::BTreeSet,
     fs::{self, File, OpenOptions},
@@ -15,7 +16,7 @@ use std::{
     os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     time::UNIX_EPOCH,
@@ -40,7 +41,7 @@ impl Records {
     /// Registers a new upload and returns a handle to its record file. The file is only created on the first write.
     pub(super) fn begin(&self) -> Record {
         let id = format!("{:032x}", rand::random::<u128>());
-        self.lock().insert(id.clone());
+        self.running.lock().insert(id.clone());
         Record { records: self.clone(), id, exists: AtomicBool::new(false) }
     }
 
@@ -48,7 +49,7 @@ impl Records {
     pub(super) async fn ended(&self) -> Result<Vec<KeptStream>, IpfsError> {
         let records = self.clone();
         on_disk(move || {
-            let running = records.lock().clone();
+            let running = records.running.lock().clone();
             let entries = match fs::read_dir(&records.folder) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
                 entries => entries?,
@@ -72,10 +73,6 @@ impl Records {
     pub(super) async fn remove(&self, id: &str) -> Result<(), IpfsError> {
         let path = self.folder.join(id);
         on_disk(move || fs::remove_file(path)).await
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -123,7 +120,7 @@ impl Record {
 
 impl Drop for Record {
     fn drop(&mut self) {
-        self.records.lock().remove(&self.id);
+        self.records.running.lock().remove(&self.id);
     }
 }
 
