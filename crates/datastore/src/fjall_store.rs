@@ -1,20 +1,17 @@
 //! The default on-disk storage engine, based on the LSM-tree database fjall.
 
 mod commit_marker;
+mod deletion_markers;
 mod engine;
-mod engine_format;
 mod failure;
 mod fjall_snapshot;
-mod journal;
 mod latest_rows;
 mod layout;
 mod many_keys;
 mod memory_budget;
 mod merger;
-mod missing_files;
-mod remains;
+mod private_formats;
 mod rows;
-mod table_check;
 mod tuning;
 
 pub use memory_budget::MemoryBudget;
@@ -26,12 +23,13 @@ use crate::sync_failure::{self, SyncFailure};
 use crate::{EngineKind, OpenError, durable_file, engine_marker};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree};
 use commit_marker::CommitMarker;
+use deletion_markers::DeletionMarkers;
 use engine::Engine;
 use fjall::{OwnedWriteBatch, PersistMode};
 use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use parking_lot::{Mutex, MutexGuard};
-use remains::Remains;
+use private_formats::{journal, missing_files, table_check, version};
 use rows::StoredRow;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -59,7 +57,7 @@ pub struct FjallStore {
     writer: Mutex<CommitMarker>,
     gate: Gate<Opened>,
     failure: SyncFailure,
-    remains: Remains,
+    deletion_markers: DeletionMarkers,
 }
 
 /// The open database, and the `View` of the latest commit that is handed to new snapshots.
@@ -111,7 +109,7 @@ impl FjallStore {
             let detail = "the folder is missing".to_owned();
             return Err(StoreError::Damaged { path: database, detail }.into());
         }
-        engine_format::check(&database, complete)?;
+        version::check(&database, complete)?;
         if complete {
             missing_files::check(folder, &database)?;
         }
@@ -144,7 +142,7 @@ impl FjallStore {
             writer: Mutex::new(synced(last)),
             gate: Gate::new(folder, Opened::new(engine, last)),
             failure,
-            remains: Remains::default(),
+            deletion_markers: DeletionMarkers::default(),
         };
         if let Some(disk_full) = disk_full {
             // The previous run had a write failure, and recovering from it requires copying the journals, for which
@@ -216,7 +214,7 @@ impl Datastore for FjallStore {
     }
 
     fn recent(&self, trees: &[Tree], key: &[u8]) -> Option<Vec<Vec<u8>>> {
-        self.gate.at_once(|Opened { view, engine }| {
+        self.gate.without_waiting(|Opened { view, engine }| {
             trees.iter().map(|tree| view.recent(Space::of(*tree), &engine.keys.key(*tree, key))).collect()
         })
     }
@@ -270,7 +268,7 @@ impl Datastore for FjallStore {
             }
             Durability::Lazy => marker,
         };
-        self.remains.add(deleted);
+        self.deletion_markers.add(deleted);
         self.publish(&writer);
         Ok(())
     }
@@ -318,7 +316,7 @@ impl Datastore for FjallStore {
             (self.engine()?, writer.number)
         };
         let rows = engine.space(Space::Indexes).approximate_len() as u64;
-        if self.remains.are_due(last, rows) {
+        if self.deletion_markers.should_merge(last, rows) {
             engine.merge(Space::Indexes)?;
         }
         // Replace the view, which would otherwise keep the pre-compaction SSTables on disk.
@@ -330,15 +328,15 @@ impl Datastore for FjallStore {
         let _writer = self.writer.lock();
         let Some(Opened { view, engine }) = self.gate.close()? else { return Ok(()) };
         drop(view);
-        let settled = engine.settle();
-        if settled.is_err() || engine.is_poisoned() {
+        let flushed = engine.flush_all();
+        if flushed.is_err() || engine.is_poisoned() {
             self.failure.note();
         }
-        let settled = settled?;
+        let flushed = flushed?;
         drop(engine);
         // Once all rows are flushed to SSTables, truncate the journal to speed up the next start. This is safe only
         // with a single journal: replaying older journals without the newest would resurrect deleted rows.
-        if settled && let [only] = &*journal::list(&self.folder.join("db"))? {
+        if flushed && let [only] = &*journal::list(&self.folder.join("db"))? {
             journal::truncate(only, 0)?;
             missing_files::note_closed(&self.folder, only);
         }
@@ -364,23 +362,11 @@ fn remove_unfinished(folder: &Path, database: &Path) -> Result<(), StoreError> {
     if !database.is_dir() {
         return Ok(());
     }
-    if journal::cut_torn_end(database)?.last.is_some() || holds_tables(database)? {
+    if journal::cut_torn_end(database)?.is_some() || table_check::holds_tables(database)? {
         let detail = "the file is missing, though the store holds rows".to_owned();
         return Err(StoreError::Damaged { path: folder.join("ENGINE"), detail });
     }
     durable_file::remove_folder(database)
-}
-
-/// Returns whether any keyspace has an SSTable, ignoring fjall's internal keyspace 0.
-fn holds_tables(database: &Path) -> Result<bool, StoreError> {
-    let keyspaces = database.join("keyspaces");
-    for keyspace in durable_file::entries(&keyspaces)? {
-        let is_own = keyspace.file_name().is_some_and(|name| name == "0");
-        if !is_own && !durable_file::entries(&keyspace.join("tables"))?.is_empty() {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 #[cfg(test)]

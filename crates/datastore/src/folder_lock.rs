@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 /// How long to wait for the lock. It may still be held briefly by a process that is being killed, or by a just-forked
 /// child that inherited the file descriptor.
-const PATIENCE: Duration = Duration::from_millis(200);
+const LOCK_TIMEOUT: Duration = Duration::from_millis(200);
 /// Pause between two attempts to get the lock.
 const PAUSE: Duration = Duration::from_millis(5);
 
@@ -36,7 +36,7 @@ impl FolderLock {
         loop {
             match file.try_lock() {
                 Ok(()) => return Ok(Self { _file: file }),
-                Err(TryLockError::WouldBlock) if began.elapsed() < PATIENCE => thread::sleep(PAUSE),
+                Err(TryLockError::WouldBlock) if began.elapsed() < LOCK_TIMEOUT => thread::sleep(PAUSE),
                 Err(TryLockError::WouldBlock) => return Err(StoreError::Locked { path: folder.to_owned() }),
                 Err(TryLockError::Error(error)) => return Err(StoreError::io("lock", path, error)),
             }

@@ -57,7 +57,7 @@ impl<H> Gate<H> {
     }
 
     /// Calls `pick` with the handle, if the store is healthy and that needs no waiting.
-    pub(crate) fn at_once<T>(&self, pick: impl FnOnce(&H) -> Option<T>) -> Option<T> {
+    pub(crate) fn without_waiting<T>(&self, pick: impl FnOnce(&H) -> Option<T>) -> Option<T> {
         match &*self.state.try_read()? {
             State::Open(handle) => pick(handle),
             State::Failed { .. } | State::Closed => None,

@@ -11,7 +11,7 @@ use crate::EngineKind;
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use memory_snapshot::MemorySnapshot;
 use parking_lot::RwLock;
-use state::{FOLDER, Left, Mode, State};
+use state::{FOLDER, Mode, State, Surviving};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -36,16 +36,16 @@ impl MemoryStore {
         let state = self.state.read();
         // If the last commit reported an error but still reached the disk, all earlier commits survive too.
         let (until, survivor) = match &state.mode {
-            Mode::Failed { left: Left::Batch(batch), .. } => (state.latest, Some(batch.clone())),
-            Mode::Failed { left: Left::Unflushed, .. } => (state.latest, None),
+            Mode::Failed { surviving: Surviving::Batch(batch), .. } => (state.latest, Some(batch.clone())),
+            Mode::Failed { surviving: Surviving::Unflushed, .. } => (state.latest, None),
             _ => (state.durable, None),
         };
-        let mut left =
+        let mut surviving =
             State { rows: state.rows.at(until), latest: until, durable: until, ..State::default() };
         if let Some(batch) = survivor {
-            left.apply(batch, Durability::Flushed);
+            surviving.apply(batch, Durability::Flushed);
         }
-        Self { state: Arc::new(RwLock::new(left)) }
+        Self { state: Arc::new(RwLock::new(surviving)) }
     }
 
     /// Makes the next commit or sync fail. [`FailMode::Unknown`] skips `Durability::Lazy` commits and fails the next
@@ -113,12 +113,12 @@ impl Datastore for MemoryStore {
         let mut state = self.state.write();
         match std::mem::take(&mut state.mode) {
             Mode::Open => {}
-            Mode::Failed { left, .. } => {
+            Mode::Failed { surviving, .. } => {
                 // Mimic an on-disk engine, where reopening replays whatever survived the failure and makes it durable.
-                match left {
-                    Left::Batch(batch) => state.apply(batch, Durability::Flushed),
-                    Left::Durable => state.rows = state.rows.at(state.durable),
-                    Left::Nothing | Left::Unflushed => {}
+                match surviving {
+                    Surviving::Batch(batch) => state.apply(batch, Durability::Flushed),
+                    Surviving::Durable => state.rows = state.rows.at(state.durable),
+                    Surviving::Nothing | Surviving::Unflushed => {}
                 }
                 state.durable = state.latest;
                 state.prune();

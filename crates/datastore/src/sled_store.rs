@@ -28,7 +28,7 @@ const BUDGET_PER_CACHE: u64 = 4;
 /// Smallest useful cache, in bytes.
 const SMALLEST_CACHE: u64 = 4 * 1024 * 1024;
 /// Lazy commits are buffered in memory, and flushed once they total this many bytes.
-const MOST_PENDING: usize = 4 * 1024 * 1024;
+const MAX_PENDING_BYTES: usize = 4 * 1024 * 1024;
 /// If sled's log has only zeros past this offset, it holds no rows and is left over from an interrupted creation.
 const UNUSED_LOG: usize = 4096;
 /// Minimum size of the test write with which recovery checks for disk space. Reopening sled needs room for the rest of
@@ -110,7 +110,7 @@ impl SledStore {
     /// Reopens and closes sled to make it checkpoint its page table, which it does only on open. The next start is then
     /// fast, because it loads the checkpoint instead of scanning the log. As a result, corrupt pages are detected only
     /// when they are read.
-    fn arrange(&self) {
+    fn checkpoint(&self) {
         let arranged = Engine::open(&self.folder.join(DATABASE), self.cache, Arc::clone(&self.lock), true);
         if let Err(error) = arranged {
             note_disk_error(&self.failure, &error);
@@ -158,7 +158,7 @@ impl Datastore for SledStore {
         }
         engine.stage(batch).map_err(|error| self.fail(&engine, error))?;
         match durability {
-            Durability::Lazy if engine.pending_bytes() < MOST_PENDING => {
+            Durability::Lazy if engine.pending_bytes() < MAX_PENDING_BYTES => {
                 engine.show();
                 Ok(())
             }
@@ -223,7 +223,7 @@ impl Datastore for SledStore {
         // Skip the checkpoint if a snapshot still holds the engine, since writing it requires reopening sled.
         if let Some(engine) = Arc::into_inner(engine) {
             drop(engine);
-            self.arrange();
+            self.checkpoint();
         }
         Ok(())
     }

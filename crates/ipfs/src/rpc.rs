@@ -147,7 +147,7 @@ impl Rpc {
         let (status, body) = match tokio::time::timeout_at(deadline.at, request).await {
             // The deadline may have passed while the call was throttled because the daemon is unreachable. In that
             // case, report the connection error rather than a timeout.
-            Err(_) => match self.throttle.why() {
+            Err(_) => match self.throttle.last_error() {
                 Some(cause) => return Err(self.unreachable(path, cause)),
                 None => return Err(self.too_late(path, deadline)),
             },

@@ -8,7 +8,7 @@ use tokio::{
 };
 
 /// Number of consecutive failures tolerated before requests are throttled.
-const FREE_FAILURES: u32 = 10;
+const TOLERATED_FAILURES: u32 = 10;
 
 /// Minimum interval between requests while the daemon is unreachable.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -56,7 +56,7 @@ impl Throttle {
         let mut state = self.state.lock();
         cause.clone_into(&mut state.cause);
         state.failures = state.failures.saturating_add(1);
-        if state.failures > FREE_FAILURES && state.next.is_none() {
+        if state.failures > TOLERATED_FAILURES && state.next.is_none() {
             state.next = Some(Instant::now() + INTERVAL);
             tracing::warn!(
                 target: "ipfshttp",
@@ -67,7 +67,7 @@ impl Throttle {
     }
 
     /// Returns the most recent transport error if requests are being throttled, otherwise `None`.
-    pub(crate) fn why(&self) -> Option<String> {
+    pub(crate) fn last_error(&self) -> Option<String> {
         let state = self.state.lock();
         state.next.map(|_| state.cause.clone())
     }

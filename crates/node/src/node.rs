@@ -209,7 +209,8 @@ impl IpfsConnector for Node {
             Ok(page.last().map(|pin| Some(pin.cid)).map(|after| (page, after)))
         });
         let listed = move |pin: crate::store::NodePin| {
-            (pin.status == kind && pin.shown() == kind).then_some(Ok(IpfsPin { cid: pin.cid, status: kind }))
+            (pin.status == kind && pin.reported_status() == kind)
+                .then_some(Ok(IpfsPin { cid: pin.cid, status: kind }))
         };
         Box::pin(pages.map_ok(move |page| stream::iter(page.into_iter().filter_map(listed))).try_flatten())
     }

@@ -58,7 +58,7 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
-use upkeep::Due;
+use upkeep::PendingUpkeep;
 use uploads::Uploads;
 
 pub(crate) type Result<T> = std::result::Result<T, IpfsError>;
@@ -76,7 +76,7 @@ pub(crate) struct BlockStore {
     uploads: Uploads,
     /// The collection that is running, if any.
     collection: Mutex<Option<Arc<Collection>>>,
-    due: Due,
+    due: PendingUpkeep,
 }
 
 impl BlockStore {

@@ -126,7 +126,7 @@ pub(super) fn step(staged: &mut Staged, index: SearchIndex) -> Result<IndexState
 }
 
 fn clear(staged: &mut Staged, index: SearchIndex, after: &[u8]) -> Result<IndexState, StoreError> {
-    let rows = staged.range_from(index.tree(), &[], &behind(after), STEP)?;
+    let rows = staged.range_from(index.tree(), &[], &first_key_after(after), STEP)?;
     let last = rows.last().map(|(key, _)| key.clone());
     for (key, _) in rows {
         staged.delete(index.tree(), key);
@@ -138,7 +138,7 @@ fn clear(staged: &mut Staged, index: SearchIndex, after: &[u8]) -> Result<IndexS
 }
 
 fn build(staged: &mut Staged, index: SearchIndex, after: &[u8], done: u64) -> Result<IndexState, StoreError> {
-    let pins = staged.range_from(Tree::Pins, &[], &behind(after), STEP)?;
+    let pins = staged.range_from(Tree::Pins, &[], &first_key_after(after), STEP)?;
     let Some((last, _)) = pins.last() else { return Ok(IndexState::Ready) };
     let next = IndexState::Building { after: last.clone(), done: done + pins.len() as u64 };
     for (key, row) in pins {
@@ -153,7 +153,7 @@ fn build(staged: &mut Staged, index: SearchIndex, after: &[u8], done: u64) -> Re
 }
 
 /// Returns the first possible key after `key`. An empty `key` stands for the start of the tree.
-fn behind(key: &[u8]) -> Vec<u8> {
+fn first_key_after(key: &[u8]) -> Vec<u8> {
     if key.is_empty() { Vec::new() } else { [key, &[0]].concat() }
 }
 

@@ -119,10 +119,10 @@ impl PinSearch {
     }
 
     /// Chooses the index range to scan for this search. `None` means that the whole pinset must be scanned.
-    fn lead(&self) -> Option<Lead> {
+    fn index_range(&self) -> Option<IndexRange> {
         let by = |index, prefix: Vec<u8>| {
             let to = prefix_end(&prefix).map_or(Bound::Unbounded, Bound::Excluded);
-            Some(Lead { index, from: Bound::Included(prefix), to, backwards: false })
+            Some(IndexRange { index, from: Bound::Included(prefix), to, backwards: false })
         };
         if self.order != SearchOrder::Any {
             return Some(self.by_time());
@@ -139,9 +139,9 @@ impl PinSearch {
         (self.created_from.is_some() || self.created_before.is_some()).then(|| self.by_time())
     }
 
-    fn by_time(&self) -> Lead {
+    fn by_time(&self) -> IndexRange {
         let bound = |time: Option<UnixMillis>| time.map(search_index::created_at);
-        Lead {
+        IndexRange {
             index: SearchIndex::Created,
             from: bound(self.created_from).map_or(Bound::Unbounded, Bound::Included),
             to: bound(self.created_before).map_or(Bound::Unbounded, Bound::Excluded),
@@ -152,7 +152,7 @@ impl PinSearch {
 
 /// The index, key range and direction that a search scans.
 #[derive(Debug)]
-struct Lead {
+struct IndexRange {
     index: SearchIndex,
     from: Bound<Vec<u8>>,
     to: Bound<Vec<u8>>,
@@ -184,7 +184,8 @@ pub fn page(
     let mut looked_at = 0;
     let limit = limit.max(1);
     let is_large = Counters::read(snapshot, Counter::Kind(PinKind::Data.stored()))? > LARGE;
-    let max_rows = if rows.lead.is_some() && is_large { MAX_INDEX_ROWS.max(limit + 1) } else { MAX_ROWS };
+    let max_rows =
+        if rows.index_range.is_some() && is_large { MAX_INDEX_ROWS.max(limit + 1) } else { MAX_ROWS };
     loop {
         // Start with just enough rows to fill the page if they all match. If that falls short, matches may be sparse,
         // so switch to the largest reads allowed.
@@ -215,7 +216,7 @@ type Row = (Vec<u8>, Option<Pin>);
 /// A scan over the candidate rows of a search, in result order.
 struct Rows<'a> {
     snapshot: &'a dyn Snapshot,
-    lead: Option<Lead>,
+    index_range: Option<IndexRange>,
     cursor: Cursor,
 }
 
@@ -225,25 +226,27 @@ impl<'a> Rows<'a> {
         search: &PinSearch,
         after: Option<Vec<u8>>,
     ) -> Result<Self, SearchError> {
-        let mut lead = search.lead();
-        if let Some(Lead { index, from, to, backwards }) = &mut lead {
+        let mut index_range = search.index_range();
+        if let Some(IndexRange { index, from, to, backwards }) = &mut index_range {
             ready(snapshot, *index)?;
             if let Some(after) = &after {
                 *if *backwards { to } else { from } = Bound::Excluded(after.clone());
             }
         }
-        let cursor = match (&lead, after) {
-            (Some(lead), _) => Cursor::range(lead.index.tree(), lead.from.clone(), lead.to.clone()),
+        let cursor = match (&index_range, after) {
+            (Some(index_range), _) => {
+                Cursor::range(index_range.index.tree(), index_range.from.clone(), index_range.to.clone())
+            }
             (None, Some(after)) => Cursor::all(Tree::Pins).after(after),
             (None, None) => Cursor::all(Tree::Pins),
         };
-        Ok(Self { snapshot, lead, cursor })
+        Ok(Self { snapshot, index_range, cursor })
     }
 
     /// Reads up to `limit` more rows and looks up their pins.
     fn read(&mut self, limit: usize) -> Result<Vec<Row>, StoreError> {
-        let rows = match &mut self.lead {
-            Some(Lead { index, from, to, backwards: true }) => {
+        let rows = match &mut self.index_range {
+            Some(IndexRange { index, from, to, backwards: true }) => {
                 let rows = self.snapshot.page_back(
                     index.tree(),
                     from.as_ref().map(Vec::as_slice),
@@ -257,11 +260,11 @@ impl<'a> Rows<'a> {
             }
             _ => self.cursor.next_page_of(self.snapshot, limit)?,
         };
-        let Some(lead) = &self.lead else {
+        let Some(index_range) = &self.index_range else {
             let pin = |key: &[u8], row: &[u8]| Some(stored_pin::pin(&PinKey::from_bytes(key).ok()?, row));
             return Ok(rows.into_iter().map(|(key, row)| (key.clone(), pin(&key, &row))).collect());
         };
-        let keys: Vec<_> = rows.iter().map(|(key, _)| lead.index.pin_key(key)).collect();
+        let keys: Vec<_> = rows.iter().map(|(key, _)| index_range.index.pin_key(key)).collect();
         let valid: Vec<_> = keys.iter().flatten().cloned().collect();
         let mut pins = super::read::untagged_pins(self.snapshot, &valid)?.into_iter();
         let pins = keys.into_iter().map(|key| key.and_then(|_| pins.next()?));

@@ -28,17 +28,17 @@ impl std::fmt::Debug for Staged {
 }
 
 /// A placeholder for the snapshot after [`Staged::release`]. Every read fails.
-struct Released {
+struct ReleasedSnapshot {
     folder: PathBuf,
 }
 
-impl Released {
+impl ReleasedSnapshot {
     fn error(&self) -> StoreError {
         StoreError::ReadOnly { path: self.folder.clone(), cause: "the store is being reopened".to_owned() }
     }
 }
 
-impl Snapshot for Released {
+impl Snapshot for ReleasedSnapshot {
     fn get(&self, _: Tree, _: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         Err(self.error())
     }
@@ -221,7 +221,7 @@ impl Staged {
     /// Drops the snapshot and all staged writes, since the storage engine cannot reopen its files while a snapshot is
     /// alive. Until [`Staged::rebase`] is called, reads fail with an error that mentions `folder`.
     pub fn release(&mut self, folder: &Path) {
-        self.rebase(Box::new(Released { folder: folder.to_owned() }));
+        self.rebase(Box::new(ReleasedSnapshot { folder: folder.to_owned() }));
     }
 
     /// Replaces the underlying snapshot with `base` and discards all staged writes.

@@ -41,11 +41,6 @@ impl CommitMarker {
             synced: u64::from_le_bytes(synced.try_into().ok()?),
         })
     }
-
-    /// Cheaply checks whether the journal item at the start of `bytes` could be a marker. May return false positives.
-    pub(super) fn may_begin_item(bytes: &[u8]) -> bool {
-        bytes.get(21..23).is_some_and(|key| key == KEY)
-    }
 }
 
 #[cfg(test)]

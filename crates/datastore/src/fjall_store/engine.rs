@@ -3,16 +3,16 @@
 use super::MemoryBudget;
 use super::commit_marker::CommitMarker;
 use super::failure::{BACKGROUND_FAILURE, translate};
-use super::journal;
 use super::latest_rows::LatestRows;
 use super::layout::Space;
 use super::merger::Merger;
-use super::table_check;
+use super::private_formats::{journal, table_check};
 use super::tuning;
 use crate::folder_lock::FolderLock;
 use crate::stored_key::KeyForm;
 use cluster_core::ports::datastore::StoreError;
-use fjall::{AbstractTree as _, Database, Keyspace, PersistMode};
+use fjall::{Database, Keyspace, PersistMode};
+use lsm_tree::AbstractTree as _;
 use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ const UNMERGED_TABLES: usize = 24;
 /// Polling interval while waiting for flushes or compactions to catch up.
 const ROOM_POLL: Duration = Duration::from_millis(2);
 /// Timeout for flushing full memtables to SSTables.
-const REST_DEADLINE: Duration = Duration::from_secs(60);
+const FLUSH_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The open fjall database in the store's `db` folder. Dropping the last reference stops fjall's background threads.
 pub(super) struct Engine {
@@ -63,7 +63,7 @@ impl Engine {
     ) -> Result<(Self, CommitMarker), StoreError> {
         // Check the SSTables before truncating the journal, so that a store with a corrupt table is left unmodified.
         table_check::check(folder)?;
-        let logged = if folder.is_dir() { journal::cut_torn_end(folder)?.last } else { None };
+        let logged = if folder.is_dir() { journal::cut_torn_end(folder)? } else { None };
         // fjall may panic on corrupt files.
         let opened = catch_unwind(AssertUnwindSafe(|| Self::open_database(folder, budget, complete)));
         let (database, spaces) = opened.unwrap_or_else(|_| {
@@ -217,7 +217,7 @@ impl Engine {
         let space = self.space(space);
         let fail = |error| translate(error, "merge", space.path());
         space.rotate_memtable().map_err(fail)?;
-        if self.written_out(std::slice::from_ref(space)) {
+        if self.wait_until_flushed(std::slice::from_ref(space)) {
             space.major_compact().map_err(fail)?;
         }
         Ok(())
@@ -225,8 +225,8 @@ impl Engine {
 
     /// Waits until the full memtables of `spaces` are flushed. Returns `false` on timeout, or if fjall's background
     /// threads have died.
-    fn written_out(&self, spaces: &[Keyspace]) -> bool {
-        let deadline = Instant::now() + REST_DEADLINE;
+    fn wait_until_flushed(&self, spaces: &[Keyspace]) -> bool {
+        let deadline = Instant::now() + FLUSH_DEADLINE;
         while spaces.iter().any(|space| space.sealed_memtable_count() > 0) {
             if self.is_poisoned() || Instant::now() > deadline {
                 return false;
@@ -237,13 +237,13 @@ impl Engine {
     }
 
     /// Flushes all memtables to SSTables, so that the journal is no longer needed. Returns whether the flush completed.
-    pub(super) fn settle(&self) -> Result<bool, StoreError> {
+    pub(super) fn flush_all(&self) -> Result<bool, StoreError> {
         let fail = |error| translate(error, "write", &self.folder);
         self.database.persist(PersistMode::SyncAll).map_err(fail)?;
         for space in &self.spaces {
             space.rotate_memtable().map_err(fail)?;
         }
-        Ok(self.written_out(&self.spaces)
+        Ok(self.wait_until_flushed(&self.spaces)
             && self.spaces.iter().all(|space| space.tree.get_highest_memtable_seqno().is_none()))
     }
 }

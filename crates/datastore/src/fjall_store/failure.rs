@@ -1,6 +1,6 @@
 //! Converts fjall's errors to `StoreError`.
 
-use super::engine_format;
+use super::private_formats::version;
 use crate::durable_file::is_missing_content;
 use cluster_core::ports::datastore::StoreError;
 use std::error::Error as StdError;
@@ -22,10 +22,10 @@ pub(super) fn translate(error: fjall::Error, action: &'static str, path: &Path) 
                 StoreError::io(action, path, source)
             }
         }
-        fjall::Error::InvalidVersion(Some(version)) => StoreError::NewerFormat {
+        fjall::Error::InvalidVersion(Some(found)) => StoreError::NewerFormat {
             path: path.to_owned(),
-            found: version as u32,
-            supported: engine_format::SUPPORTED.into(),
+            found: found as u32,
+            supported: version::SUPPORTED.into(),
         },
         fjall::Error::Poisoned => {
             StoreError::ReadOnly { path: path.to_owned(), cause: BACKGROUND_FAILURE.to_owned() }

@@ -3,7 +3,8 @@
 //! fjall does one compaction after each flush, and no other. A large keyspace needs more than that, so its new tables
 //! pile up. Commits would then wait for a compaction that only a further commit can start.
 
-use fjall::{AbstractTree as _, Database, Keyspace};
+use fjall::{Database, Keyspace};
+use lsm_tree::AbstractTree as _;
 use std::io;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
@@ -11,10 +12,10 @@ use std::time::Duration;
 
 /// The thread helps while a keyspace has this many unmerged tables. fjall slows down commits from twenty on. Helping
 /// sooner costs more in all, because smaller merges rewrite each row more often.
-const BEHIND: usize = 16;
+const HELP_FROM_TABLES: usize = 16;
 
 /// Pause after an attempt that found the tables in use by fjall's own compaction.
-const BLOCKED: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// Handle of the thread. Dropping it waits for the running compaction.
 pub(super) struct Merger {
@@ -35,7 +36,7 @@ impl Merger {
 
     /// Wakes the thread if a keyspace with so many unmerged tables needs it.
     pub(super) fn note_unmerged(&self, tables: usize) {
-        if let Some((wake, _)) = self.running.as_ref().filter(|_| tables >= BEHIND) {
+        if let Some((wake, _)) = self.running.as_ref().filter(|_| tables >= HELP_FROM_TABLES) {
             // If the channel is full, the thread is about to wake up.
             let _ = wake.try_send(());
         }
@@ -57,17 +58,17 @@ impl Drop for Merger {
 }
 
 /// Runs until the [`Merger`] is dropped or a compaction fails.
-fn run(database: &Database, spaces: &[Keyspace], woken: &Receiver<()>) -> Result<(), fjall::LsmError> {
+fn run(database: &Database, spaces: &[Keyspace], woken: &Receiver<()>) -> Result<(), lsm_tree::Error> {
     let mut pause = Duration::MAX;
     while woken.recv_timeout(pause) != Err(RecvTimeoutError::Disconnected) {
         pause = Duration::MAX;
-        for space in spaces.iter().filter(|space| space.tree.l0_run_count() >= BEHIND) {
+        for space in spaces.iter().filter(|space| space.tree.l0_run_count() >= HELP_FROM_TABLES) {
             let before = space.tree.current_version().id();
             let unread_below = database.supervisor.snapshot_tracker.get_seqno_safe_to_gc();
             // This does the keyspace's most urgent compaction, which may be in a deeper level.
             space.tree.compact(space.config.compaction_strategy.clone(), unread_below)?;
             if space.tree.current_version().id() == before {
-                thread::sleep(BLOCKED);
+                thread::sleep(RETRY_PAUSE);
             }
             pause = Duration::ZERO;
         }

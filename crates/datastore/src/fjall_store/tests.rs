@@ -91,7 +91,7 @@ fn a_store_with_keys_of_both_forms_does_not_open_as_half_of_itself() {
 
 #[test]
 fn commits_go_on_when_tables_have_piled_up_and_fjall_has_no_compaction_queued() {
-    use fjall::AbstractTree as _;
+    use lsm_tree::AbstractTree as _;
     let folder = tempfile::tempdir().unwrap();
     let store = FjallStore::open(folder.path(), 16 << 20).unwrap();
     let (done, ended) = std::sync::mpsc::channel();

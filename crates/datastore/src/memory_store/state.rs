@@ -30,14 +30,14 @@ pub(super) enum Mode {
     Open,
     Failed {
         cause: String,
-        left: Left,
+        surviving: Surviving,
     },
     Closed,
 }
 
 /// The data that survives on the simulated disk after a failed write.
 #[derive(Clone)]
-pub(super) enum Left {
+pub(super) enum Surviving {
     /// The failed batch is lost. Earlier lazy commits survive a recovery, but not a power cut.
     Nothing,
     /// The failed batch survives, as do all earlier commits.
@@ -62,24 +62,24 @@ impl State {
         if durability == Durability::Lazy && matches!(self.next_write, Some(FailMode::Unknown { .. })) {
             return Ok(());
         }
-        let (cause, left, error) = match self.next_write.take() {
+        let (cause, surviving, error) = match self.next_write.take() {
             None => return Ok(()),
             Some(FailMode::Refused) => {
-                ("the disk was full".to_owned(), Left::Nothing, StoreError::DiskFull { path: folder() })
+                ("the disk was full".to_owned(), Surviving::Nothing, StoreError::DiskFull { path: folder() })
             }
             Some(FailMode::Unknown { survives }) => {
                 let source = io::Error::other("injected failure");
                 let error = StoreError::Io { action: "write", path: folder(), source };
-                let left = match (batch, survives) {
-                    (Some(batch), true) => Left::Batch(batch.clone()),
-                    (Some(_), false) => Left::Nothing,
-                    (None, true) => Left::Unflushed,
-                    (None, false) => Left::Durable,
+                let surviving = match (batch, survives) {
+                    (Some(batch), true) => Surviving::Batch(batch.clone()),
+                    (Some(_), false) => Surviving::Nothing,
+                    (None, true) => Surviving::Unflushed,
+                    (None, false) => Surviving::Durable,
                 };
-                (error.to_string(), left, error)
+                (error.to_string(), surviving, error)
             }
         };
-        self.mode = Mode::Failed { cause, left };
+        self.mode = Mode::Failed { cause, surviving };
         Err(error)
     }
 

@@ -46,7 +46,7 @@ fn lazy_commits_reach_the_engine_with_the_next_flush_or_when_they_are_many() {
     assert_eq!(held(&store), 0);
     store.sync().unwrap();
     assert_eq!(held(&store), 2);
-    let many = u32::try_from(MOST_PENDING / 10_000).unwrap();
+    let many = u32::try_from(MAX_PENDING_BYTES / 10_000).unwrap();
     (0..many).for_each(|key| change(&store, 100 + key, Some(10_000), Durability::Lazy));
     assert_eq!(held(&store), 2);
     change(&store, 3, Some(10_000), Durability::Lazy);

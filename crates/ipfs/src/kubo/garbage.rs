@@ -24,7 +24,7 @@ impl Kubo {
     /// Collects garbage and streams the removed blocks and the errors. `repogc_timeout` limits the whole collection.
     /// Dropping the stream ends the call.
     pub(super) fn stream_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
-        Box::pin(stream::try_unfold(None, move |run: Option<Run<'_>>| async move {
+        Box::pin(stream::try_unfold(None, move |run: Option<RunningCollection<'_>>| async move {
             let mut run = match run {
                 Some(run) => run,
                 None => self.open_collection().await?,
@@ -33,23 +33,23 @@ impl Kubo {
         }))
     }
 
-    async fn open_collection(&self) -> Result<Run<'_>, IpfsError> {
+    async fn open_collection(&self) -> Result<RunningCollection<'_>, IpfsError> {
         let deadline = Deadline::within(self.repogc_timeout);
         let turn = self.enter(Lane::Garbage, PATH, deadline).await?;
         let answer = self.rpc.open(PATH, deadline).await?;
-        Ok(Run { answer, deadline, reported_errors: false, _turn: turn })
+        Ok(RunningCollection { answer, deadline, reported_errors: false, _turn: turn })
     }
 }
 
 /// The state of an in-progress `repo/gc` request.
-struct Run<'a> {
+struct RunningCollection<'a> {
     answer: Answer<'a>,
     deadline: Deadline,
     reported_errors: bool,
     _turn: SemaphorePermit<'a>,
 }
 
-impl Run<'_> {
+impl RunningCollection<'_> {
     async fn next(&mut self) -> Result<Option<GcItem>, IpfsError> {
         match self.answer.next_line(self.deadline).await {
             Ok(Some(line)) => {

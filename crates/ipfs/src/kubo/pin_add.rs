@@ -21,14 +21,14 @@ use tokio::{sync::broadcast, time::Instant};
 
 /// How long to spend draining the response after a successful pin. The connection can only be reused if the response
 /// ends in time.
-const SETTLE: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// If a pin request waits longer than this for a connection, the connector checks again whether the CID is already
 /// pinned, since another client may have pinned it in the meantime.
-const LOOK_HOLDS: Duration = Duration::from_secs(1);
+const RECHECK_AFTER: Duration = Duration::from_secs(1);
 
 /// How often to check whether a pin that has made no progress is blocked by a garbage collection.
-const LOOK_FOR_GARBAGE_COLLECTION: Duration = Duration::from_secs(5);
+const COLLECTION_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Kubo {
     /// Pins a CID unless it is pinned already. `pin/add` is never called for an existing recursive pin, unless its root
@@ -36,22 +36,22 @@ impl Kubo {
     /// first removes such a pin, then walks the whole graph, and then adds it again without its name. If the walk
     /// fails, the pin is gone, and the next garbage collection may remove the only copy of the content.
     pub(super) async fn ensure_pin(&self, request: PinRequest, sink: ProgressSink) -> Result<(), IpfsError> {
-        let pinned = self.look_and_pin(&request, &sink).await;
+        let pinned = self.pin_unless_held(&request, &sink).await;
         if let (Some(metrics), Err(_)) = (&self.metrics, &pinned) {
             metrics.pin_add_errors.inc();
         }
         pinned
     }
 
-    async fn look_and_pin(&self, request: &PinRequest, sink: &ProgressSink) -> Result<(), IpfsError> {
+    async fn pin_unless_held(&self, request: &PinRequest, sink: &ProgressSink) -> Result<(), IpfsError> {
         if self.holds(request).await? {
             return Ok(());
         }
-        let looked = Instant::now();
+        let checked = Instant::now();
         let path = pin_add_path(request);
         // No deadline is needed: each pin ahead in the queue either finishes or is aborted when it stalls.
         let _turn = self.enter(Lane::Pin, &path, Deadline::within(Duration::MAX)).await?;
-        if looked.elapsed() > LOOK_HOLDS && self.holds(request).await? {
+        if checked.elapsed() > RECHECK_AFTER && self.holds(request).await? {
             return Ok(());
         }
         sink(PinProgress::default());
@@ -120,17 +120,17 @@ impl Kubo {
     async fn follow_pin(&self, path: &str, cid: &Cid, sink: &ProgressSink) -> Result<(), IpfsError> {
         let mut deadline = Deadline::progress_within(self.pin_timeout);
         let mut answer = self.rpc.open(path, deadline).await?;
-        let mut watch = Watch::default();
-        let look_after = LOOK_FOR_GARBAGE_COLLECTION.min(self.pin_timeout / 4);
-        let mut look_at = Instant::now() + look_after;
+        let mut watch = ProgressWatch::default();
+        let check_interval = COLLECTION_CHECK_INTERVAL.min(self.pin_timeout / 4);
+        let mut check_at = Instant::now() + check_interval;
         while let Some(line) = answer.next_line(deadline).await? {
             match watch.take(&answer, &line, cid)? {
-                Seen::Growth => {
+                LineMeaning::Growth => {
                     deadline = Deadline::progress_within(self.pin_timeout);
                     sink(watch.progress);
                 }
-                Seen::Nothing if watch.has_begun() || Instant::now() < look_at => {}
-                Seen::Nothing => {
+                LineMeaning::Nothing if watch.has_begun() || Instant::now() < check_at => {}
+                LineMeaning::Nothing => {
                     // If the daemon has the root block, it reports progress as soon as it starts pinning. So zero
                     // progress with the root present means the pin has not started, which only a garbage collection can
                     // cause.
@@ -141,9 +141,9 @@ impl Kubo {
                     if waits != std::mem::replace(&mut watch.progress.waits_for_garbage_collection, waits) {
                         sink(watch.progress);
                     }
-                    look_at = Instant::now() + look_after;
+                    check_at = Instant::now() + check_interval;
                 }
-                Seen::Pinned => return settle(&mut answer).await,
+                LineMeaning::Pinned => return drain(&mut answer).await,
             }
         }
         Err(answer.bad("it ended without saying that the pin is made"))
@@ -171,8 +171,8 @@ fn pin_add_path(request: &PinRequest) -> String {
 
 /// Drains the response of a successful `pin/add` so that the connection can be reused. A late error from the daemon
 /// fails the pin; other errors are ignored.
-async fn settle(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
-    let deadline = Deadline::within(SETTLE);
+async fn drain(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
+    let deadline = Deadline::within(DRAIN_TIMEOUT);
     loop {
         match answer.next_line(deadline).await {
             Ok(Some(_)) => {}
@@ -183,7 +183,7 @@ async fn settle(answer: &mut Answer<'_>) -> Result<(), IpfsError> {
 }
 
 /// The meaning of one line of a `pin/add` response.
-enum Seen {
+enum LineMeaning {
     Nothing,
     Growth,
     Pinned,
@@ -191,18 +191,18 @@ enum Seen {
 
 /// Tracks the progress of a `pin/add` request: the highest block and byte counts reported so far.
 #[derive(Default)]
-struct Watch {
+struct ProgressWatch {
     progress: PinProgress,
 }
 
-impl Watch {
+impl ProgressWatch {
     fn has_begun(&self) -> bool {
         self.progress.blocks > 0
     }
 
-    fn take(&mut self, answer: &Answer<'_>, line: &Bytes, cid: &Cid) -> Result<Seen, IpfsError> {
+    fn take(&mut self, answer: &Answer<'_>, line: &Bytes, cid: &Cid) -> Result<LineMeaning, IpfsError> {
         // A line normally holds one JSON object, but may hold several if the daemon omits the newlines between them.
-        let mut seen = Seen::Nothing;
+        let mut seen = LineMeaning::Nothing;
         for object in serde_json::Deserializer::from_slice(line).into_iter::<PinAddLine>() {
             let object = object.map_err(|e| answer.bad(e.to_string()))?;
             if let Some(message) = object.message {
@@ -211,13 +211,13 @@ impl Watch {
             if let Some(pins) = object.pins {
                 let ours = |text: &String| parse_cid(text).is_ok_and(|pin| pin.hash() == cid.hash());
                 return if pins.iter().any(ours) {
-                    Ok(Seen::Pinned)
+                    Ok(LineMeaning::Pinned)
                 } else {
                     Err(answer.bad("it says that something else is pinned"))
                 };
             }
             if self.grow(object.progress, object.bytes) {
-                seen = Seen::Growth;
+                seen = LineMeaning::Growth;
             }
         }
         Ok(seen)
@@ -260,7 +260,7 @@ mod tests {
 
     #[test]
     fn counts_growth_of_either_number_and_nothing_else() {
-        let mut watch = Watch::default();
+        let mut watch = ProgressWatch::default();
         assert!(!watch.grow(None, None));
         assert!(!watch.grow(Some(0), Some(0)));
         assert!(watch.grow(Some(1), None));

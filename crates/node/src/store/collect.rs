@@ -10,7 +10,7 @@
 
 use super::{
     BlockStore, Cancel, Result,
-    counts::Lacks,
+    counts::MissingBlocks,
     ledger::{self, Entry, Place, Use},
     marks::Marks,
     rows::{self, Location, UPLOADED},
@@ -102,7 +102,7 @@ impl BlockStore {
         self.compact(cancel)?;
         while let short @ 1.. = shortfall()? {
             if !self.remove_garbage(short.max(least), &drop, cancel)? {
-                self.squeeze(&shortfall, cancel)?;
+                self.compact_for_room(&shortfall, cancel)?;
                 break;
             }
             self.compact(cancel)?;
@@ -118,7 +118,7 @@ impl BlockStore {
     /// Removes about `goal` bytes of garbage from the index, the oldest first. Returns whether there was any.
     fn remove_garbage(&self, goal: u64, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<bool> {
         let collection = loop {
-            self.settle(cancel)?;
+            self.update_counts(cancel)?;
             // While this lock is held, no batch of an upload is half done, and no block is lost.
             let packs = self.packs()?;
             if !self.needs_recount()? {
@@ -143,9 +143,9 @@ impl BlockStore {
         let running = self.pinning.lock().walking.clone();
         running.iter().try_for_each(|pin| self.walk(pin, cancel, |_| Ok(())).map(drop))?;
         match self.count_pins(cancel)? {
-            Lacks::Nothing => self.forget_lost(),
-            Lacks::Leaves => Ok(()),
-            Lacks::Links { root, missing } => Err(IpfsError::Storage {
+            MissingBlocks::Nothing => self.forget_lost(),
+            MissingBlocks::Leaves => Ok(()),
+            MissingBlocks::Links { root, missing } => Err(IpfsError::Storage {
                 cause: format!(
                     "no garbage was collected: the pin {root} has lost the block {missing}, so it is not known which other \
                      blocks it needs. Wait until the block is fetched again, or remove the pin"
@@ -161,7 +161,7 @@ impl BlockStore {
         report: &dyn Fn(Vec<Cid>),
         cancel: &Cancel,
     ) -> Result<()> {
-        let (oldest_of_packs, newest) = self.survey(collection, goal, cancel)?;
+        let (oldest_of_packs, newest) = self.find_garbage(collection, goal, cancel)?;
         // Of the last unpin that is reached, a pack more than the goal may go. It is of little use once it lacks a part.
         let (limit, mut chosen_bytes) = (goal.saturating_add(self.space.pack_size()), 0);
         for (_, number) in oldest_of_packs.into_iter().filter(|(oldest, _)| *oldest <= newest) {
@@ -183,7 +183,12 @@ impl BlockStore {
 
     /// Returns the packs that have garbage, each after the stamp of its oldest and in that order, and the stamp up to which
     /// garbage must go to reach `goal`.
-    fn survey(&self, collection: &Collection, goal: u64, cancel: &Cancel) -> Result<(Vec<(u64, u64)>, u64)> {
+    fn find_garbage(
+        &self,
+        collection: &Collection,
+        goal: u64,
+        cancel: &Cancel,
+    ) -> Result<(Vec<(u64, u64)>, u64)> {
         let packs = self.packs()?;
         let loose = packs.all().iter().filter(|(_, pack)| pack.live_blocks > pack.pinned_blocks);
         let loose: Vec<u64> = loose.map(|(number, _)| *number).collect();

@@ -30,7 +30,11 @@ impl BlockStore {
     }
 
     /// Compacts packs however little that gives back, if it brings `shortfall` to zero, and until it does.
-    pub(super) fn squeeze(&self, shortfall: &dyn Fn() -> Result<u64>, cancel: &Cancel) -> Result<()> {
+    pub(super) fn compact_for_room(
+        &self,
+        shortfall: &dyn Fn() -> Result<u64>,
+        cancel: &Cancel,
+    ) -> Result<()> {
         let chosen = self.choose(|pack| pack.dead_bytes() > 0)?;
         let mut left: u64 = chosen.iter().map(|(_, pack)| pack.dead_bytes()).sum();
         for (number, pack) in chosen {

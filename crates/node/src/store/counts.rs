@@ -16,8 +16,8 @@ use cid::Cid;
 use cluster_core::ports::datastore::{Batch, Cursor, Durability};
 use std::sync::atomic::Ordering::SeqCst;
 
-/// What the pins lack that were once whole.
-pub(super) enum Lacks {
+/// Which blocks are missing from pins that were once whole.
+pub(super) enum MissingBlocks {
     Nothing,
     Leaves,
     /// It is not known which blocks belong below `missing`.
@@ -33,7 +33,7 @@ impl BlockStore {
     }
 
     /// Takes the removed pins out of the counts, and counts anew if that is due.
-    pub(super) fn settle(&self, cancel: &Cancel) -> Result<()> {
+    pub(super) fn update_counts(&self, cancel: &Cancel) -> Result<()> {
         loop {
             while self.needs_recount()? {
                 self.recount(cancel)?;
@@ -69,30 +69,30 @@ impl BlockStore {
     }
 
     /// Walks the pins that are not counted. Counts those that have all their blocks, and notes those that have lost one.
-    pub(super) fn count_pins(&self, cancel: &Cancel) -> Result<Lacks> {
-        let mut lacks = Lacks::Nothing;
+    pub(super) fn count_pins(&self, cancel: &Cancel) -> Result<MissingBlocks> {
+        let mut missing = MissingBlocks::Nothing;
         for page in pages(&*self.index, Cursor::all(UNCOUNTED), PAGE) {
             for (key, _) in page? {
                 if let Some(pin) = self.stored_pin(&Cid::try_from(key).map_err(failed)?)? {
-                    self.count_pin(pin, &mut lacks, cancel)?;
+                    self.count_pin(pin, &mut missing, cancel)?;
                 }
             }
         }
-        self.due.is_blocked.store(matches!(lacks, Lacks::Links { .. }), SeqCst);
+        self.due.is_blocked.store(matches!(missing, MissingBlocks::Links { .. }), SeqCst);
         self.due.has_reported.store(true, SeqCst);
-        Ok(lacks)
+        Ok(missing)
     }
 
-    fn count_pin(&self, pin: NodePin, lacks: &mut Lacks, cancel: &Cancel) -> Result<()> {
+    fn count_pin(&self, pin: NodePin, missing: &mut MissingBlocks, cancel: &Cancel) -> Result<()> {
         let (mut is_whole, was_whole) = (true, pin.health != Health::Unfinished);
         let blocks = self.walk(&pin, cancel, |visit| {
             is_whole &= matches!(visit, Visit::Stored(_));
             match visit {
                 Visit::Missing { cid, may_link: true } if was_whole => {
-                    *lacks = Lacks::Links { root: pin.cid.into(), missing: cid.into() };
+                    *missing = MissingBlocks::Links { root: pin.cid.into(), missing: cid.into() };
                 }
-                Visit::Missing { .. } if was_whole && matches!(lacks, Lacks::Nothing) => {
-                    *lacks = Lacks::Leaves
+                Visit::Missing { .. } if was_whole && matches!(missing, MissingBlocks::Nothing) => {
+                    *missing = MissingBlocks::Leaves
                 }
                 _ => {}
             }

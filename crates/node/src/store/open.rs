@@ -9,7 +9,7 @@ use super::{
     pages,
     rows::{self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, UNCOUNTED, UPLOADS},
     space::Space,
-    upkeep::Due,
+    upkeep::PendingUpkeep,
     uploads::Uploads,
 };
 use crate::NodeConfig;
@@ -87,7 +87,7 @@ impl BlockStore {
         }
         let space = Arc::new(Space::new(&config, &*index)?);
         let packs = Mutex::new(Packs::open(&folder, index.clone(), space.clone())?);
-        let (uploads, due) = (Uploads::open(&*index)?, Due::new());
+        let (uploads, due) = (Uploads::open(&*index)?, PendingUpkeep::new());
         let (pinning, collection) = (Mutex::default(), Mutex::default());
         let store = Self { config, index, folder, packs, space, pinning, uploads, collection, due };
         match store.is_outdated()? {

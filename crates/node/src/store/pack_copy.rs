@@ -25,7 +25,7 @@ const LOG_EVERY: Duration = Duration::from_secs(5);
 /// When `to` is not empty, or a disk fails.
 pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     let (from, partial) = (from.join(PACKS_FOLDER), to.join(PARTIAL));
-    let mut listed = list_steadily(&from)?;
+    let mut listed = list_until_stable(&from)?;
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         let cause = format!("{} is not empty: name a new folder for each backup", to.display());
         return Err(IpfsError::Storage { cause });
@@ -49,7 +49,7 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
         if !has_vanished {
             break;
         }
-        listed = list_steadily(&from)?;
+        listed = list_until_stable(&from)?;
     }
     let finished = File::open(&partial)
         .and_then(|folder| folder.sync_all())
@@ -59,7 +59,7 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
 }
 
 /// One listing can miss both a pack that is deleted meanwhile and the new pack that has its blocks.
-fn list_steadily(folder: &Path) -> Result<BTreeMap<u64, u64>> {
+fn list_until_stable(folder: &Path) -> Result<BTreeMap<u64, u64>> {
     let mut before = pack_file::list(folder)?;
     loop {
         let now = pack_file::list(folder)?;

@@ -157,7 +157,7 @@ impl BlockStore {
     }
 
     pub(crate) fn pin_status(&self, cid: &Cid) -> Result<IpfsPinStatus> {
-        Ok(self.stored_pin(cid)?.map_or(IpfsPinStatus::Unpinned, NodePin::shown))
+        Ok(self.stored_pin(cid)?.map_or(IpfsPinStatus::Unpinned, NodePin::reported_status))
     }
 
     /// Reads the next pins; none at the end.

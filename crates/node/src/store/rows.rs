@@ -193,7 +193,7 @@ impl NodePin {
     }
 
     /// Returns the status that the node reports.
-    pub(crate) fn shown(self) -> IpfsPinStatus {
+    pub(crate) fn reported_status(self) -> IpfsPinStatus {
         if self.health == Health::Whole { self.status } else { IpfsPinStatus::Unpinned }
     }
 

@@ -49,7 +49,7 @@ impl BlockStore {
         }
         if were_unknown {
             // Until they are counted, their blocks would be offered as free space.
-            self.settle(cancel)?;
+            self.update_counts(cancel)?;
             self.count_pins(cancel)?;
             batch.delete(META, PINS_UNKNOWN);
         }

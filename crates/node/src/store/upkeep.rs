@@ -24,7 +24,7 @@ use std::{
 const RESTORE_EVERY: Duration = Duration::from_mins(10);
 
 /// The work that waits for the next round of upkeep.
-pub(super) struct Due {
+pub(super) struct PendingUpkeep {
     /// Whether pins were removed whose blocks the ledger does not show as unpinned yet.
     has_unpins: AtomicBool,
     /// Whether a walk of the pins that are not counted may find something new.
@@ -42,7 +42,7 @@ pub(super) struct Due {
     broken: Mutex<Vec<Cid>>,
 }
 
-impl Due {
+impl PendingUpkeep {
     pub(super) fn new() -> Self {
         Self {
             has_unpins: true.into(),
@@ -97,7 +97,7 @@ impl BlockStore {
         if self.needs_recount()? {
             self.due.on_unpin();
         }
-        run_if(&self.due.has_unpins, || self.settle(cancel))?;
+        run_if(&self.due.has_unpins, || self.update_counts(cancel))?;
         run_if(&self.due.has_uncounted, || self.count_pins(cancel).map(drop))?;
         if self.space.is_overdrawn()? && self.collectable_bytes()? >= self.space.pack_size() / 4 {
             // An upload would have to wait for this, and the pinset may share the disk.

@@ -21,7 +21,7 @@ const LAST_COMPRESSION: u8 = 1;
 pub(super) const START_LEN: u64 = 13;
 /// Length of an item header: kind, value kind, compression, keyspace (u64), key length (u16), value length (u32),
 /// stored value length (u32).
-const ITEM_LEN: u64 = 21;
+pub(super) const ITEM_LEN: u64 = 21;
 
 /// The result of trying to read the next batch.
 pub(super) enum Next {
@@ -141,7 +141,7 @@ impl<R: Read> BatchReader<R> {
     }
 }
 
-pub(super) fn u32_at(bytes: &[u8], at: usize) -> u32 {
+fn u32_at(bytes: &[u8], at: usize) -> u32 {
     let mut number = [0; 4];
     number.copy_from_slice(&bytes[at..at + 4]);
     u32::from_le_bytes(number)

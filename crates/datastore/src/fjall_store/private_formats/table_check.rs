@@ -10,15 +10,16 @@
 //! are little-endian. Files that belong to no valid list are left from a crash. They are not checked, because the
 //! engine removes them.
 
-mod listed_tables;
-
 use crate::durable_file;
+use bytes::Buf as _;
 use cluster_core::ports::datastore::StoreError;
-use listed_tables::TRAILER_LEN;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_128;
+
+/// Length of the trailer at the end of a table, in bytes.
+const TRAILER_LEN: u64 = 38;
 
 /// Sanity limit on the size of a fjall file's table of contents, which is normally a few hundred bytes.
 const LONGEST_CONTENTS: u64 = 1024 * 1024;
@@ -27,7 +28,7 @@ const LONGEST_CONTENTS: u64 = 1024 * 1024;
 ///
 /// # Errors
 /// [`StoreError::Damaged`], naming the file.
-pub(super) fn check(folder: &Path) -> Result<(), StoreError> {
+pub(crate) fn check(folder: &Path) -> Result<(), StoreError> {
     for keyspace in durable_file::entries(&folder.join("keyspaces"))? {
         for number in tables_of(&keyspace)? {
             let table = keyspace.join("tables").join(number.to_string());
@@ -37,6 +38,18 @@ pub(super) fn check(folder: &Path) -> Result<(), StoreError> {
         }
     }
     Ok(())
+}
+
+/// Returns whether any keyspace has an SSTable, ignoring fjall's internal keyspace 0.
+pub(crate) fn holds_tables(database: &Path) -> Result<bool, StoreError> {
+    let keyspaces = database.join("keyspaces");
+    for keyspace in durable_file::entries(&keyspaces)? {
+        let is_own = keyspace.file_name().is_some_and(|name| name == "0");
+        if !is_own && !durable_file::entries(&keyspace.join("tables"))?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Verifies the table list that the keyspace's `current` file points to, and returns the SSTable IDs in it. A keyspace
@@ -57,10 +70,31 @@ fn tables_of(keyspace: &Path) -> Result<Vec<u64>, StoreError> {
     if expected != Some(xxh3_128(&content)) {
         return Err(damaged(&list, "its checksum is wrong"));
     }
-    listed_tables::parse(&content).ok_or_else(|| damaged(&list, "it is not a list of tables"))
+    listed_tables(&content).ok_or_else(|| damaged(&list, "it is not a list of tables"))
 }
 
-/// Returns whether the table of contents at the end of `path` has the right checksum.
+/// Returns the numbers of the tables in a list whose checksum is right; `None` if its format is unknown.
+///
+/// The section `tables` has the number of levels (u8), for each level the number of runs (u8), and for each run the
+/// number of tables (u32) and the tables. A table is its number (u64), kind of checksum (u8), checksum (16 bytes) and
+/// sequence number (u64).
+fn listed_tables(list: &[u8]) -> Option<Vec<u64>> {
+    let start = sfa::Reader::from_reader(&mut io::Cursor::new(list)).ok()?.toc().section(b"tables")?.pos();
+    let mut section = list.get(usize::try_from(start).ok()?..)?;
+    let mut numbers = Vec::new();
+    for _level in 0..section.try_get_u8().ok()? {
+        for _run in 0..section.try_get_u8().ok()? {
+            for _table in 0..section.try_get_u32_le().ok()? {
+                numbers.push(section.try_get_u64_le().ok()?);
+                section = section.get(1 + 16 + 8..)?;
+            }
+        }
+    }
+    Some(numbers)
+}
+
+/// Returns whether the table of contents at the end of `path` has the right checksum. sfa checks that too, but only
+/// after it has allocated room for as many sections as the damaged bytes say.
 fn check_contents(path: &Path) -> io::Result<bool> {
     let mut file = File::open(path)?;
     let len = file.metadata()?.len();

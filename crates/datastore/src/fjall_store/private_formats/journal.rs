@@ -14,23 +14,14 @@ mod batch_reader;
 mod folder;
 mod rescue;
 
-use super::commit_marker::CommitMarker;
+use crate::fjall_store::commit_marker::CommitMarker;
 use batch_reader::{BatchReader, Next};
 use cluster_core::ports::datastore::StoreError;
 use std::fs::{File, OpenOptions};
 use std::io::{BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-pub(super) use folder::list;
-
-/// The result of checking the journals of a store.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct JournalReport {
-    /// Commit marker of the last valid batch in the journals, if any.
-    pub(super) last: Option<CommitMarker>,
-    /// Number of bytes truncated.
-    pub(super) cut: u64,
-}
+pub(crate) use folder::list;
 
 /// The result of scanning one journal file.
 struct Scanned {
@@ -49,24 +40,24 @@ enum Tail {
     Garbage,
 }
 
-/// Validates every journal file in `folder`, and truncates any data after the last valid batch.
+/// Validates every journal file in `folder`, and truncates any data after the last valid batch. Returns the marker of
+/// that batch.
 ///
 /// # Errors
 /// [`StoreError::Damaged`], naming the file, if a batch that was synced is unreadable.
-pub(super) fn cut_torn_end(folder: &Path) -> Result<JournalReport, StoreError> {
+pub(in crate::fjall_store) fn cut_torn_end(folder: &Path) -> Result<Option<CommitMarker>, StoreError> {
     let files = folder::list(folder)?;
     let mut scans = Vec::with_capacity(files.len());
     for path in files {
         scans.push(scan(path)?);
     }
-    let mut report = JournalReport::default();
+    let mut last = None;
     for (index, scanned) in scans.iter().enumerate() {
-        report.last = scanned.last.or(report.last);
+        last = scanned.last.or(last);
         if matches!(scanned.tail, Tail::Garbage) {
             let later_batches = scans[index + 1..].iter().any(|later| later.first.is_some());
             let sealed = index + 1 < scans.len();
-            judge(scanned, report.last.map(|marker| marker.number), sealed, later_batches)?;
-            report.cut += scanned.len - scanned.valid_len;
+            check_tail_is_unsynced(scanned, last.map(|marker| marker.number), sealed, later_batches)?;
         }
     }
     check_sequence(&scans)?;
@@ -76,7 +67,7 @@ pub(super) fn cut_torn_end(folder: &Path) -> Result<JournalReport, StoreError> {
             cut(scanned)?;
         }
     }
-    Ok(report)
+    Ok(last)
 }
 
 /// Checks that commit numbers are consecutive across the journals. A gap means that a file is missing or was replaced.
@@ -101,7 +92,7 @@ fn check_sequence(scans: &[Scanned]) -> Result<(), StoreError> {
 
 /// Checks whether the unreadable tail of a journal is safe to truncate. It is if it could be an unsynced write;
 /// otherwise this returns a corruption error.
-fn judge(
+fn check_tail_is_unsynced(
     scanned: &Scanned,
     last_number: Option<u64>,
     sealed: bool,
@@ -208,7 +199,7 @@ fn cut(scanned: &Scanned) -> Result<(), StoreError> {
 }
 
 /// Truncates the journal at `path` to `len` bytes and syncs it.
-pub(super) fn truncate(path: &Path, len: u64) -> Result<(), StoreError> {
+pub(crate) fn truncate(path: &Path, len: u64) -> Result<(), StoreError> {
     let file = OpenOptions::new().write(true).open(path);
     file.and_then(|file| {
         file.set_len(len)?;

@@ -1,7 +1,10 @@
 //! Searches a journal for valid batches that follow an unreadable batch.
 
 use super::CommitMarker;
-use super::batch_reader::{BatchReader, Next, START, START_LEN, TRAILER};
+use super::batch_reader::{BatchReader, ITEM_LEN, Next, START, START_LEN, TRAILER};
+
+/// Offset of the first key in a batch.
+const FIRST_KEY: usize = (START_LEN + ITEM_LEN) as usize;
 
 /// Returns the commit markers of all valid batches in `tail`, the part of a journal that starts at an unreadable batch.
 pub(super) fn find_later_batches(tail: &[u8]) -> impl Iterator<Item = CommitMarker> {
@@ -12,11 +15,7 @@ pub(super) fn find_later_batches(tail: &[u8]) -> impl Iterator<Item = CommitMark
             at = start + 1;
             let Some(rest) = tail.get(start..) else { break };
             // Every batch starts with a commit marker, so check for one before computing the more expensive checksum.
-            let looks_like_one = usize::try_from(START_LEN)
-                .ok()
-                .and_then(|len| rest.get(len..))
-                .is_some_and(CommitMarker::may_begin_item);
-            if !looks_like_one {
+            if !rest.get(FIRST_KEY..).is_some_and(|key| key.starts_with(&CommitMarker::key())) {
                 continue;
             }
             let mut reader = BatchReader::new(rest, rest.len() as u64);

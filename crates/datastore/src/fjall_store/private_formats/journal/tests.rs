@@ -46,9 +46,9 @@ fn after_the_cut(files: &[&[u8]]) -> Result<(u64, Vec<u64>), StoreError> {
     for (number, bytes) in files.iter().enumerate() {
         fs::write(path(number), bytes).unwrap();
     }
-    let report = cut_torn_end(folder.path())?;
+    let last = cut_torn_end(folder.path())?;
     let lengths = (0..files.len()).map(|number| fs::metadata(path(number)).unwrap().len()).collect();
-    Ok((report.last.map_or(0, |marker| marker.number), lengths))
+    Ok((last.map_or(0, |marker| marker.number), lengths))
 }
 
 #[test]

@@ -6,14 +6,14 @@ use std::{fs, io};
 
 const MAGIC: [u8; 3] = *b"FJL";
 /// The only on-disk format version that our version of fjall supports.
-pub(super) const SUPPORTED: u8 = 3;
+pub(crate) const SUPPORTED: u8 = 3;
 
 /// Fails if `database` has an unsupported format version. Must run before anything else reads the files: a newer
 /// fjall's journal would be mistaken for a torn write and truncated.
 ///
 /// # Errors
 /// [`StoreError::NewerFormat`]; [`StoreError::Damaged`] when a `complete` database has no readable version.
-pub(super) fn check(database: &Path, complete: bool) -> Result<(), StoreError> {
+pub(crate) fn check(database: &Path, complete: bool) -> Result<(), StoreError> {
     let path = database.join("version");
     let found = match fs::read(&path) {
         Ok(bytes) => bytes.strip_prefix(&MAGIC).and_then(|rest| rest.first().copied()),

@@ -1,8 +1,8 @@
 //! Checks that a store has the files without which fjall would open as if it were empty, or delete rows. Some ways to
 //! restore a folder leave out empty files; those are made again (reference/state.md#missing-files).
 
-use super::{journal, layout::Space};
-use crate::durable_file;
+use super::journal;
+use crate::{durable_file, fjall_store::layout::Space};
 use cluster_core::ports::datastore::StoreError;
 use std::{fs::File, path::Path};
 
@@ -13,7 +13,7 @@ const CLOSED: &str = "CLOSED";
 ///
 /// # Errors
 /// [`StoreError::Damaged`], naming what is missing. Nothing is changed then.
-pub(super) fn check(folder: &Path, database: &Path) -> Result<(), StoreError> {
+pub(crate) fn check(folder: &Path, database: &Path) -> Result<(), StoreError> {
     // fjall has a keyspace of its own, with the number 0.
     for number in 0..=Space::ALL.len() {
         let path = database.join(format!("keyspaces/{number}/current"));
@@ -36,14 +36,14 @@ pub(super) fn check(folder: &Path, database: &Path) -> Result<(), StoreError> {
 }
 
 /// Notes that `journal`, the store's only one, is empty.
-pub(super) fn note_closed(folder: &Path, journal: &Path) {
+pub(crate) fn note_closed(folder: &Path, journal: &Path) {
     let name = journal.file_name().unwrap_or_default().display();
     // Without the note, as on a full disk, a missing journal is refused. No data depends on it.
     _ = durable_file::replace(&folder.join(CLOSED), &format!("{name}\n"));
 }
 
 /// Takes back [`note_closed`]. Must be called before the first commit.
-pub(super) fn note_open(folder: &Path) -> Result<(), StoreError> {
+pub(crate) fn note_open(folder: &Path) -> Result<(), StoreError> {
     durable_file::remove(&folder.join(CLOSED))
 }
 

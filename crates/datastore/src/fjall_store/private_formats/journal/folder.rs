@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 ///
 /// # Errors
 /// When the folder cannot be read, or the name of a journal is not a number.
-pub(in crate::fjall_store) fn list(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
+pub(crate) fn list(folder: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let read = |error| StoreError::io("read", folder, error);
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).map_err(read)? {

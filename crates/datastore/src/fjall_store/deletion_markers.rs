@@ -6,21 +6,21 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Fewer deletion markers than this do not justify a compaction: skipping them takes only a few milliseconds.
-const FEW: u64 = 10_000;
+const MIN_MARKERS: u64 = 10_000;
 
 /// One extra deletion marker is tolerated per this many rows, because larger keyspaces are more expensive to
 /// compact.
-const ROWS_PER_MARK: u64 = 100;
+const ROWS_PER_MARKER: u64 = 100;
 
 /// Counts the deletion markers in the index keyspace, and detects whether the store is idle.
 #[derive(Debug, Default)]
-pub(super) struct Remains {
+pub(super) struct DeletionMarkers {
     deleted: AtomicU64,
-    /// The `last_commit` passed to the previous call of [`Remains::are_due`].
+    /// The `last_commit` passed to the previous call of [`DeletionMarkers::should_merge`].
     seen: AtomicU64,
 }
 
-impl Remains {
+impl DeletionMarkers {
     /// Adds the rows deleted by a commit to the deletion marker count.
     pub(super) fn add(&self, deleted: usize) {
         self.deleted.fetch_add(deleted as u64, Ordering::Relaxed);
@@ -28,13 +28,13 @@ impl Remains {
 
     /// Returns whether to compact now: nothing was committed since the previous call, and there are many
     /// deletion markers relative to `rows`. If so, resets the deletion marker count.
-    pub(super) fn are_due(&self, last_commit: u64, rows: u64) -> bool {
-        let at_rest = self.seen.swap(last_commit, Ordering::Relaxed) == last_commit;
-        let many = self.deleted.load(Ordering::Relaxed) >= FEW + rows / ROWS_PER_MARK;
-        if at_rest && many {
+    pub(super) fn should_merge(&self, last_commit: u64, rows: u64) -> bool {
+        let is_idle = self.seen.swap(last_commit, Ordering::Relaxed) == last_commit;
+        let many = self.deleted.load(Ordering::Relaxed) >= MIN_MARKERS + rows / ROWS_PER_MARKER;
+        if is_idle && many {
             self.deleted.store(0, Ordering::Relaxed);
         }
-        at_rest && many
+        is_idle && many
     }
 }
 
@@ -43,14 +43,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_marks_are_due_once_and_only_at_rest() {
-        let remains = Remains::default();
-        remains.add(19_999);
-        assert!(!remains.are_due(1, 1_000_000), "not at rest");
-        assert!(!remains.are_due(1, 1_000_000), "one too few");
-        remains.add(1);
-        assert!(!remains.are_due(2, 1_000_000), "not at rest");
-        assert!(remains.are_due(2, 1_000_000));
-        assert!(!remains.are_due(2, 1_000_000), "done");
+    fn many_markers_are_merged_once_and_only_when_idle() {
+        let markers = DeletionMarkers::default();
+        markers.add(19_999);
+        assert!(!markers.should_merge(1, 1_000_000), "not idle");
+        assert!(!markers.should_merge(1, 1_000_000), "one too few");
+        markers.add(1);
+        assert!(!markers.should_merge(2, 1_000_000), "not idle");
+        assert!(markers.should_merge(2, 1_000_000));
+        assert!(!markers.should_merge(2, 1_000_000), "done");
     }
 }
