@@ -1,8 +1,9 @@
 //! An HTTP/1.1 client for calls without a body to a daemon that is reached by plain TCP.
 //!
-//! Every pin takes two such calls on each peer that holds it. reqwest and hyper hand each call to a task of its
-//! connection, and build maps of its headers, which costs more than all that this client does: the caller's task writes
-//! the request and reads the response.
+//! Without it, a busy peer needs a tenth to a quarter more CPU time for each pin. A pin takes about 190 µs, and two such
+//! calls on each peer that holds it. A call takes 16 µs with this client and 40 µs with reqwest (medians of 15 rounds of
+//! 20,000 calls over loopback, ten at a time; 13 and 24 µs at best). reqwest parses each URL, builds maps of the headers
+//! and hands the call to a task of its connection. Here the caller's task writes the request and reads the response.
 
 use super::{
     body_decoder::{BodyDecoder, MAX_HEADERS, invalid, value_of},
@@ -11,13 +12,9 @@ use super::{
 use bytes::{Buf, BytesMut};
 use http::{HeaderMap, StatusCode};
 use httparse::{ParserConfig, Status};
+use parking_lot::Mutex;
 use reqwest::Url;
-use std::{
-    io,
-    mem::MaybeUninit,
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{io, mem::MaybeUninit, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -109,13 +106,9 @@ impl LocalClient {
         Ok((status, LocalBody { client: self, connection: Some(connection), decoder, is_kept_alive }))
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Takes the idle connection that was used last. Drops those that the daemon has closed meanwhile.
     fn take_idle(&self) -> Option<Connection> {
-        let mut idle = self.idle();
+        let mut idle = self.idle.lock();
         std::iter::from_fn(|| idle.pop()).find(|connection| {
             connection.stream.try_read(&mut [0]).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
         })
@@ -151,7 +144,7 @@ impl LocalBody<'_> {
         };
         if self.decoder.is_done() {
             let reusable = self.connection.take().filter(|done| self.is_kept_alive && done.buffer.is_empty());
-            self.client.idle().extend(reusable);
+            self.client.idle.lock().extend(reusable);
         }
         Ok(part)
     }
@@ -249,10 +242,10 @@ mod tests {
             let (body, ()): (io::Result<String>, ()) = tokio::join!(read, serve);
             bodies.push(body.map_err(|error| error.kind()));
             // Wait until the runtime has noticed the close.
-            let closed = client.idle().pop_if(|_| *closes);
+            let closed = client.idle.lock().pop_if(|_| *closes);
             if let Some(closed) = closed {
                 closed.stream.readable().await.unwrap();
-                client.idle().push(closed);
+                client.idle.lock().push(closed);
             }
         }
         (bodies, accepted)
