@@ -4,7 +4,6 @@ use super::{
     counters::{Counter, Counters},
     events::{Change, ChangeKind},
     fingerprint::Fingerprint,
-    newly_queued::NewlyQueued,
     search_index,
     staged::Staged,
     stored_pin,
@@ -60,8 +59,6 @@ pub struct Mutation<'a> {
     pub changes: &'a mut Vec<Change>,
     /// Changed tracker rows. The tracker learns of them when the batch is durable.
     pub signals: &'a mut Vec<TrackerSignal>,
-    /// The queued pins that the index `by-status` lacks.
-    pub(super) newly_queued: &'a mut NewlyQueued,
     /// Time of the change.
     pub now: UnixMillis,
 }
@@ -237,7 +234,7 @@ impl Mutation<'_> {
         }
         if old.is_none_or(|o| o.state != row.state) {
             self.counters.add(Counter::State(row.state), 1);
-            self.newly_queued.enter(self.staged, row.state, key);
+            self.staged.put(Tree::ByStatus, TrackerRow::status_key(row.state, key), Vec::new());
             self.changes.push(Change { key: key.clone(), kind: ChangeKind::Status(row.state) });
         }
         if let Some(at) = row.next_attempt {
@@ -266,7 +263,7 @@ impl Mutation<'_> {
     fn unindex_tracker(&mut self, key: &PinKey, old: &TrackerRow, new: Option<&TrackerRow>) {
         if new.is_none_or(|n| n.state != old.state) {
             self.counters.sub(Counter::State(old.state), 1);
-            self.newly_queued.leave(self.staged, old.state, key);
+            self.staged.delete(Tree::ByStatus, TrackerRow::status_key(old.state, key));
         }
         if let Some(at) = old.next_attempt {
             self.staged.delete(Tree::ByNextAttempt, TrackerRow::time_key(at.0, key));
