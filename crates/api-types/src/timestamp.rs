@@ -1,13 +1,19 @@
 //! Times as the API writes them: RFC 3339 with as many fractional digits as needed.
 
-mod civil;
-
 use cluster_core::{UnixMillis, UnixSeconds};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};
+use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
 
 /// Go's zero time, the start of year 1, in seconds since the Unix epoch.
 const ZERO_SECONDS: i64 = -62_135_596_800;
+
+/// The first and the last second that RFC 3339 can express, in the years 0 and 9999.
+const FIRST_SECOND: i64 = -62_167_219_200;
+const LAST_SECOND: i64 = 253_402_300_799;
+
+/// Length of the longest text: `9999-12-31T23:59:59.999999999+23:59`.
+const MAX_TEXT: usize = 35;
 
 /// A timestamp that preserves the UTC offset it was parsed with. The default is Go's zero time, `0001-01-01T00:00:00Z`,
 /// which means "unset".
@@ -56,19 +62,29 @@ impl Timestamp {
     /// Formats the time as `YYYY-MM-DD HH:MM:SS`, using the timestamp's own UTC offset
     /// (reference/cluster-ctl.md#text-output).
     pub fn date_and_time(self) -> String {
-        let c = self.civil();
-        format!("{:04}-{:02}-{:02} {:02}:{:02}:{:02}", c.year, c.month, c.day, c.hour, c.minute, c.second)
+        self.local()
+            .format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"))
+            .unwrap_or_default()
     }
 
     /// Calls `take` with the timestamp's text, which is ASCII.
     pub(crate) fn with_text<T>(self, take: impl FnOnce(&[u8]) -> T) -> T {
-        let mut text = [0u8; civil::MAX_TEXT];
-        let length = civil::write(&self.civil(), self.nanos, self.offset_minutes, &mut text);
-        take(text.get(..length).unwrap_or_default())
+        let mut text = [0; MAX_TEXT];
+        let mut free = &mut text[..];
+        // This cannot fail: the year has four digits.
+        let _ = self.local().format_into(&mut free, &Rfc3339);
+        let length = MAX_TEXT - free.len();
+        take(&text[..length])
     }
 
-    fn civil(self) -> civil::Civil {
-        civil::Civil::from_seconds(self.seconds + i64::from(self.offset_minutes) * 60)
+    /// Returns the time at its own offset, within the years that RFC 3339 can express.
+    fn local(self) -> OffsetDateTime {
+        let offset = i32::from(self.offset_minutes) * 60;
+        let seconds = self.seconds.saturating_add(offset.into()).clamp(FIRST_SECOND, LAST_SECOND);
+        OffsetDateTime::from_unix_timestamp(seconds)
+            .and_then(|time| time.replace_nanosecond(self.nanos))
+            .and_then(|time| Ok(time.replace_offset(UtcOffset::from_whole_seconds(offset)?)))
+            .unwrap_or(OffsetDateTime::UNIX_EPOCH)
     }
 }
 
@@ -80,7 +96,7 @@ impl Default for Timestamp {
 
 impl From<UnixSeconds> for Timestamp {
     fn from(time: UnixSeconds) -> Self {
-        Self::from_unix(i64::try_from(time.0).unwrap_or(i64::MAX / 2).min(civil::LAST_SECOND), 0)
+        Self::from_unix(i64::try_from(time.0).unwrap_or(i64::MAX / 2).min(LAST_SECOND), 0)
     }
 }
 
@@ -106,8 +122,17 @@ impl FromStr for Timestamp {
     type Err = TimestampError;
 
     fn from_str(text: &str) -> Result<Self, TimestampError> {
-        let parsed = civil::parse(text.as_bytes()).ok_or_else(|| TimestampError(text.to_owned()))?;
-        Ok(Self { seconds: parsed.seconds, nanos: parsed.nanos, offset_minutes: parsed.offset_minutes })
+        // Unlike `time`, Go accepts a comma before the fraction, but no leap second and no space in place of the `T`.
+        let is_for_go = matches!(text.get(10..11), Some("T" | "t")) && text.get(17..19) != Some("60");
+        let dotted = text.contains(',').then(|| text.replace(',', "."));
+        match OffsetDateTime::parse(dotted.as_deref().unwrap_or(text), &Rfc3339) {
+            Ok(time) if is_for_go => Ok(Self {
+                seconds: time.unix_timestamp(),
+                nanos: time.nanosecond(),
+                offset_minutes: time.offset().whole_minutes(),
+            }),
+            _ => Err(TimestampError(text.to_owned())),
+        }
     }
 }
 

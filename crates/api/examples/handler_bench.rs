@@ -5,7 +5,7 @@
 //! does not count.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-use cluster_api::{CorsRules, RestServer, ServerConfig};
+use cluster_api::{CorsRules, HttpServer, ServerConfig};
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKindFilter, StatusFilter,
     pinset::search::{FoundPins, PinSearch},
@@ -330,7 +330,7 @@ fn main() {
     runtime.block_on(async {
         routing().await;
         let api = Arc::new(Instantly(Etag::of(b"value")));
-        let server = RestServer::bind(config(), api).await.unwrap();
+        let server = HttpServer::bind_rest(config(), api).await.unwrap();
         let address = server.local_addrs()[0];
         let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
         let serving = tokio::spawn(server.serve(async { drop(stopped.await) }));

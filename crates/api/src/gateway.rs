@@ -20,47 +20,46 @@ use crate::server::{
     api_name::ApiName,
     bind_error::BindError,
     config::ServerConfig,
-    http_api::{HttpApi, Needs},
-    reply::{Reply, empty},
+    reply::{ErrorForm, Reply, empty},
+    request_body::{self, BodyUse},
 };
-use axum::body::Body;
+use axum::{body::Body, extract::State, handler::Handler, middleware::from_fn_with_state};
 use blocks::Blocks;
-use cluster_core::ports::{BoxFuture, ContentBlocks, ContentSource};
+use cluster_core::ports::{ContentBlocks, ContentSource};
 use error::GatewayError;
-use http::{Method, Request, StatusCode, request::Parts};
+use http::{Method, StatusCode, request::Parts};
 use http_body_util::BodyExt;
 use request::GatewayRequest;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// How many responses are sent at once. Each holds about two blocks in memory. Further requests get status 429.
-const AT_ONCE: usize = 256;
+const MAX_RESPONSES: usize = 256;
 
-/// The server of the gateway.
-pub type GatewayServer = HttpServer<GatewayApi>;
-
-/// The gateway.
-pub struct GatewayApi {
+struct Gateway {
     local: Arc<dyn ContentBlocks>,
     others: Arc<dyn ContentSource>,
     turns: Arc<Semaphore>,
 }
 
-impl HttpServer<GatewayApi> {
-    /// Binds all ports and sockets. `others` supplies verified blocks that are not among the `local` ones.
+impl HttpServer {
+    /// Binds the ports and sockets of the gateway. `others` supplies verified blocks that are not among the
+    /// `local` ones.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
-    pub async fn bind(
+    pub async fn bind_gateway(
         config: ServerConfig,
         local: Arc<dyn ContentBlocks>,
         others: Arc<dyn ContentSource>,
     ) -> Result<Self, BindError> {
-        Self::bind_for(GatewayApi { local, others, turns: Arc::new(Semaphore::new(AT_ONCE)) }, config).await
+        let gateway = Arc::new(Gateway { local, others, turns: Arc::new(Semaphore::new(MAX_RESPONSES)) });
+        let limit = from_fn_with_state((BodyUse::Ignored, error::plain as ErrorForm), request_body::limit);
+        Self::bind(ApiName::Gateway, respond.layer(limit).with_state(gateway), config).await
     }
 }
 
-impl GatewayApi {
+impl Gateway {
     async fn get(&self, head: &Parts) -> Result<Reply, GatewayError> {
         let request = GatewayRequest::read(head)?;
         let turn = self.turns.clone().try_acquire_owned().map_err(|_| GatewayError::Busy)?;
@@ -74,34 +73,17 @@ impl GatewayApi {
     }
 }
 
-impl HttpApi for GatewayApi {
-    fn name(&self) -> ApiName {
-        ApiName::Gateway
+async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts) -> Reply {
+    let mut reply = match head.method {
+        Method::GET | Method::HEAD => gateway.get(&head).await.unwrap_or_else(|error| error.reply()),
+        Method::OPTIONS => empty(StatusCode::OK),
+        _ => GatewayError::Method.reply(),
+    };
+    if head.method == Method::HEAD {
+        *reply.body_mut() = Body::empty();
     }
-
-    fn needs(&self, _: &Parts) -> Needs {
-        Needs::default()
-    }
-
-    fn answer(&self, _: Needs, request: Request<Body>) -> BoxFuture<'_, Reply> {
-        Box::pin(async move {
-            let (head, _) = request.into_parts();
-            let mut reply = match head.method {
-                Method::GET | Method::HEAD => self.get(&head).await.unwrap_or_else(|error| error.reply()),
-                Method::OPTIONS => empty(StatusCode::OK),
-                _ => GatewayError::Method.reply(),
-            };
-            if head.method == Method::HEAD {
-                *reply.body_mut() = Body::empty();
-            }
-            headers::allow_all_origins(reply.headers_mut());
-            reply
-        })
-    }
-
-    fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        error::plain(status, message)
-    }
+    headers::allow_all_origins(reply.headers_mut());
+    reply
 }
 
 /// Reads a line as a request's target, and the rest as the value of its headers.
@@ -117,7 +99,7 @@ pub(crate) fn fuzz_request(bytes: &[u8]) {
                 .is_none_or(|part| part.start < part.end && part.end <= size)
         );
     }
-    let Ok(request) = Request::get(target).header(http::header::ACCEPT, value).body(()) else { return };
+    let Ok(request) = http::Request::get(target).header(http::header::ACCEPT, value).body(()) else { return };
     if let Ok(GatewayRequest { format: request::Format::Car(options), .. }) =
         GatewayRequest::read(&request.into_parts().0)
     {

@@ -1,96 +1,57 @@
 //! Serves metrics to Prometheus: `GET /metrics` (reference/observability.md#metrics).
 
-use crate::server::{bind_error::BindError, listener::Listener};
-use axum::body::Body;
+use crate::server::{
+    HttpServer,
+    api_name::ApiName,
+    bind_error::BindError,
+    config::{ConnectionLimits, CorsRules, ServerConfig},
+};
+use axum::{Router, extract::State, response::IntoResponse, routing::get};
 use cluster_core::Multiaddr;
-use http::{HeaderValue, Method, Request, Response, StatusCode, header};
-use hyper::{body::Incoming, server::conn::http1, service::service_fn};
-use hyper_util::rt::{TokioIo, TokioTimer};
-use prometheus::{Encoder, Registry, TextEncoder};
-use std::{convert::Infallible, sync::Arc, time::Duration};
-use tokio::sync::Semaphore;
+use http::{StatusCode, header};
+use prometheus::{Registry, TextEncoder};
+use std::{collections::BTreeMap, time::Duration};
 
 /// Maximum number of concurrent connections; the rest wait in the listen backlog. Prometheus only needs one.
 const MAX_CONNECTIONS: usize = 16;
 
-/// Timeout for reading request headers, which also serves as the idle timeout.
-const HEAD_LIMIT: Duration = Duration::from_secs(10);
+/// How long a connection may be idle, or take to send the headers of a request.
+const WAIT_LIMIT: Option<Duration> = Some(Duration::from_secs(10));
 
-/// An HTTP server for Prometheus metrics, already bound to its listen address.
-#[derive(Debug)]
-pub struct MetricsServer {
-    listener: Listener,
-    registry: Registry,
-}
-
-impl MetricsServer {
-    /// Binds the port.
+impl HttpServer {
+    /// Binds the port for Prometheus metrics.
     ///
     /// # Errors
     /// When the address is not a TCP port or Unix socket, or is in use.
-    pub async fn bind(address: &Multiaddr, registry: Registry) -> Result<Self, BindError> {
-        let listener = Listener::bind(address).await?;
-        Ok(Self { listener, registry })
-    }
-
-    /// Serves until `stop` completes.
-    pub async fn serve(self, stop: impl Future<Output = ()>) {
-        let places = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-        let serving = async {
-            loop {
-                let Ok(place) = places.clone().acquire_owned().await else { return };
-                let stream = match self.listener.accept().await {
-                    Ok((stream, _)) => stream,
-                    Err(error) => {
-                        tracing::warn!(target: "cluster", %error, "cannot accept a connection to the metrics endpoint, trying again");
-                        tokio::time::sleep(Duration::from_millis(100)).await;
-                        continue;
-                    }
-                };
-                let registry = self.registry.clone();
-                tokio::spawn(async move {
-                    let service = service_fn(move |request| answer(registry.clone(), request));
-                    let mut server = http1::Builder::new();
-                    server.timer(TokioTimer::new()).header_read_timeout(HEAD_LIMIT);
-                    // Ignore errors: Prometheus asks again if a connection fails.
-                    let _ = server.serve_connection(TokioIo::new(stream), service).await;
-                    drop(place);
-                });
-            }
+    pub async fn bind_metrics(address: &Multiaddr, registry: Registry) -> Result<Self, BindError> {
+        let router: Router = Router::new()
+            .route("/metrics", get(get_metrics))
+            .fallback((StatusCode::NOT_FOUND, "only /metrics is served here\n"))
+            .with_state(registry);
+        let config = ServerConfig {
+            listen: vec![address.clone()],
+            tls: None,
+            read_header_timeout: WAIT_LIMIT,
+            max_header_bytes: 64 << 10,
+            credentials: None,
+            log_file: None,
+            headers: BTreeMap::new(),
+            cors: CorsRules::default(),
         };
-        tokio::select! {
-            () = serving => {}
-            () = stop => {}
-        }
+        let limits = ConnectionLimits {
+            idle_timeout: WAIT_LIMIT,
+            max_connections: MAX_CONNECTIONS,
+            ..Default::default()
+        };
+        Ok(Self::bind(ApiName::Metrics, router, config).await?.with_limits(limits))
     }
 }
 
-async fn answer(registry: Registry, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-    if request.uri().path() != "/metrics" {
-        return Ok(text(StatusCode::NOT_FOUND, "only /metrics is served here\n"));
-    }
-    if request.method() != Method::GET {
-        return Ok(text(StatusCode::METHOD_NOT_ALLOWED, "use GET\n"));
-    }
+async fn get_metrics(State(registry): State<Registry>) -> impl IntoResponse {
     // Use a thread that may block, because some metrics are read from the store.
-    let written = tokio::task::spawn_blocking(move || {
-        let mut written = Vec::new();
-        TextEncoder::new().encode(&registry.gather(), &mut written).map(|()| written)
-    });
-    Ok(match written.await {
-        Ok(Ok(written)) => {
-            let mut response = Response::new(Body::from(written));
-            let kind = HeaderValue::from_static(prometheus::TEXT_FORMAT);
-            response.headers_mut().insert(header::CONTENT_TYPE, kind);
-            response
-        }
-        Ok(Err(error)) => text(StatusCode::INTERNAL_SERVER_ERROR, &format!("{error}\n")),
-        Err(_) => text(StatusCode::INTERNAL_SERVER_ERROR, "the metrics cannot be read\n"),
-    })
-}
-
-fn text(status: StatusCode, text: &str) -> Response<Body> {
-    let mut response = Response::new(Body::from(text.to_owned()));
-    *response.status_mut() = status;
-    response
+    match tokio::task::spawn_blocking(move || TextEncoder::new().encode_to_string(&registry.gather())).await {
+        Ok(Ok(text)) => Ok(([(header::CONTENT_TYPE, prometheus::TEXT_FORMAT)], text)),
+        Ok(Err(error)) => Err((StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n"))),
+        Err(_) => Err((StatusCode::INTERNAL_SERVER_ERROR, "the metrics cannot be read\n".to_owned())),
+    }
 }

@@ -19,68 +19,22 @@ mod service;
 mod status;
 
 use crate::server::{
-    HttpServer,
-    admission::Admission,
-    api_name::ApiName,
-    bind_error::BindError,
-    config::ServerConfig,
-    http_api::{HttpApi, Needs},
-    reply::Reply,
-    routes::Routes,
+    HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
+    routes::router,
 };
-use axum::{body::Body, extract::Request, response::IntoResponse};
-use cluster_core::ports::{BoxFuture, ClusterApi, cluster_api::ApiError};
-use error::PinningError;
-use http::{StatusCode, request::Parts};
+use cluster_core::ports::ClusterApi;
 use newer::NewerPins;
 use service::Service;
 use std::sync::Arc;
 
-/// The server of the Pinning Service API.
-pub type PinningServer = HttpServer<PinningApi>;
-
-/// The Pinning Service API.
-pub struct PinningApi {
-    service: Arc<Service>,
-    admission: Admission,
-    routes: Routes,
-}
-
-impl HttpServer<PinningApi> {
-    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
+impl HttpServer {
+    /// Binds the ports and sockets of the Pinning Service API.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
-    pub async fn bind(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
+    pub async fn bind_pinning(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
         let service = Arc::new(Service { cluster, newer: NewerPins::default() });
-        let api = PinningApi {
-            admission: Admission::new(&config, ApiName::Pinning, error::answer),
-            routes: Routes::new(routes::table(), service.clone(), error::answer),
-            service,
-        };
-        Self::bind_for(api, config).await
-    }
-}
-
-impl HttpApi for PinningApi {
-    fn name(&self) -> ApiName {
-        ApiName::Pinning
-    }
-
-    fn needs(&self, head: &Parts) -> Needs {
-        self.routes.needs(head)
-    }
-
-    fn answer(&self, needs: Needs, request: Request<Body>) -> BoxFuture<'_, Reply> {
-        Box::pin(self.admission.answer(needs, request, async move |request| {
-            if needs.pinset && !self.service.cluster.is_readable() {
-                return PinningError::from(ApiError::NotReady).into_response();
-            }
-            self.routes.answer(request).await
-        }))
-    }
-
-    fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        self.admission.refuse(status, message)
+        let admission = Admission::new(&config, ApiName::Pinning, error::answer);
+        Self::bind(ApiName::Pinning, router(routes::table(), service, admission), config).await
     }
 }

@@ -32,26 +32,31 @@ use crate::{
         HttpServer,
         admission::{
             auth,
-            token::{Authenticated, post_token},
+            token::post_token,
             web_pages::{Effect, WebPages},
         },
         api_name::ApiName,
         bind_error::BindError,
         config::ServerConfig,
         credentials::Credentials,
-        http_api::{BodyUse, HttpApi, Needs},
-        reply::Reply,
+        reply::{ErrorForm, Reply},
+        request_body::{self, BodyUse},
     },
 };
-use axum::{body::Body, extract::Request};
+use axum::{
+    body::Body,
+    extract::{Request, State},
+    handler::Handler,
+    middleware::from_fn_with_state,
+};
 use call::Call;
 use cluster_core::{
     Multiaddr, PeerId,
-    ports::{BoxFuture, ClusterApi, cluster_api::ApiError},
+    ports::{ClusterApi, cluster_api::ApiError},
 };
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
-use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
+use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
 use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
 use std::{sync::Arc, time::Duration};
@@ -59,9 +64,6 @@ use upstream::Upstream;
 
 /// The `Server` header for intercepted calls. Scripts detect the proxy by matching `ipfs-cluster/ipfsproxy`.
 const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", env!("CARGO_PKG_VERSION"));
-
-/// The server of the IPFS proxy.
-pub type ProxyServer = HttpServer<ProxyApi>;
 
 /// Settings of the proxy (reference/configuration.md#apiipfsproxy).
 #[derive(Debug, Clone)]
@@ -96,20 +98,22 @@ pub enum StartProxyError {
     Node(#[from] NodeError),
 }
 
-/// The IPFS proxy.
-pub struct ProxyApi {
+struct Proxy {
     service: Arc<Service>,
     credentials: Option<Credentials>,
     web_pages: WebPages,
     copied: CopiedHeaders,
 }
 
-impl HttpServer<ProxyApi> {
-    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
+impl HttpServer {
+    /// Binds the ports and sockets of the IPFS proxy.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
-    pub async fn bind(config: ProxyConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, StartProxyError> {
+    pub async fn bind_proxy(
+        config: ProxyConfig,
+        cluster: Arc<dyn ClusterApi>,
+    ) -> Result<Self, StartProxyError> {
         let credentials = config.server.credentials.clone();
         let mut daemon = config.node.map(|node| IpfsDaemon::new(&node, config.node_https)).transpose()?;
         if credentials.is_some() {
@@ -120,21 +124,13 @@ impl HttpServer<ProxyApi> {
             CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
         let service = Service { cluster, daemon, peer: config.peer, uploads: Uploads::default() };
         let web_pages = WebPages::new(&config.server);
-        let api = ProxyApi { service: Arc::new(service), credentials, web_pages, copied };
-        Ok(Self::bind_for(api, config.server).await?)
+        let proxy = Arc::new(Proxy { service: Arc::new(service), credentials, web_pages, copied });
+        let limit = from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
+        Ok(Self::bind(ApiName::Proxy, respond.layer(limit).with_state(proxy), config.server).await?)
     }
 }
 
-impl ProxyApi {
-    /// Authenticates a request. OPTIONS requests are exempt, because browsers send CORS preflights without a password.
-    fn admit(&self, head: &mut Parts) -> Result<(), Box<Reply>> {
-        if let Some(credentials) = self.credentials.as_ref().filter(|_| head.method != Method::OPTIONS) {
-            let user = auth::check(credentials, &head.headers, error::answer)?;
-            head.extensions.insert(Authenticated { user, credentials: credentials.clone() });
-        }
-        Ok(())
-    }
-
+impl Proxy {
     /// Refuses the request of a web page that may not use the proxy. Otherwise returns the CORS headers for `call`.
     async fn admit_page(&self, head: &Parts, call: Option<Call>) -> Result<HeaderMap, Box<Reply>> {
         // The cluster answers its calls even if they come by GET, as for an image.
@@ -180,45 +176,26 @@ impl Service {
     }
 }
 
-impl HttpApi for ProxyApi {
-    fn name(&self) -> ApiName {
-        ApiName::Proxy
+async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
+    let (mut head, body) = request.into_parts();
+    if let Err(refusal) = auth::log_in(proxy.credentials.as_ref(), &mut head, error::answer) {
+        return with_own_headers(*refusal);
     }
-
-    fn needs(&self, _: &Parts) -> Needs {
-        Needs { body: BodyUse::Streamed, ..Needs::default() }
+    let call = Call::of(&head);
+    let from_daemon = match proxy.admit_page(&head, call).await {
+        Ok(headers) => headers,
+        Err(refusal) => return with_own_headers(*refusal),
+    };
+    if let Some(call) = call {
+        return proxy.answer_call(call, head, body, from_daemon).await;
     }
-
-    fn answer(&self, _: Needs, request: Request<Body>) -> BoxFuture<'_, Reply> {
-        Box::pin(async move {
-            let (mut head, body) = request.into_parts();
-            if let Err(refusal) = self.admit(&mut head) {
-                return with_own_headers(*refusal);
-            }
-            let call = Call::of(&head);
-            let from_daemon = match self.admit_page(&head, call).await {
-                Ok(headers) => headers,
-                Err(refusal) => return with_own_headers(*refusal),
-            };
-            if let Some(call) = call {
-                return self.answer_call(call, head, body, from_daemon).await;
-            }
-            let request = Request::from_parts(head, body);
-            // The proxy serves `/token` itself; Kubo has no such endpoint.
-            if self.credentials.is_some()
-                && request.method() == Method::POST
-                && request.uri().path() == "/token"
-            {
-                return with_own_headers(post_token(&request, error::answer));
-            }
-            let forwarded = self.service.daemon.forward(request).await;
-            forwarded.unwrap_or_else(|error| with_own_headers(ProxyError::from(error).reply()))
-        })
+    let request = Request::from_parts(head, body);
+    // The proxy serves `/token` itself; Kubo has no such endpoint.
+    if proxy.credentials.is_some() && request.method() == Method::POST && request.uri().path() == "/token" {
+        return with_own_headers(post_token(&request, error::answer));
     }
-
-    fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        with_own_headers(error::answer(status, message))
-    }
+    let forwarded = proxy.service.daemon.forward(request).await;
+    forwarded.unwrap_or_else(|error| with_own_headers(ProxyError::from(error).reply()))
 }
 
 /// Adds the headers common to all responses that the proxy generates itself.

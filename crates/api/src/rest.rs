@@ -22,66 +22,19 @@ mod routes;
 mod statuses;
 
 use crate::server::{
-    HttpServer,
-    admission::Admission,
-    api_name::ApiName,
-    bind_error::BindError,
-    config::ServerConfig,
-    http_api::{HttpApi, Needs},
-    reply::Reply,
-    routes::Routes,
+    HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
+    routes::router,
 };
-use axum::{body::Body, extract::Request};
-use cluster_core::ports::{BoxFuture, ClusterApi};
-use http::{StatusCode, request::Parts};
+use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
-/// The REST server.
-pub type RestServer = HttpServer<RestApi>;
-
-/// The REST API.
-pub struct RestApi {
-    cluster: Arc<dyn ClusterApi>,
-    admission: Admission,
-    routes: Routes,
-}
-
-impl HttpServer<RestApi> {
-    /// Binds all ports and sockets. Connections are not accepted until [`HttpServer::serve`] runs.
+impl HttpServer {
+    /// Binds the ports and sockets of the REST API.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
-    pub async fn bind(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
-        let api = RestApi {
-            admission: Admission::new(&config, ApiName::Rest, errors::answer),
-            routes: Routes::new(routes::table(), cluster.clone(), errors::answer),
-            cluster,
-        };
-        Self::bind_for(api, config).await
-    }
-}
-
-impl HttpApi for RestApi {
-    fn name(&self) -> ApiName {
-        ApiName::Rest
-    }
-
-    fn needs(&self, head: &Parts) -> Needs {
-        self.routes.needs(head)
-    }
-
-    fn answer(&self, needs: Needs, request: Request<Body>) -> BoxFuture<'_, Reply> {
-        Box::pin(self.admission.answer(needs, request, async move |request| {
-            if needs.pinset
-                && let Err(refusal) = consistency::prepare(&*self.cluster, request.uri()).await
-            {
-                return *refusal;
-            }
-            self.routes.answer(request).await
-        }))
-    }
-
-    fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        self.admission.refuse(status, message)
+    pub async fn bind_rest(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
+        let admission = Admission::new(&config, ApiName::Rest, errors::answer);
+        Self::bind(ApiName::Rest, router(routes::table(), cluster, admission), config).await
     }
 }

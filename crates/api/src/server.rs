@@ -1,8 +1,8 @@
 //! The HTTP server that every API of a peer uses. `bind` opens its ports, and `serve` answers requests.
 //!
 //! A request passes `listener` and `connections` (TLS, limits, time-outs, both HTTP versions on one port), then the
-//! `responder` (bodies, access log, metrics, traces), and then the API, which implements `HttpApi`. An API combines
-//! `admission` (web pages, users, CORS, redirects), `routes` and its own handlers.
+//! `responder` (access log, metrics, traces), and then the API, which is a tower service. `routes` makes such a service
+//! from a table of endpoints, with the layers of `request_body` and `admission` (web pages, users, CORS, redirects).
 
 mod access_log;
 mod activity;
@@ -13,30 +13,37 @@ pub(crate) mod config;
 mod connections;
 pub(crate) mod credentials;
 pub(crate) mod error_status;
-pub(crate) mod http_api;
 pub(crate) mod listener;
 pub(crate) mod reply;
+pub(crate) mod request_body;
 pub(crate) mod responder;
 pub(crate) mod routes;
-pub(crate) mod stopping;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tls;
 
 use access_log::file::AccessLogFile;
+use api_name::ApiName;
+use axum::extract::Request;
 use bind_error::BindError;
 use config::{ConnectionLimits, ServerConfig};
 use connections::Connections;
-use http_api::HttpApi;
 use listener::{HttpStreams, Listener};
+use reply::Reply;
+use request_body::BodyTimeout;
 use responder::{Responder, http_metrics::HttpMetrics};
-use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
-use stopping::Stopping;
+use std::{convert::Infallible, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 use tls::Tls;
+use tokio::task::JoinSet;
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
+use tower::{Service, util::BoxCloneSyncService};
 
-/// An HTTP server for the API `A`, already bound to its listen addresses.
-pub struct HttpServer<A> {
-    api: A,
+/// An HTTP server for one API, already bound to its listen addresses. Connections are not accepted until
+/// [`HttpServer::serve`] runs.
+#[derive(Debug)]
+pub struct HttpServer {
+    name: ApiName,
+    api: BoxCloneSyncService<Request, Reply, Infallible>,
     read_header_timeout: Option<Duration>,
     max_header_bytes: usize,
     limits: ConnectionLimits,
@@ -46,15 +53,7 @@ pub struct HttpServer<A> {
     metrics: Option<HttpMetrics>,
 }
 
-impl<A> std::fmt::Debug for HttpServer<A> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("HttpServer")
-            .field("addresses", &self.listening().collect::<Vec<_>>())
-            .finish_non_exhaustive()
-    }
-}
-
-impl<A> HttpServer<A> {
+impl HttpServer {
     /// Replaces the default limits of connections.
     #[must_use]
     pub fn with_limits(self, limits: ConnectionLimits) -> Self {
@@ -88,12 +87,16 @@ impl<A> HttpServer<A> {
     pub fn local_addrs(&self) -> Vec<SocketAddr> {
         self.listeners.iter().filter_map(Listener::local_addr).collect()
     }
-}
 
-impl<A: HttpApi> HttpServer<A> {
-    /// Binds all ports and sockets of an API. Connections are not accepted until [`HttpServer::serve`] runs.
-    pub(crate) async fn bind_for(api: A, config: ServerConfig) -> Result<Self, BindError> {
-        let name = api.name();
+    /// Binds all ports and sockets of an API.
+    pub(crate) async fn bind<A>(name: ApiName, api: A, config: ServerConfig) -> Result<Self, BindError>
+    where
+        A: Service<Request, Response = Reply, Error = Infallible, Future: Send>
+            + Clone
+            + Send
+            + Sync
+            + 'static,
+    {
         let tls = config.tls.map(|files| Tls::load(name, files)).transpose();
         let tls =
             tls.map_err(|source| BindError::Tls { section: name.section(), source: Box::new(source) })?;
@@ -107,7 +110,8 @@ impl<A: HttpApi> HttpServer<A> {
         let log = config.log_file.map(open).transpose()?;
         let listeners = Listener::bind_all(&config.listen, name.listen_setting()).await?;
         Ok(Self {
-            api,
+            name,
+            api: BoxCloneSyncService::new(api),
             read_header_timeout: config.read_header_timeout,
             max_header_bytes: config.max_header_bytes,
             limits: ConnectionLimits::default(),
@@ -122,18 +126,22 @@ impl<A: HttpApi> HttpServer<A> {
     /// finish.
     ///
     /// # Cancel safety
-    /// Dropping the future stops the listeners at once; running requests may finish.
+    /// Dropping the future closes the listeners and all connections.
     pub async fn serve(self, stop: impl Future<Output = ()>) {
-        let (stop_all, stopping) = Stopping::new();
-        let responder = Responder {
-            api: Arc::new(self.api),
-            log: self.log.map(Arc::new),
-            metrics: self.metrics,
-            read_timeout: self.limits.read_timeout,
-            stopping,
-        };
+        let Self { name, api, read_header_timeout, max_header_bytes, limits, tls, log, listeners, metrics } =
+            self;
+        let body_timeout = BodyTimeout::new(limits.read_timeout);
+        let responder = Arc::new(Responder { name, api, log, metrics, body_timeout });
+        let acceptor = tls.as_ref().map(Tls::acceptor);
+        let _renewing = tls.map(|tls| AbortOnDropHandle::new(tokio::spawn(tls.renew())));
         let connections =
-            Connections::new(responder, self.limits, self.read_header_timeout, self.max_header_bytes);
-        Arc::new(connections).serve(self.listeners, self.tls, stop_all, stop).await;
+            Arc::new(Connections { responder, tls: acceptor, limits, read_header_timeout, max_header_bytes });
+        let (stopping, mut serving) = (CancellationToken::new(), JoinSet::new());
+        for listener in listeners {
+            serving.spawn(connections.clone().serve(listener, stopping.clone()));
+        }
+        stop.await;
+        stopping.cancel();
+        while serving.join_next().await.is_some() {}
     }
 }

@@ -32,14 +32,14 @@ pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> 
             block(request, target, ("raw", RAW_TYPE), Some(name))?
         }
         Format::Car(options) => car::answer(request, options, target, blocks)?,
-        Format::Usual | Format::Document(_) if target.ends_inside => {
+        Format::Unspecified | Format::Document(_) if target.ends_inside => {
             return Err(GatewayError::NeedsKubo("send a part of a document"));
         }
         // Clients often accept JSON in general, so that does not rule out a file.
-        Format::Usual | Format::Document(JSON | CBOR) if matches!(target.cid.codec(), DAG_PB | RAW) => {
+        Format::Unspecified | Format::Document(JSON | CBOR) if matches!(target.cid.codec(), DAG_PB | RAW) => {
             Box::pin(unixfs(request, target, blocks)).await?
         }
-        Format::Usual => document(request, target.cid.codec(), target)?,
+        Format::Unspecified => document(request, target.cid.codec(), target)?,
         Format::Document(codec) => document(request, codec, target)?,
     };
     if !reply.status().is_redirection() || reply.status() == StatusCode::NOT_MODIFIED {

@@ -25,7 +25,7 @@ use std::{
 };
 
 /// A response remembers this many of the blocks that it has sent, in about 17 MiB. Later ones may be sent twice.
-const REMEMBERED: usize = 900_000;
+const MAX_REMEMBERED_CIDS: usize = 900_000;
 
 /// A file or folder is walked in full, though its repeated blocks are not sent. After this many in a row the response is
 /// cut, because a few blocks can stand for more than anybody could walk.
@@ -67,7 +67,7 @@ struct Walk {
     blocks: Blocks,
     /// The blocks of the path and its target, the next one last.
     path: Vec<Cid>,
-    below: Below,
+    below: Remaining,
     /// `None` if blocks are repeated.
     sent: Option<Sent>,
     /// A failure that is reported once the blocks before it are sent.
@@ -75,7 +75,7 @@ struct Walk {
 }
 
 /// The blocks below the target that are still to be sent.
-enum Below {
+enum Remaining {
     /// These with all that they link to, the next one last.
     All(Vec<Cid>),
     File(Box<FileReader>),
@@ -92,7 +92,11 @@ struct Sent {
 impl Sent {
     fn is_new(&mut self, cid: &Cid) -> bool {
         let hash = self.keys.each_ref().map(|key| key.hash_one(cid));
-        if self.hashes.len() < REMEMBERED { self.hashes.insert(hash) } else { !self.hashes.contains(&hash) }
+        if self.hashes.len() < MAX_REMEMBERED_CIDS {
+            self.hashes.insert(hash)
+        } else {
+            !self.hashes.contains(&hash)
+        }
     }
 }
 
@@ -102,19 +106,19 @@ impl Walk {
         let short = cid_format::shorten(&cid);
         let content = inspect(&cid, &block).map(|inspected| inspected.content);
         let mut below = match (options.scope, content) {
-            (Scope::All, _) => Below::All(links(&cid, &block)?.into_iter().rev().collect()),
+            (Scope::All, _) => Remaining::All(links(&cid, &block)?.into_iter().rev().collect()),
             (Scope::Entity, Ok(Content::File(size))) => {
-                Below::File(Box::new(FileReader::new(&cid, options.bytes_of(size))))
+                Remaining::File(Box::new(FileReader::new(&cid, options.bytes_of(size))))
             }
-            (Scope::Entity, Ok(Content::Folder)) => Below::Folder(FolderReader::new(&cid)),
-            _ => Below::All(Vec::new()),
+            (Scope::Entity, Ok(Content::Folder)) => Remaining::Folder(FolderReader::new(&cid)),
+            _ => Remaining::All(Vec::new()),
         };
         if let Some(stored) = short.filter(|cid| cid_format::inlined(cid).is_none()) {
             path.extend((path.last() != Some(&stored)).then_some(stored));
             match &mut below {
-                Below::All(_) => {}
-                Below::File(reader) => reader.supply(block)?,
-                Below::Folder(reader) => reader.supply(block)?,
+                Remaining::All(_) => {}
+                Remaining::File(reader) => reader.supply(block)?,
+                Remaining::Folder(reader) => reader.supply(block)?,
             }
         }
         path.reverse();
@@ -144,9 +148,9 @@ impl Walk {
             let on_path = self.path.pop();
             let next = match (on_path, &mut self.below) {
                 (Some(cid), _) => Step::Need(cid),
-                (None, Below::All(open)) => open.pop().map_or(Step::End, Step::Need),
-                (None, Below::File(reader)) => without_item(reader.step()?),
-                (None, Below::Folder(reader)) => without_item(reader.step()?),
+                (None, Remaining::All(open)) => open.pop().map_or(Step::End, Step::Need),
+                (None, Remaining::File(reader)) => without_item(reader.step()?),
+                (None, Remaining::Folder(reader)) => without_item(reader.step()?),
             };
             let cid = match next {
                 Step::Need(cid) => cid,
@@ -154,15 +158,15 @@ impl Walk {
                 Step::End => return Ok(None),
             };
             let is_new = self.sent.as_mut().is_none_or(|sent| sent.is_new(&cid));
-            if !is_new && matches!(self.below, Below::All(_)) {
+            if !is_new && matches!(self.below, Remaining::All(_)) {
                 continue;
             }
             let data = self.blocks.get(cid).await?;
             match &mut self.below {
                 _ if on_path.is_some() => {}
-                Below::All(open) => open.extend(links(&cid, &data)?.into_iter().rev()),
-                Below::File(reader) => reader.supply(data.clone())?,
-                Below::Folder(reader) => reader.supply(data.clone())?,
+                Remaining::All(open) => open.extend(links(&cid, &data)?.into_iter().rev()),
+                Remaining::File(reader) => reader.supply(data.clone())?,
+                Remaining::Folder(reader) => reader.supply(data.clone())?,
             }
             if is_new {
                 return Ok(Some(Block { cid, data }));

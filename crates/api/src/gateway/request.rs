@@ -37,7 +37,7 @@ pub(super) struct GatewayRequest<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
     /// What a browser expects: a file, a folder's page, or a document as it is.
-    Usual,
+    Unspecified,
     Raw,
     Car(CarOptions),
     /// A document in this codec.
@@ -90,7 +90,7 @@ impl<'a> GatewayRequest<'a> {
         let accept = text(head, header::ACCEPT);
         let negotiated = accepted(accept).filter(|_| !query.contains_key("format"));
         let format = match query.get("format").map(String::as_str).or(negotiated) {
-            None => Format::Usual,
+            None => Format::Unspecified,
             Some("raw") => Format::Raw,
             Some("car") => Format::Car(CarOptions::read(&query, accept)?),
             Some("tar") => return Err(GatewayError::NeedsKubo("make TAR archives")),

@@ -9,10 +9,8 @@ use cluster_core::{
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::{ClusterApi, cluster_api::ApiError},
 };
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::collections::VecDeque;
 
 /// Maximum number of cached counts; each paginating client needs one. The oldest is evicted first.
 const CAPACITY: usize = 64;
@@ -66,13 +64,13 @@ impl NewerPins {
 
     /// Returns the cached count whose timestamp is closest to `from`.
     fn nearest(&self, pinset: Pinset, from: Created) -> Option<Count> {
-        let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let counts = self.0.lock();
         let usable = counts.iter().filter(|count| count.pinset == pinset && count.from >= from);
         usable.min_by_key(|count| count.from).copied()
     }
 
     fn remember(&self, count: Count) {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.lock();
         if counts.len() == CAPACITY {
             counts.pop_front();
         }

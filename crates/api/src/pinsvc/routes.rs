@@ -2,28 +2,24 @@
 
 use super::{error, pins, service::Service};
 use crate::server::{
-    admission::token,
-    http_api::{Access, BodyUse},
+    admission::{Permission, token},
     reply::empty,
-    routes::endpoint::{Route, at, delete, get, post},
+    request_body::BodyUse,
+    routes::{Endpoint, delete, get, post},
 };
 use axum::extract::Request;
 use http::StatusCode;
 use std::sync::Arc;
 
-pub(super) fn table() -> Vec<Route<Arc<Service>>> {
+pub(super) fn table() -> Vec<Endpoint<Arc<Service>>> {
     vec![
-        at("/pins", [get(pins::list_pins), post(pins::post_pin).body(BodyUse::Whole)]).shows_pinset(),
-        at(
-            "/pins/{requestid}",
-            [get(pins::get_pin), post(pins::replace_pin).body(BodyUse::Whole), delete(pins::delete_pin)],
-        ),
-        at("/health", [get(async || empty(StatusCode::NO_CONTENT)).access(Access::Everybody)]),
-        at(
-            "/token",
-            [post(async |request: Request| token::post_token(&request, error::answer))
-                .access(Access::KnownUsers)],
-        ),
+        get("/pins", pins::list_pins),
+        post("/pins", pins::post_pin).body(BodyUse::Whole),
+        get("/pins/{requestid}", pins::get_pin),
+        post("/pins/{requestid}", pins::replace_pin).body(BodyUse::Whole),
+        delete("/pins/{requestid}", pins::delete_pin),
+        get("/health", async || empty(StatusCode::NO_CONTENT)).permission(Permission::Open),
+        post("/token", async |request: Request| token::post_token(&request, error::answer)),
     ]
 }
 
@@ -41,9 +37,7 @@ mod tests {
             .lines()
             .filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0.to_owned()))
             .collect();
-        let served = table().into_iter().flat_map(|Route { path, endpoints, .. }| {
-            endpoints.into_iter().map(move |endpoint| format!("{} {path}", endpoint.method))
-        });
+        let served = table().into_iter().map(|endpoint| format!("{} {}", endpoint.method, endpoint.path));
         assert_eq!(listed, served.collect());
     }
 }

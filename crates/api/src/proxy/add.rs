@@ -17,7 +17,7 @@ use crate::{
         },
         request::query::Query,
     },
-    server::{reply::Reply, responder::request_body::BodyTimeout},
+    server::{reply::Reply, request_body::BodyTimeout},
 };
 use axum::body::Body;
 use bytes::Bytes;
@@ -38,7 +38,7 @@ pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<R
     }
     let is_silent = arguments.switch(&["silent"]) == Some(true);
     let permit = service.uploads.clone().begin().map_err(|_| ProxyError::Busy)?;
-    let silence = head.extensions.get().copied().unwrap_or(BodyTimeout::new(None)).0;
+    let silence = BodyTimeout::of(&head.extensions);
     let reports = service.cluster.add(wish, pieces(body, form, silence.max(SILENCE_LIMIT), kept))?;
     let mut reply = match is_streamed {
         true => streamed(lines(read_ahead(reports, permit), is_silent)).await,

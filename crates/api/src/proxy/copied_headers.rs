@@ -2,10 +2,8 @@
 
 use super::upstream::Upstream;
 use http::{HeaderMap, HeaderName, header::AUTHORIZATION, uri::PathAndQuery};
-use std::{
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::{Duration, Instant},
-};
+use parking_lot::Mutex;
+use std::time::{Duration, Instant};
 
 /// Timeout for refreshing the headers from the daemon. If it expires, the stale headers are used.
 const LIMIT: Duration = Duration::from_secs(2);
@@ -19,10 +17,10 @@ pub(super) struct CopiedHeaders {
     names: Vec<HeaderName>,
     ttl: Duration,
     /// The cached headers; `None` until they are first requested from the IPFS daemon.
-    known: Mutex<Option<Known>>,
+    cached: Mutex<Option<Cached>>,
 }
 
-struct Known {
+struct Cached {
     headers: HeaderMap,
     /// When the cached headers expire; `None` means never.
     until: Option<Instant>,
@@ -51,7 +49,7 @@ impl CopiedHeaders {
             );
             PathAndQuery::from_static("/api/v0/version")
         });
-        Self { path, names, ttl, known: Mutex::default() }
+        Self { path, names, ttl, cached: Mutex::default() }
     }
 
     /// Returns the IPFS daemon's headers to copy into the proxy's own responses, refreshing the cache if it has
@@ -83,25 +81,21 @@ impl CopiedHeaders {
                 (None, Some(Instant::now() + PAUSE))
             }
         };
-        let mut known = self.lock();
-        let before = known.take().map(|known| known.headers);
-        known.insert(Known { headers: headers.or(before).unwrap_or_default(), until }).headers.clone()
+        let mut cached = self.cached.lock();
+        let before = cached.take().map(|cached| cached.headers);
+        cached.insert(Cached { headers: headers.or(before).unwrap_or_default(), until }).headers.clone()
     }
 
     /// Returns the cached headers, or `None` if the caller should refresh them. After expiry, only the first caller
     /// gets `None`; the others get the stale headers during the refresh.
     fn current(&self) -> Option<HeaderMap> {
-        let (mut known, now) = (self.lock(), Instant::now());
-        let known = known.as_mut()?;
-        if known.until.is_some_and(|until| now >= until) {
-            known.until = Some(now + PAUSE);
+        let (mut cached, now) = (self.cached.lock(), Instant::now());
+        let cached = cached.as_mut()?;
+        if cached.until.is_some_and(|until| now >= until) {
+            cached.until = Some(now + PAUSE);
             return None;
         }
-        Some(known.headers.clone())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Known>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        Some(cached.headers.clone())
     }
 
     fn pick(&self, headers: &HeaderMap) -> HeaderMap {

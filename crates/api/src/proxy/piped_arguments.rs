@@ -3,7 +3,7 @@
 use super::error::ProxyError;
 use crate::{
     rest::add::multipart::{Multipart, MultipartError, MultipartEvent},
-    server::responder::request_body::BodyTimeout,
+    server::request_body::BodyTimeout,
 };
 use axum::body::Body;
 use http::{header::CONTENT_TYPE, request::Parts};
@@ -18,7 +18,7 @@ pub(super) async fn read(head: &Parts, mut body: Body) -> Result<Vec<String>, Pr
     if !kind.starts_with(b"multipart/") {
         return Ok(Vec::new());
     }
-    let silence = head.extensions.get().copied().unwrap_or(BodyTimeout::new(None)).0;
+    let silence = BodyTimeout::of(&head.extensions);
     let (mut form, mut text) = (Multipart::of(&head.headers)?, Vec::new());
     loop {
         match form.next()? {

@@ -10,7 +10,7 @@ use std::{
     task::{Context, Poll},
 };
 use tokio::net::UnixStream;
-use tower_service::Service;
+use tower::Service;
 
 /// Connects to one socket, and ignores the host of the URL.
 #[derive(Debug, Clone)]

@@ -14,12 +14,9 @@ use super::{
     errors::{answer as answer_error, of_api},
     request::query::Query,
 };
-use crate::server::{reply::Reply, responder::request_body::BodyTimeout};
+use crate::server::{reply::Reply, request_body::BodyTimeout};
 use answer::{streamed, whole};
-use axum::{
-    Extension,
-    extract::{Request, State},
-};
+use axum::extract::{Request, State};
 use cluster_runtime::now;
 use http::{HeaderValue, StatusCode, header};
 use multipart::Multipart;
@@ -56,12 +53,7 @@ impl Uploads {
     }
 }
 
-pub(crate) async fn post_add(
-    State(api): Cluster,
-    uploads: Uploads,
-    Extension(BodyTimeout(timeout)): Extension<BodyTimeout>,
-    request: Request,
-) -> Reply {
+pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Request) -> Reply {
     let (head, body) = request.into_parts();
     let form = match Multipart::of(&head.headers) {
         Ok(form) => form,
@@ -75,7 +67,7 @@ pub(crate) async fn post_add(
         Ok(permit) => permit,
         Err(busy) => return *busy,
     };
-    let pieces = pieces::pieces(body, form, timeout.max(SILENCE_LIMIT), kept);
+    let pieces = pieces::pieces(body, form, BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT), kept);
     let reports = match api.add(wish, pieces) {
         Ok(reports) => reports,
         Err(error) => return of_api(&error),

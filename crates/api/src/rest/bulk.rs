@@ -14,8 +14,7 @@ use super::{
 use crate::server::{
     error_status,
     reply::Reply,
-    responder::request_body::{BodyTimeout, expects_continue},
-    stopping::Stopping,
+    request_body::{BodyTimeout, expects_continue},
 };
 use axum::{
     Extension,
@@ -33,20 +32,20 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
 use http::StatusCode;
-use lines::{Line, Lines, Unread};
+use lines::{Line, Lines, ReadError};
 use std::{collections::HashSet, sync::Arc, time::Duration};
+use tokio_util::sync::CancellationToken;
 
 /// Maximum time to wait for the first body bytes of an `Expect: 100-continue` request before responding.
 const CONTINUE_LIMIT: Duration = Duration::from_secs(1);
 
 pub(crate) async fn post_changes(
     State(api): Cluster,
-    Extension(stopping): Extension<Stopping>,
-    Extension(BodyTimeout(timeout)): Extension<BodyTimeout>,
+    Extension(stopping): Extension<CancellationToken>,
     request: Request,
 ) -> Reply {
     let (head, body) = request.into_parts();
-    let mut lines = Lines::new(body, timeout, stopping);
+    let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
     if expects_continue(&head) {
         // Poll the body first so that hyper sends `100 Continue`, which must precede the response headers. Use a short
         // timeout, because some clients send nothing until they get the response headers.
@@ -109,8 +108,8 @@ struct LineError {
     error: String,
 }
 
-impl From<Unread> for LineError {
-    fn from(unread: Unread) -> Self {
+impl From<ReadError> for LineError {
+    fn from(unread: ReadError) -> Self {
         Self { cid: CidText::default(), code: unread.status(), error: unread.to_string() }
     }
 }

@@ -1,30 +1,38 @@
 //! Handles the `consistency` query parameter of requests that read the pinset (reference/rest-api.md#consistency).
 
 use super::{
-    errors::{bad_request, of_api},
+    errors::{RestError, bad_request},
     request::query::Query,
 };
-use crate::server::reply::Reply;
+use axum::extract::FromRequestParts;
 use cluster_core::ports::{ClusterApi, cluster_api::ApiError};
-use http::Uri;
+use http::request::Parts;
+use std::sync::Arc;
 
-/// Waits until the local pinset meets the requested consistency. `local`, the default, never waits. `strong` waits for
-/// every change that any peer acknowledged to a client before this request.
-pub(crate) async fn prepare(api: &dyn ClusterApi, uri: &Uri) -> Result<(), Box<Reply>> {
-    let refused = |error: &ApiError| Box::new(of_api(error));
-    let ready = || if api.is_readable() { Ok(()) } else { Err(refused(&ApiError::NotReady)) };
-    ready()?;
-    let Some(query) = uri.query().filter(|query| query.contains("consistency")) else { return Ok(()) };
-    match Query::parse(Some(query)).get("consistency") {
-        None | Some("" | "local") => Ok(()),
-        Some("strong") => {
-            api.read_barrier().await.map_err(|error| refused(&error))?;
-            // Recheck readiness: the peer may have started installing a Raft snapshot meanwhile, which makes the pinset
-            // unreadable.
-            ready()
+/// The extractor that gives the peer to handlers that read the pinset, once the pinset meets the requested consistency.
+/// `local`, the default, never waits. `strong` waits for every change that any peer acknowledged before this request.
+pub(crate) struct Readable(pub(crate) Arc<dyn ClusterApi>);
+
+impl FromRequestParts<Arc<dyn ClusterApi>> for Readable {
+    type Rejection = RestError;
+
+    async fn from_request_parts(head: &mut Parts, api: &Arc<dyn ClusterApi>) -> Result<Self, RestError> {
+        let ready = || if api.is_readable() { Ok(()) } else { Err(ApiError::NotReady) };
+        ready()?;
+        match Query::parse(head.uri.query().filter(|query| query.contains("consistency"))).get("consistency")
+        {
+            None | Some("" | "local") => {}
+            Some("strong") => {
+                api.read_barrier().await?;
+                // The peer may have started installing a Raft snapshot meanwhile, which makes the pinset unreadable.
+                ready()?;
+            }
+            Some(other) => {
+                return Err(bad_request(format!(
+                    "consistency must be \"local\" or \"strong\", not {other:?}"
+                )));
+            }
         }
-        Some(other) => {
-            Err(Box::new(bad_request(&format!("consistency must be \"local\" or \"strong\", not {other:?}"))))
-        }
+        Ok(Self(api.clone()))
     }
 }

@@ -1,20 +1,17 @@
 //! `GET /events`: a stream of changes (reference/rest-api.md#changes-as-they-happen).
 
 use super::{
-    cluster::Cluster,
-    errors::{bad_request, of_api},
+    consistency::Readable,
+    errors::{Answer, bad_request},
     ndjson::{self, push_line},
     request::query::Query,
 };
-use crate::server::{reply::Reply, stopping::Stopping};
-use axum::{
-    Extension,
-    extract::{Request, State},
-};
+use axum::{Extension, extract::Request};
 use cluster_api_types::Event;
 use cluster_core::ports::browse_api::{EventPage, EventStart};
 use futures_util::StreamExt;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
+use tokio_util::sync::CancellationToken;
 
 /// The header in which a reconnecting Server-Sent Events client sends its last cursor.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -22,10 +19,10 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const SERVER_SENT_EVENTS: &str = "text/event-stream";
 
 pub(crate) async fn list_events(
-    State(api): Cluster,
-    Extension(mut stopping): Extension<Stopping>,
+    Readable(api): Readable,
+    Extension(stopping): Extension<CancellationToken>,
     request: Request,
-) -> Reply {
+) -> Answer {
     let query = Query::parse(request.uri().query());
     // `Last-Event-ID` takes precedence: when a browser reconnects, its URL still has the original cursor.
     let cursor = match request.headers().get(LAST_EVENT_ID) {
@@ -35,21 +32,15 @@ pub(crate) async fn list_events(
     let start = match cursor {
         None | Some("now") => EventStart::Now,
         Some("oldest") => EventStart::Oldest,
-        Some(text) => match text.parse() {
-            Ok(position) => EventStart::After(position),
-            Err(error) => return bad_request(&format!("{error}")),
-        },
+        Some(text) => EventStart::After(text.parse().map_err(bad_request)?),
     };
     let follow = query.get("follow") != Some("false");
-    let pages = match api.events(start, follow).await {
-        Ok(pages) => pages.map(|page| page.map(events_of)),
-        Err(error) => return of_api(&error),
-    };
+    let pages = api.events(start, follow).await?.map(|page| page.map(events_of));
     // On shutdown, cut off only `follow` streams, whose clients reconnect and resume. Other clients would mistake a
     // truncated list of events for a complete one.
     let pages = pages.take_until(Box::pin(async move {
         match follow {
-            true => stopping.begun().await,
+            true => stopping.cancelled().await,
             false => std::future::pending().await,
         }
     }));
@@ -58,9 +49,9 @@ pub(crate) async fn list_events(
         let headers = reply.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(SERVER_SENT_EVENTS));
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
-        return reply;
+        return Ok(reply);
     }
-    ndjson::follow(pages, push_line)
+    Ok(ndjson::follow(pages, push_line))
 }
 
 fn events_of(page: EventPage) -> Vec<Event> {

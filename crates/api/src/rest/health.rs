@@ -2,7 +2,8 @@
 
 use super::{
     cluster::Cluster,
-    errors::{answer, of_api},
+    consistency::Readable,
+    errors::{Answer, answer},
     request::{path, query::Query},
 };
 use crate::server::reply::{Reply, empty, object};
@@ -18,25 +19,16 @@ pub(crate) async fn get_health() -> Reply {
     empty(StatusCode::NO_CONTENT)
 }
 
-pub(crate) async fn get_graph(State(api): Cluster) -> Reply {
-    match api.connect_graph().await {
-        Ok(graph) => object(StatusCode::OK, &ConnectGraph::from(&graph)),
-        Err(error) => of_api(&error),
-    }
+pub(crate) async fn get_graph(State(api): Cluster) -> Answer {
+    Ok(object(StatusCode::OK, &ConnectGraph::from(&api.connect_graph().await?)))
 }
 
-pub(crate) async fn get_crdt(State(api): Cluster) -> Reply {
-    match api.crdt_health().await {
-        Ok(health) => object(StatusCode::OK, &CrdtHealth::from(&health)),
-        Err(error) => of_api(&error),
-    }
+pub(crate) async fn get_crdt(State(api): Cluster) -> Answer {
+    Ok(object(StatusCode::OK, &CrdtHealth::from(&api.crdt_health().await?)))
 }
 
-pub(crate) async fn get_raft(State(api): Cluster) -> Reply {
-    match api.raft_health() {
-        Ok(health) => object(StatusCode::OK, &RaftHealth::from(&health)),
-        Err(error) => of_api(&error),
-    }
+pub(crate) async fn get_raft(State(api): Cluster) -> Answer {
+    Ok(object(StatusCode::OK, &RaftHealth::from(&api.raft_health()?)))
 }
 
 pub(crate) async fn get_bandwidth(State(api): Cluster) -> Reply {
@@ -57,31 +49,22 @@ pub(crate) async fn list_metric_names(State(api): Cluster) -> Reply {
     object(StatusCode::OK, &api.metric_names())
 }
 
-pub(crate) async fn list_metrics(State(api): Cluster, request: Request) -> Reply {
-    let name = match path::segment(request.uri(), 2) {
-        Ok(name) => name,
-        Err(reply) => return *reply,
-    };
+pub(crate) async fn list_metrics(State(api): Cluster, request: Request) -> Answer {
+    let name = path::segment(request.uri(), 2)?;
     let metrics: Vec<Metric> = api.metrics(&name).iter().map(Metric::from).collect();
-    object(StatusCode::OK, &metrics)
+    Ok(object(StatusCode::OK, &metrics))
 }
 
-pub(crate) async fn get_totals(State(api): Cluster) -> Reply {
-    match api.totals().await {
-        Ok(totals) => object(StatusCode::OK, &Totals::from(&totals)),
-        Err(error) => of_api(&error),
-    }
+pub(crate) async fn get_totals(Readable(api): Readable) -> Answer {
+    Ok(object(StatusCode::OK, &Totals::from(&api.totals().await?)))
 }
 
-pub(crate) async fn collect_garbage(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn collect_garbage(State(api): Cluster, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
-    let outcomes = match api.collect_garbage(scope).await {
-        Ok(outcomes) => outcomes,
-        Err(error) => return of_api(&error),
-    };
+    let outcomes = api.collect_garbage(scope).await?;
     // A local GC failure becomes an HTTP error. A cluster-wide GC reports failures per peer in a 200 response.
-    match outcomes.iter().find(|gc| scope == Scope::Local && !gc.error.is_empty()) {
+    Ok(match outcomes.iter().find(|gc| scope == Scope::Local && !gc.error.is_empty()) {
         Some(failed) => answer(StatusCode::INTERNAL_SERVER_ERROR, &failed.error),
         None => object(StatusCode::OK, &GlobalRepoGc::from(&outcomes[..])),
-    }
+    })
 }

@@ -1,24 +1,52 @@
-//! The OpenAPI 3.1 description of the REST API, from `openapi.json`. Tests compare that file with the routes.
+//! The OpenAPI 3.1 description of the REST API. Paths, methods and permissions come from the table in `routes`. The
+//! rest is in `openapi.json`, which has `operations` by their ID in place of `paths`.
 
-use crate::server::reply::Reply;
-use axum::body::Body;
-use http::Response;
+use super::{errors, routes};
+use crate::server::{admission::Permission, reply::Reply};
+use http::StatusCode;
+use serde_json::value::{RawValue, to_raw_value};
+use std::collections::BTreeMap;
 
-const DOCUMENT: &str = include_str!("openapi.json");
+const SOURCE: &str = include_str!("openapi.json");
+
+/// A JSON object whose values stay as they are written: generators of clients depend on the order of properties.
+type Object = BTreeMap<String, Box<RawValue>>;
 
 pub(crate) async fn get_document() -> Reply {
-    Response::new(Body::from(DOCUMENT))
+    match document() {
+        Ok(document) => Reply::new(document.into()),
+        Err(error) => errors::answer(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
+    }
+}
+
+fn document() -> serde_json::Result<String> {
+    let mut document: Object = serde_json::from_str(SOURCE)?;
+    let mut operations: BTreeMap<String, Object> =
+        serde_json::from_str(document.remove("operations").unwrap_or_default().get())?;
+    let mut paths: BTreeMap<String, BTreeMap<String, Object>> = BTreeMap::new();
+    for endpoint in routes::table() {
+        let Some((id, mut operation)) = endpoint.operation.and_then(|id| operations.remove_entry(id)) else {
+            continue;
+        };
+        operation.insert("operationId".to_owned(), to_raw_value(&id)?);
+        if endpoint.permission == Permission::Open {
+            operation.insert("security".to_owned(), RawValue::from_string("[]".to_owned())?);
+        }
+        let methods = paths.entry(endpoint.path.replace("{*", "{")).or_default();
+        methods.insert(endpoint.method.as_str().to_ascii_lowercase(), operation);
+    }
+    document.insert("paths".to_owned(), to_raw_value(&paths)?);
+    serde_json::to_string(&document)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{rest::routes::table, server::routes::endpoint::Route};
     use serde_json::Value;
     use std::collections::BTreeSet;
 
     fn document() -> Value {
-        serde_json::from_str(DOCUMENT).unwrap()
+        serde_json::from_str(&super::document().unwrap()).unwrap()
     }
 
     fn operations(document: &Value) -> Vec<(String, String, &Value)> {
@@ -34,19 +62,17 @@ mod tests {
     }
 
     #[test]
-    fn the_document_has_exactly_the_served_endpoints() {
-        let document = document();
-        let described: BTreeSet<(String, String)> =
-            operations(&document).into_iter().map(|(path, method, _)| (path, method)).collect();
-        // The router's notation for a path of several segments is `{*path}`.
-        let served: BTreeSet<(String, String)> = table()
-            .into_iter()
-            .flat_map(|Route { path, endpoints, .. }| {
-                let documented = endpoints.into_iter().filter(|endpoint| endpoint.is_documented);
-                documented.map(|endpoint| (path.replace("{*path}", "{path}"), endpoint.method.to_string()))
-            })
-            .collect();
+    fn each_operation_belongs_to_one_endpoint() {
+        let source: Value = serde_json::from_str(SOURCE).unwrap();
+        let mut described: Vec<_> = source["operations"].as_object().unwrap().keys().collect();
+        let mut served: Vec<_> = routes::table().iter().filter_map(|endpoint| endpoint.operation).collect();
+        described.sort_unstable();
+        served.sort_unstable();
         assert_eq!(described, served);
+        for (path, method, operation) in operations(&document()) {
+            let is_open = operation["security"] == Value::Array(Vec::new());
+            assert_eq!(operation["responses"]["401"].is_null(), is_open, "{method} {path}");
+        }
     }
 
     #[test]
@@ -54,7 +80,7 @@ mod tests {
         let document = document();
         assert_eq!(document["openapi"], "3.1.0");
         assert_eq!(document["info"]["version"], env!("CARGO_PKG_VERSION"));
-        let text = DOCUMENT.to_owned();
+        let text = SOURCE;
         let references: BTreeSet<&str> =
             text.split("\"$ref\": \"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
         assert!(references.len() > 30);

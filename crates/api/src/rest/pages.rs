@@ -1,14 +1,13 @@
 //! Responses to searches: one page of the results, or all of them (reference/rest-api.md#pages-and-searches).
 
 use super::{
-    errors::{bad_request, of_api},
+    errors::{Answer, bad_request},
     ndjson,
     request::{
         paging::{Paging, cursor},
         query::Query,
     },
 };
-use crate::server::reply::Reply;
 use cluster_core::ports::{BoxStream, cluster_api::ApiError};
 use futures_util::stream;
 use http::{HeaderName, HeaderValue};
@@ -24,27 +23,22 @@ pub(crate) type Found<T> = (Vec<T>, Option<Vec<u8>>);
 
 /// Responds with the requested page, or with all results if the query is not paginated. `digest` ties cursors to this
 /// search. `read(position, limit)` fetches up to `limit` entries after `position`.
-pub(crate) async fn answer<T, R, F, W>(query: &Query<'_>, digest: [u8; 8], read: R, write: W) -> Reply
+pub(crate) async fn answer<T, R, F, W>(query: &Query<'_>, digest: [u8; 8], read: R, write: W) -> Answer
 where
     T: Send + Unpin + 'static,
     R: Fn(Option<Vec<u8>>, usize) -> F + Clone + Send + 'static,
     F: Future<Output = Result<Found<T>, ApiError>> + Send + 'static,
     W: FnMut(&T, &mut Vec<u8>) + Send + Unpin + 'static,
 {
-    let Paging { limit, after } = match Paging::parse(query, digest) {
-        Ok(Some(paging)) => paging,
-        Ok(None) => return ndjson::answer(all_pages(read), write).await,
-        Err(error) => return bad_request(&error.to_string()),
+    let Some(Paging { limit, after }) = Paging::parse(query, digest).map_err(bad_request)? else {
+        return Ok(ndjson::answer(all_pages(read), write).await);
     };
-    let (entries, next) = match read(after, limit).await {
-        Ok(found) => found,
-        Err(error) => return of_api(&error),
-    };
+    let (entries, next) = read(after, limit).await?;
     let mut reply = ndjson::answer(stream::iter([Ok(entries)]), write).await;
     if let Some(next) = next.and_then(|next| HeaderValue::try_from(cursor(digest, &next)).ok()) {
         reply.headers_mut().insert(NEXT_CURSOR, next);
     }
-    reply
+    Ok(reply)
 }
 
 /// Streams all pages. Each is read only after the previous one was sent.

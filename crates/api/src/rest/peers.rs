@@ -2,7 +2,7 @@
 
 use super::{
     cluster::Cluster,
-    errors::{bad_request, of_api},
+    errors::{Answer, RestError, bad_request},
     ndjson::{self, push_line},
     request::{path, query::Query},
 };
@@ -12,13 +12,9 @@ use bytes::Bytes;
 use cluster_api_types::{
     Id, PeerAddBody, PeerAddress, PeerAddressError, RaftHealth, Version, json, parse_peer_id,
 };
-use cluster_core::{
-    Multiaddr, PeerId,
-    ports::{ClusterApi, cluster_api::Removal},
-};
+use cluster_core::{Multiaddr, PeerId, ports::cluster_api::Removal};
 use futures_util::StreamExt;
 use http::StatusCode;
-use std::sync::Arc;
 
 pub(crate) async fn get_id(State(api): Cluster) -> Reply {
     let raft = api.raft_health().ok().map(|health| RaftHealth::from(&health));
@@ -34,58 +30,36 @@ pub(crate) async fn list_peers(State(api): Cluster) -> Reply {
     ndjson::answer(pages, |peer, lines| push_line(&Id::from(peer), lines)).await
 }
 
-pub(crate) async fn post_peer(State(api): Cluster, body: Bytes) -> Reply {
-    let Ok(PeerAddBody { peer_id, addresses }) = json::from_slice(&body) else {
-        return bad_request("error decoding request body");
-    };
-    let Ok(peer) = parse_peer_id(&peer_id) else {
-        return bad_request("error decoding peer_id");
-    };
+pub(crate) async fn post_peer(State(api): Cluster, body: Bytes) -> Answer {
+    let PeerAddBody { peer_id, addresses } =
+        json::from_slice(&body).map_err(|_| bad_request("error decoding request body"))?;
+    let peer = parse_peer_id(&peer_id).map_err(|_| bad_request("error decoding peer_id"))?;
     let addresses: Result<Vec<Multiaddr>, PeerAddressError> =
         addresses.iter().flatten().map(|text| text.as_str().parse::<PeerAddress>()?.of(peer)).collect();
-    match addresses {
-        Ok(addresses) => match api.add_peer(peer, addresses).await {
-            Ok(info) => object(StatusCode::OK, &Id::from(&info)),
-            Err(error) => of_api(&error),
-        },
-        Err(error) => bad_request(&format!("error decoding addresses: {error}")),
-    }
+    let addresses = addresses.map_err(|error| bad_request(format!("error decoding addresses: {error}")))?;
+    Ok(object(StatusCode::OK, &Id::from(&api.add_peer(peer, addresses).await?)))
 }
 
-pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Reply {
-    let peer = match peer_in(&request) {
-        Ok(peer) => peer,
-        Err(reply) => return *reply,
-    };
+pub(crate) async fn delete_peer(State(api): Cluster, request: Request) -> Answer {
+    let peer = peer_in(&request)?;
     // Require exactly `true`, so that a typo can neither revoke trust in the removed peer nor lose its copies.
     let query = Query::parse(request.uri().query());
     let [forget, force] = ["forget", "force"].map(|name| query.get(name) == Some("true"));
-    match api.remove_peer(peer, Removal { forget, force }).await {
-        Ok(()) => empty(StatusCode::NO_CONTENT),
-        Err(error) => of_api(&error),
-    }
+    api.remove_peer(peer, Removal { forget, force }).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn promote_peer(State(api): Cluster, request: Request) -> Reply {
-    set_voter(api, peer_in(&request), true).await
+pub(crate) async fn promote_peer(State(api): Cluster, request: Request) -> Answer {
+    api.set_voter(peer_in(&request)?, true).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
 }
 
-pub(crate) async fn demote_peer(State(api): Cluster, request: Request) -> Reply {
-    set_voter(api, peer_in(&request), false).await
+pub(crate) async fn demote_peer(State(api): Cluster, request: Request) -> Answer {
+    api.set_voter(peer_in(&request)?, false).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
 }
 
-async fn set_voter(api: Arc<dyn ClusterApi>, peer: Result<PeerId, Box<Reply>>, votes: bool) -> Reply {
-    let peer = match peer {
-        Ok(peer) => peer,
-        Err(reply) => return *reply,
-    };
-    match api.set_voter(peer, votes).await {
-        Ok(()) => empty(StatusCode::NO_CONTENT),
-        Err(error) => of_api(&error),
-    }
-}
-
-fn peer_in(request: &Request) -> Result<PeerId, Box<Reply>> {
+fn peer_in(request: &Request) -> Result<PeerId, RestError> {
     parse_peer_id(&path::segment(request.uri(), 1)?)
-        .map_err(|error| Box::new(bad_request(&format!("error decoding Peer ID: {error}"))))
+        .map_err(|error| bad_request(format!("error decoding Peer ID: {error}")))
 }

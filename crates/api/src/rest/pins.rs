@@ -2,7 +2,8 @@
 
 use super::{
     cluster::Cluster,
-    errors::{bad_request, of_api},
+    consistency::Readable,
+    errors::{Answer, RestError, bad_request},
     ndjson::{self, push_line},
     pages,
     request::{
@@ -26,54 +27,39 @@ use cluster_core::{
 use cluster_runtime::now;
 use http::{StatusCode, header, request::Parts};
 
-pub(crate) async fn post_pin(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn post_pin(State(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
-    match path::cid(&head.uri) {
-        Ok(cid) => pin(&*api, cid, &head).await,
-        Err(reply) => *reply,
-    }
+    pin(&*api, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn post_path(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn post_path(State(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
-    match resolved(&*api, &head).await {
-        Ok(cid) => pin(&*api, cid, &head).await,
-        Err(reply) => *reply,
-    }
+    pin(&*api, resolved(&*api, &head).await?, &head).await
 }
 
-pub(crate) async fn delete_pin(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn delete_pin(State(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
-    match path::cid(&head.uri) {
-        Ok(cid) => unpin(&*api, cid, &head).await,
-        Err(reply) => *reply,
-    }
+    unpin(&*api, path::cid(&head.uri)?, &head).await
 }
 
-pub(crate) async fn delete_path(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn delete_path(State(api): Cluster, request: Request) -> Answer {
     let (head, _) = request.into_parts();
-    match resolved(&*api, &head).await {
-        Ok(cid) => unpin(&*api, cid, &head).await,
-        Err(reply) => *reply,
-    }
+    unpin(&*api, resolved(&*api, &head).await?, &head).await
 }
 
-pub(crate) async fn list_allocations(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn list_allocations(Readable(api): Readable, request: Request) -> Answer {
     let query = Query::parse(request.uri().query());
     let (filter, unknown) = PinKindFilter::parse(query.get("filter").unwrap_or_default());
     if !unknown.is_empty() && filter.is_only_bad() {
-        return bad_request("invalid filter value");
+        return Err(bad_request("invalid filter value"));
     }
-    let search = match pin_search::search(&query, filter) {
-        Ok(search) => search,
-        Err(error) => return bad_request(&error.to_string()),
-    };
+    let search = pin_search::search(&query, filter).map_err(bad_request)?;
     let mut cache = TextCache::default();
     let write = move |pin: &_, lines: &mut Vec<u8>| push_line(&Pin::from_core(pin, &mut cache), lines);
     if search.is_all() && !Paging::is_requested(&query) {
         let at_once = query.get("at-once") == Some("true");
         let pins = if at_once { api.pinset_at_once(filter) } else { api.allocations(filter) };
-        return ndjson::answer(pins, write).await;
+        return Ok(ndjson::answer(pins, write).await);
     }
     let digest = search.digest("");
     let read = move |after, limit| {
@@ -83,62 +69,40 @@ pub(crate) async fn list_allocations(State(api): Cluster, request: Request) -> R
     pages::answer(&query, digest, read, write).await
 }
 
-pub(crate) async fn get_allocation(State(api): Cluster, request: Request) -> Reply {
-    let key = match path::pin_key(request.uri()) {
-        Ok(key) => key,
-        Err(reply) => return *reply,
-    };
-    match api.allocation(key).await {
-        Ok((pin, etag)) => tagged(&Pin::from(&pin), &etag),
-        Err(error) => of_api(&error),
-    }
+pub(crate) async fn get_allocation(Readable(api): Readable, request: Request) -> Answer {
+    let (pin, etag) = api.allocation(path::pin_key(request.uri())?).await?;
+    Ok(tagged(&Pin::from(&pin), &etag))
 }
 
-async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Reply {
+async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
     let query = Query::parse(head.uri.query());
-    let (pin, expires_in) = match pin_options::pin(cid, &query, now()) {
-        Ok(pin_and_expiry) => pin_and_expiry,
-        Err(error) => return bad_request(&error.to_string()),
-    };
-    let Conditions { precondition, request_id } = match Conditions::parse(&head.headers) {
-        Ok(conditions) => conditions,
-        Err(message) => return bad_request(message),
-    };
-    match api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await {
-        Ok((pin, etag)) => {
-            let mut wire = Pin::from(&pin);
-            // Empty metadata is `{}` in this response, but `null` in all others
-            // (reference/rest-api.md#pin-options-in-the-query).
-            wire.options.metadata.get_or_insert_default();
-            tagged(&wire, &etag)
-        }
-        Err(error) => of_api(&error),
-    }
+    let (pin, expires_in) = pin_options::pin(cid, &query, now()).map_err(bad_request)?;
+    let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
+    let (pin, etag) = api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await?;
+    let mut wire = Pin::from(&pin);
+    // Empty metadata is `{}` in this response, but `null` in all others
+    // (reference/rest-api.md#pin-options-in-the-query).
+    wire.options.metadata.get_or_insert_default();
+    Ok(tagged(&wire, &etag))
 }
 
-async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Reply {
-    let Conditions { precondition, request_id } = match Conditions::parse(&head.headers) {
-        Ok(conditions) => conditions,
-        Err(message) => return bad_request(message),
-    };
-    match api.unpin(PinKey::from_cid(&cid), precondition, request_id).await {
-        Ok(pin) => object(StatusCode::OK, &Pin::from(&pin)),
-        Err(error) => of_api(&error),
-    }
+async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
+    let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
+    let pin = api.unpin(PinKey::from_cid(&cid), precondition, request_id).await?;
+    Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }
 
 /// Resolves the IPFS path in the request URL to a CID.
-async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, Box<Reply>> {
+async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, RestError> {
     let text = path::below_first(&head.uri)?;
     // Allocation-free fast path for the common case, a plain `/ipfs/<cid>`.
     if let Some(cid) = text.strip_prefix("/ipfs/").and_then(|root| parse_cid(root).ok()) {
         return Ok(cid);
     }
-    let path = IpfsPath::parse(&text)
-        .map_err(|error| Box::new(bad_request(&format!("error parsing path: {error}"))))?;
+    let path = IpfsPath::parse(&text).map_err(|error| bad_request(format!("error parsing path: {error}")))?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
-        None => api.resolve(path).await.map_err(|error| Box::new(of_api(&error))),
+        None => Ok(api.resolve(path).await?),
     }
 }
 

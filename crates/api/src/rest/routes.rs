@@ -2,83 +2,64 @@
 
 use super::{add, bulk, cluster::Cluster, errors, events, health, openapi, peers, pins, statuses};
 use crate::server::{
-    admission::token,
-    http_api::{Access, BodyUse},
-    responder::request_body::BodyTimeout,
-    routes::endpoint::{Endpoint, Route, at, delete, get, post},
+    admission::{Permission::Open, token},
+    request_body::BodyUse::{Streamed, Whole},
+    routes::{Endpoint, delete, get, post},
 };
-use axum::{Extension, extract::Request};
+use axum::extract::Request;
 use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
-/// Returns the table of endpoints.
-///
-/// When two routes match a request, Go IPFS Cluster picks the first, whereas axum picks the more specific one. To match
-/// Go's behaviour, some specific routes repeat the handlers of a more general route. These duplicates are marked
-/// `undocumented`.
-pub(crate) fn table() -> Vec<Route<Arc<dyn ClusterApi>>> {
+/// Returns the table of endpoints. They need a login unless they name another permission.
+pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
     let uploads = add::Uploads::default();
-    vec![
-        at("/id", [get(peers::get_id)]),
-        at("/version", [get(peers::get_version)]),
-        at("/peers", [get(peers::list_peers), post(peers::post_peer).body(BodyUse::Whole)]),
-        at("/peers/{peer}", [delete(peers::delete_peer)]),
-        at("/peers/{peer}/promote", [post(peers::promote_peer)]),
-        at("/peers/{peer}/demote", [post(peers::demote_peer)]),
-        at(
-            "/add",
-            [post(move |cluster: Cluster, silence: Extension<BodyTimeout>, request: Request| {
-                add::post_add(cluster, uploads.clone(), silence, request)
-            })
-            .body(BodyUse::Streamed)],
-        ),
-        at("/allocations", [get(pins::list_allocations)]).shows_pinset(),
-        at("/allocations/{hash}", [get(pins::get_allocation)]),
-        at(
-            "/pins",
-            [get(statuses::list_statuses), post(bulk::post_changes).body(BodyUse::Streamed).until_stop()],
-        )
-        .shows_pinset(),
-        at("/pins/{hash}", [get(statuses::get_status), post(pins::post_pin), delete(pins::delete_pin)]),
-        at("/pins/{hash}/recover", [post(statuses::recover_pin)]),
-        at(
-            "/pins/recover",
-            [
-                post(statuses::recover_all),
-                get(statuses::get_status).undocumented(),
-                delete(pins::delete_pin).undocumented(),
-            ],
-        ),
-        at("/pins/ipfs/{*path}", [post(pins::post_path), delete(pins::delete_path)]),
-        at("/pins/ipns/{*path}", [post(pins::post_path), delete(pins::delete_path)]),
-        at("/pins/ipld/{*path}", [post(pins::post_path), delete(pins::delete_path)]),
-        at("/pins/ipfs/recover", namespace_as_hash()),
-        at("/pins/ipns/recover", namespace_as_hash()),
-        at("/pins/ipld/recover", namespace_as_hash()),
-        at("/ipfs/gc", [post(health::collect_garbage)]),
-        at("/health", [get(health::get_health).access(Access::Everybody)]),
-        at("/health/graph", [get(health::get_graph)]),
-        at("/health/crdt", [get(health::get_crdt)]),
-        at("/health/raft", [get(health::get_raft)]),
-        at("/health/alerts", [get(health::list_alerts)]),
-        at("/health/bandwidth", [get(health::get_bandwidth)]),
-        at("/monitor/metrics", [get(health::list_metric_names)]),
-        at("/monitor/metrics/{name}", [get(health::list_metrics)]),
-        at("/totals", [get(health::get_totals)]).shows_pinset(),
-        at("/events", [get(events::list_events).until_stop()]).shows_pinset(),
-        at("/openapi.json", [get(openapi::get_document)]),
-        at(
-            "/token",
-            [post(async |request: Request| token::post_token(&request, errors::answer))
-                .access(Access::KnownUsers)],
-        ),
-    ]
-}
-
-/// Returns the endpoints of a path such as `/pins/ipfs/recover`. A POST matches both `/pins/{hash}/recover` and
-/// `/pins/ipfs/{*path}`. Go IPFS Cluster uses the first, and so takes `ipfs` for a CID.
-fn namespace_as_hash() -> [Endpoint<Arc<dyn ClusterApi>>; 2] {
-    [post(statuses::recover_pin).undocumented(), delete(pins::delete_path).undocumented()]
+    let post_add = move |cluster: Cluster, request: Request| add::post_add(cluster, uploads.clone(), request);
+    let post_token = async |request: Request| token::post_token(&request, errors::answer);
+    let mut table = vec![
+        get("/id", peers::get_id).operation("getId"),
+        get("/version", peers::get_version).operation("getVersion"),
+        get("/peers", peers::list_peers).operation("listPeers"),
+        post("/peers", peers::post_peer).operation("addPeer").body(Whole),
+        delete("/peers/{peer}", peers::delete_peer).operation("removePeer"),
+        post("/peers/{peer}/promote", peers::promote_peer).operation("promotePeer"),
+        post("/peers/{peer}/demote", peers::demote_peer).operation("demotePeer"),
+        post("/add", post_add).operation("addContent").body(Streamed),
+        get("/allocations", pins::list_allocations).operation("listAllocations"),
+        get("/allocations/{hash}", pins::get_allocation).operation("getAllocation"),
+        get("/pins", statuses::list_statuses).operation("listStatuses"),
+        post("/pins", bulk::post_changes).operation("change").body(Streamed),
+        get("/pins/{hash}", statuses::get_status).operation("getStatus"),
+        post("/pins/{hash}", pins::post_pin).operation("pin"),
+        delete("/pins/{hash}", pins::delete_pin).operation("unpin"),
+        post("/pins/{hash}/recover", statuses::recover_pin).operation("recover"),
+        post("/pins/recover", statuses::recover_all).operation("recoverAll"),
+        post("/pins/ipfs/{*path}", pins::post_path).operation("pinIpfsPath"),
+        post("/pins/ipns/{*path}", pins::post_path).operation("pinIpnsPath"),
+        post("/pins/ipld/{*path}", pins::post_path).operation("pinIpldPath"),
+        delete("/pins/ipfs/{*path}", pins::delete_path).operation("unpinIpfsPath"),
+        delete("/pins/ipns/{*path}", pins::delete_path).operation("unpinIpnsPath"),
+        delete("/pins/ipld/{*path}", pins::delete_path).operation("unpinIpldPath"),
+        post("/ipfs/gc", health::collect_garbage).operation("collectGarbage"),
+        get("/health", health::get_health).operation("getHealth").permission(Open),
+        get("/health/graph", health::get_graph).operation("getGraph"),
+        get("/health/crdt", health::get_crdt).operation("getCrdtHealth"),
+        get("/health/raft", health::get_raft).operation("getRaftHealth"),
+        get("/health/alerts", health::list_alerts).operation("listAlerts"),
+        get("/health/bandwidth", health::get_bandwidth).operation("getBandwidth"),
+        get("/monitor/metrics", health::list_metric_names).operation("listMetricNames"),
+        get("/monitor/metrics/{name}", health::list_metrics).operation("listMetrics"),
+        get("/totals", health::get_totals).operation("getTotals"),
+        get("/events", events::list_events).operation("listEvents"),
+        get("/openapi.json", openapi::get_document).operation("getOpenApi"),
+        post("/token", post_token).operation("makeToken"),
+    ];
+    // When two routes match a request, Go IPFS Cluster picks the first, whereas axum picks the more specific one. So
+    // these specific routes repeat the handlers that Go picks, which take `recover` or `ipfs` for a CID or a path.
+    table.extend([get("/pins/recover", statuses::get_status), delete("/pins/recover", pins::delete_pin)]);
+    for path in ["/pins/ipfs/recover", "/pins/ipns/recover", "/pins/ipld/recover"] {
+        table.extend([post(path, statuses::recover_pin), delete(path, pins::delete_path)]);
+    }
+    table
 }
 
 #[cfg(test)]
@@ -107,10 +88,8 @@ mod tests {
                 listed.insert(nameless(method, path));
             }
         }
-        let served = table().into_iter().flat_map(|Route { path, endpoints, .. }| {
-            let documented = endpoints.into_iter().filter(|endpoint| endpoint.is_documented);
-            documented.map(move |endpoint| nameless(endpoint.method.as_str(), path))
-        });
+        let documented = table().into_iter().filter(|endpoint| endpoint.operation.is_some());
+        let served = documented.map(|endpoint| nameless(endpoint.method.as_str(), endpoint.path));
         assert_eq!(listed, served.collect::<BTreeSet<_>>());
     }
 }

@@ -2,7 +2,8 @@
 
 use super::{
     cluster::Cluster,
-    errors::{bad_request, of_api},
+    consistency::Readable,
+    errors::{Answer, bad_request},
     ndjson, pages,
     request::{
         paging::Paging,
@@ -14,51 +15,39 @@ use super::{
 use crate::server::reply::{Reply, object};
 use axum::extract::{Request, State};
 use cluster_api_types::{GlobalPinInfo, StatusLines};
-use cluster_core::{
-    PinKey, PinKindFilter, StatusFilter,
-    ports::cluster_api::{ApiError, GlobalPinStatus},
-};
+use cluster_core::{PinKey, PinKindFilter, StatusFilter, ports::cluster_api::GlobalPinStatus};
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
 
 /// How many CIDs of one request are looked up concurrently.
 const LOOKUPS: usize = 16;
 
-pub(crate) async fn get_status(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn get_status(Readable(api): Readable, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
-    match pin_key(request.uri()) {
-        Ok(key) => one(api.status(key, scope).await),
-        Err(reply) => *reply,
-    }
+    let status = api.status(pin_key(request.uri())?, scope).await?;
+    Ok(object(StatusCode::OK, &GlobalPinInfo::from(&status)))
 }
 
-pub(crate) async fn list_statuses(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> Answer {
     let query = Query::parse(request.uri().query());
     let scope = query.scope();
     if let Some(cids) = query.get("cids") {
         let keys: Result<Vec<PinKey>, _> =
             cids.split(',').map(|text| parse_cid(text).map(|cid| PinKey::from_cid(&cid))).collect();
-        let keys = match keys {
-            Ok(keys) => keys,
-            Err(reply) => return *reply,
-        };
         let look_up = move |key: PinKey| {
             let api = api.clone();
             async move { api.status(key, scope).await.map(|status| vec![status]) }
         };
-        let pages = stream::iter(keys).map(look_up).buffer_unordered(LOOKUPS);
-        return ndjson::answer(pages, writer()).await;
+        let pages = stream::iter(keys?).map(look_up).buffer_unordered(LOOKUPS);
+        return Ok(ndjson::answer(pages, writer()).await);
     }
     let (filter, unknown) = StatusFilter::parse(query.get("filter").unwrap_or_default());
     if !unknown.is_empty() && filter.is_all() {
-        return bad_request("invalid filter value");
+        return Err(bad_request("invalid filter value"));
     }
-    let search = match pin_search::search(&query, PinKindFilter::ALL) {
-        Ok(search) => search,
-        Err(error) => return bad_request(&error.to_string()),
-    };
+    let search = pin_search::search(&query, PinKindFilter::ALL).map_err(bad_request)?;
     if search.is_all() && !Paging::is_requested(&query) {
-        return ndjson::answer(api.status_all(filter, scope), writer()).await;
+        return Ok(ndjson::answer(api.status_all(filter, scope), writer()).await);
     }
     let digest = search.digest(&format!("{filter:?} {scope:?}"));
     let read = move |after, limit| {
@@ -71,25 +60,15 @@ pub(crate) async fn list_statuses(State(api): Cluster, request: Request) -> Repl
     pages::answer(&query, digest, read, writer()).await
 }
 
-pub(crate) async fn recover_pin(State(api): Cluster, request: Request) -> Reply {
+pub(crate) async fn recover_pin(State(api): Cluster, request: Request) -> Answer {
     let scope = Query::parse(request.uri().query()).scope();
-    match pin_key(request.uri()) {
-        Ok(key) => one(api.recover(key, scope).await),
-        Err(reply) => *reply,
-    }
+    let status = api.recover(pin_key(request.uri())?, scope).await?;
+    Ok(object(StatusCode::OK, &GlobalPinInfo::from(&status)))
 }
 
 pub(crate) async fn recover_all(State(api): Cluster, request: Request) -> Reply {
     let scope = Query::parse(request.uri().query()).scope();
     ndjson::answer(api.recover_all(scope), writer()).await
-}
-
-/// Responds with the status of one CID.
-fn one(status: Result<GlobalPinStatus, ApiError>) -> Reply {
-    match status {
-        Ok(status) => object(StatusCode::OK, &GlobalPinInfo::from(&status)),
-        Err(error) => of_api(&error),
-    }
 }
 
 /// Returns a closure that appends a status to a buffer as one line of JSON.

@@ -1,4 +1,4 @@
-//! Middleware for all endpoints: the check of web pages, authentication, CORS, redirects and common response headers.
+//! Layers for all endpoints: the check of web pages, authentication, CORS, redirects and common response headers.
 
 pub(crate) mod auth;
 mod cors;
@@ -10,29 +10,34 @@ use super::{
     api_name::{self, ApiName},
     config::ServerConfig,
     credentials::Credentials,
-    http_api::{Access, Needs},
     reply::{ErrorForm, Reply},
 };
-use axum::body::Body;
+use axum::{
+    extract::{Request, State},
+    middleware::Next,
+};
 use cors::Cors;
-use http::{HeaderName, HeaderValue, Method, Request, StatusCode, header, request::Parts};
-use token::Authenticated;
+use http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use std::sync::Arc;
 use web_pages::{Effect, WebPages};
 
-/// Checks requests before the endpoints of an API see them, and adds headers to the responses.
+/// What a client needs to call an endpoint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permission {
+    /// Nothing. Even web pages may call it.
+    Open,
+    /// A password or token, if the API has users.
+    Login,
+}
+
+/// The settings that the layers of an API share.
 pub(crate) struct Admission {
     name: ApiName,
     web_pages: WebPages,
     credentials: Option<Credentials>,
     cors: Cors,
     headers: Vec<(HeaderName, HeaderValue)>,
-    error: ErrorForm,
-}
-
-/// The request data needed later to set the response headers.
-struct Admitted {
-    method: Method,
-    origin: Option<HeaderValue>,
+    pub(super) error: ErrorForm,
 }
 
 impl Admission {
@@ -61,78 +66,68 @@ impl Admission {
             error,
         }
     }
+}
 
-    /// Runs all checks, then calls the endpoint if they pass.
-    pub(crate) async fn answer(
-        &self,
-        needs: Needs,
-        request: Request<Body>,
-        endpoint: impl AsyncFnOnce(Request<Body>) -> Reply,
-    ) -> Reply {
-        let (mut head, body) = request.into_parts();
-        match self.admit(&mut head, needs) {
-            Ok(admitted) => self.complete(&admitted, endpoint(Request::from_parts(head, body)).await),
-            Err(answer) => *answer,
-        }
-    }
-
-    /// Checks whether a request may reach its endpoint. If not, returns the response to send instead.
-    fn admit(&self, head: &mut Parts, needs: Needs) -> Result<Admitted, Box<Reply>> {
-        let admitted =
-            Admitted { method: head.method.clone(), origin: head.headers.get(header::ORIGIN).cloned() };
+/// The layer that refuses web pages and clients without the endpoint's permission.
+pub(super) async fn authorize(
+    State((admission, permission)): State<(Arc<Admission>, Permission)>,
+    request: Request,
+    next: Next,
+) -> Reply {
+    let (mut head, body) = request.into_parts();
+    if permission == Permission::Login {
         // This comes first, so that a stranger's page cannot make the browser ask for the password.
-        if needs.access != Access::Everybody
-            && let Err(unlisted) = self.web_pages.check(head, Effect::of_method(head))
-        {
-            let message = unlisted.message(&format!("{}.cors_allowed_origins", self.name.section()));
-            return Err(Box::new(self.complete(&admitted, (self.error)(StatusCode::FORBIDDEN, &message))));
+        if let Err(unlisted) = admission.web_pages.check(&head, Effect::of_method(&head)) {
+            let message = unlisted.message(&format!("{}.cors_allowed_origins", admission.name.section()));
+            let mut reply = (admission.error)(StatusCode::FORBIDDEN, &message);
+            admission.cors.decorate(&head.method, head.headers.get(header::ORIGIN), reply.headers_mut());
+            return reply;
         }
-        if let Some(credentials) = &self.credentials
-            && needs.access != Access::Everybody
-            && head.method != Method::OPTIONS
-        {
-            let user = auth::check(credentials, &head.headers, self.error)
-                .map_err(|refusal| Box::new(self.with_headers(*refusal)))?;
-            if needs.access == Access::KnownUsers {
-                head.extensions.insert(Authenticated { user, credentials: credentials.clone() });
-            }
-        }
-        if let Some(reply) = self.cors.preflight(&head.method, &head.headers) {
-            return Err(Box::new(reply));
-        }
-        match redirect::redirect(&head.uri) {
-            Some(reply) => Err(Box::new(self.with_cors(&admitted, reply))),
-            None => Ok(admitted),
+        if let Err(refusal) = auth::log_in(admission.credentials.as_ref(), &mut head, admission.error) {
+            return *refusal;
         }
     }
+    next.run(Request::from_parts(head, body)).await
+}
 
-    fn complete(&self, admitted: &Admitted, reply: Reply) -> Reply {
-        let reply = self.with_cors(admitted, reply);
-        // A 405 comes from the router, not from an endpoint. It gets no configured headers, as in Go IPFS Cluster.
-        if reply.status() == StatusCode::METHOD_NOT_ALLOWED { reply } else { self.with_headers(reply) }
+/// The layer that answers preflights and paths that are not canonical, and adds the CORS headers.
+pub(super) async fn cors_and_redirects(
+    State(admission): State<Arc<Admission>>,
+    request: Request,
+    next: Next,
+) -> Reply {
+    if let Some(reply) = admission.cors.preflight(request.method(), request.headers()) {
+        return reply;
     }
+    let (method, origin) = (request.method().clone(), request.headers().get(header::ORIGIN).cloned());
+    let mut reply = match redirect::redirect(request.uri()) {
+        Some(reply) => reply,
+        None => next.run(request).await,
+    };
+    admission.cors.decorate(&method, origin.as_ref(), reply.headers_mut());
+    reply
+}
 
-    /// Builds the error response for a request that failed before reaching `admit`.
-    pub(crate) fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        self.with_headers((self.error)(status, message))
+/// The layer that adds the configured headers and the `Content-Type`.
+pub(super) async fn add_headers(
+    State(admission): State<Arc<Admission>>,
+    request: Request,
+    next: Next,
+) -> Reply {
+    let is_options = request.method() == Method::OPTIONS;
+    let mut reply = next.run(request).await;
+    // Preflights, redirects and wrong methods get none, as in Go IPFS Cluster.
+    if (is_options && reply.status().is_success()) || matches!(reply.status().as_u16(), 301 | 307 | 405) {
+        return reply;
     }
-
-    fn with_cors(&self, admitted: &Admitted, mut reply: Reply) -> Reply {
-        self.cors.decorate(&admitted.method, admitted.origin.as_ref(), reply.headers_mut());
-        reply
+    let headers = reply.headers_mut();
+    let reply_has_type = headers.contains_key(header::CONTENT_TYPE);
+    for (name, value) in &admission.headers {
+        headers.append(name.clone(), value.clone());
     }
-
-    /// Adds the configured headers and the `Content-Type`.
-    fn with_headers(&self, mut reply: Reply) -> Reply {
-        let headers = reply.headers_mut();
-        let reply_has_type = headers.contains_key(header::CONTENT_TYPE);
-        for (name, value) in &self.headers {
-            headers.append(name.clone(), value.clone());
-        }
-        // Like Go IPFS Cluster, append the JSON `Content-Type` even if the configured headers already include one.
-        if !reply_has_type {
-            headers.append(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-        }
-        reply
+    // Like Go IPFS Cluster, append the JSON `Content-Type` even if the configured headers already include one.
+    if !reply_has_type {
+        headers.append(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
+    reply
 }

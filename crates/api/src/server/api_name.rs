@@ -2,7 +2,7 @@
 
 /// An API that a peer serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ApiName {
+pub(crate) enum ApiName {
     /// The REST API.
     Rest,
     /// The Pinning Service API.
@@ -11,6 +11,8 @@ pub enum ApiName {
     Proxy,
     /// The gateway.
     Gateway,
+    /// The metrics for Prometheus.
+    Metrics,
 }
 
 impl ApiName {
@@ -21,6 +23,7 @@ impl ApiName {
             Self::Pinning => "pinsvcapi",
             Self::Proxy => "ipfsproxy",
             Self::Gateway => "gateway",
+            Self::Metrics => "cluster",
         }
     }
 
@@ -31,6 +34,7 @@ impl ApiName {
             Self::Pinning => "api.pinsvcapi",
             Self::Proxy => "api.ipfsproxy",
             Self::Gateway => "api.gateway",
+            Self::Metrics => "observations.metrics",
         }
     }
 
@@ -41,17 +45,14 @@ impl ApiName {
             Self::Pinning => "api.pinsvcapi.http_listen_multiaddress",
             Self::Proxy => "api.ipfsproxy.listen_multiaddress",
             Self::Gateway => "api.gateway.listen_multiaddress",
+            Self::Metrics => "observations.metrics.prometheus_endpoint",
         }
     }
 
     /// Returns the configuration key for this API's access log file.
-    pub(crate) fn log_file_setting(self) -> &'static str {
-        match self {
-            Self::Rest => "api.restapi.http_log_file",
-            Self::Pinning => "api.pinsvcapi.http_log_file",
-            Self::Proxy => "api.ipfsproxy.log_file",
-            Self::Gateway => "api.gateway.log_file",
-        }
+    pub(crate) fn log_file_setting(self) -> String {
+        let key = if matches!(self, Self::Rest | Self::Pinning) { "http_log_file" } else { "log_file" };
+        format!("{}.{key}", self.section())
     }
 
     /// Returns whether this API's access log is enabled at the current log level.
@@ -62,6 +63,7 @@ impl ApiName {
             Self::Proxy => tracing::enabled!(target: "ipfsproxylog", tracing::Level::INFO),
             // One web page makes dozens of requests, which would crowd out the rest of the log.
             Self::Gateway => tracing::enabled!(target: "gateway", tracing::Level::DEBUG),
+            Self::Metrics => false,
         }
     }
 
@@ -72,6 +74,7 @@ impl ApiName {
             Self::Pinning => tracing::info!(target: "pinsvcapilog", "{line}"),
             Self::Proxy => tracing::info!(target: "ipfsproxylog", "{line}"),
             Self::Gateway => tracing::debug!(target: "gateway", "{line}"),
+            Self::Metrics => {}
         }
     }
 }
@@ -85,6 +88,7 @@ macro_rules! log {
             $crate::server::api_name::ApiName::Pinning => tracing::$level!(target: "pinsvcapi", $($event)+),
             $crate::server::api_name::ApiName::Proxy => tracing::$level!(target: "ipfsproxy", $($event)+),
             $crate::server::api_name::ApiName::Gateway => tracing::$level!(target: "gateway", $($event)+),
+            $crate::server::api_name::ApiName::Metrics => tracing::$level!(target: "cluster", $($event)+),
         }
     };
 }

@@ -67,7 +67,7 @@ pub enum BindError {
     )]
     Log {
         /// The setting that names the file.
-        setting: &'static str,
+        setting: String,
         /// The file.
         path: PathBuf,
         /// The system's error.

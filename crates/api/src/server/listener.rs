@@ -1,7 +1,6 @@
 //! The sources of connections: TCP ports, Unix sockets, and streams that other components accept.
 
 mod address;
-pub(crate) mod stream;
 mod tcp_port;
 mod unix_socket;
 
@@ -12,12 +11,23 @@ use std::{
     fmt, io,
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
-use stream::{ByteStream, Stream};
 use tokio::{
-    net::TcpListener,
+    io::{AsyncRead, AsyncWrite},
+    net::{TcpListener, TcpStream},
     sync::{Mutex, mpsc},
 };
 use unix_socket::UnixSocket;
+
+/// A connection that can be read and written.
+pub trait ByteStream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> ByteStream for T {}
+
+pub(crate) enum Accepted {
+    Tcp(TcpStream),
+    /// A Unix socket or a libp2p stream. They are safe from eavesdropping, so they never use TLS.
+    Private(Box<dyn ByteStream>),
+}
 
 pub(crate) enum Listener {
     Tcp(TcpListener),
@@ -40,10 +50,6 @@ impl fmt::Debug for Listener {
 }
 
 impl Listener {
-    pub(crate) async fn bind(address: &Multiaddr) -> Result<Self, BindError> {
-        Self::bind_beside(address, &[]).await
-    }
-
     /// Binds all of an API's listen addresses.
     pub(crate) async fn bind_all(
         addresses: &[Multiaddr],
@@ -91,21 +97,21 @@ impl Listener {
     ///
     /// # Cancel safety
     /// No connection is lost when the future is dropped.
-    pub(crate) async fn accept(&self) -> io::Result<(Stream, IpAddr)> {
+    pub(crate) async fn accept(&self) -> io::Result<(Accepted, IpAddr)> {
         match self {
             Self::Tcp(listener) => {
                 let (stream, remote) = listener.accept().await?;
                 // Responses are small, and clients wait for them: send them without delay.
                 let _ = stream.set_nodelay(true);
-                Ok((Stream::Tcp(stream), remote.ip().to_canonical()))
+                Ok((Accepted::Tcp(stream), remote.ip().to_canonical()))
             }
             Self::Unix(socket) => {
                 let (stream, _) = socket.listener.accept().await?;
-                Ok((Stream::Other(Box::new(stream)), Ipv4Addr::LOCALHOST.into()))
+                Ok((Accepted::Private(Box::new(stream)), Ipv4Addr::LOCALHOST.into()))
             }
             Self::Streams(streams) => match streams.incoming.lock().await.recv().await {
                 // The client's address is not known here.
-                Some(stream) => Ok((Stream::Other(stream), Ipv4Addr::UNSPECIFIED.into())),
+                Some(stream) => Ok((Accepted::Private(stream), Ipv4Addr::UNSPECIFIED.into())),
                 None => std::future::pending().await,
             },
         }
@@ -128,7 +134,7 @@ mod tests {
     use super::*;
     use multiaddr::Protocol;
     use std::{fs, path::Path};
-    use tokio::net::{TcpStream, UnixStream};
+    use tokio::net::UnixStream;
 
     const SETTING: &str = "api.listen";
 
@@ -144,7 +150,7 @@ mod tests {
         // Simulate a crash by leaving a stale socket file behind.
         drop(std::os::unix::net::UnixListener::bind(&path).unwrap());
         assert!(path.exists());
-        let listener = Listener::bind(&address(&path)).await.unwrap();
+        let listener = Listener::bind_beside(&address(&path), &[]).await.unwrap();
         let taken = Listener::bind_all(&[address(&path)], SETTING).await.err().unwrap();
         assert!(matches!(taken, BindError::Taken { .. }), "{taken}");
         let (accepted, _client) = tokio::join!(listener.accept(), UnixStream::connect(&path));
@@ -191,7 +197,7 @@ mod tests {
     #[tokio::test]
     async fn hundreds_of_connections_wait_for_a_busy_server() {
         let anywhere = "/ip4/127.0.0.1/tcp/0".parse().unwrap();
-        let listener = Listener::bind(&anywhere).await.unwrap();
+        let listener = Listener::bind_beside(&anywhere, &[]).await.unwrap();
         let address = listener.local_addr().unwrap();
         // The test never calls `accept`, so connecting only succeeds while the listen backlog has room.
         let opening = async {
@@ -210,11 +216,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         fs::write(&path, "kept").unwrap();
-        let error = Listener::bind(&address(&path)).await.err().unwrap().to_string();
+        let error = Listener::bind_beside(&address(&path), &[]).await.err().unwrap().to_string();
         assert!(error.contains("is not a socket"), "{error}");
         assert_eq!(fs::read(&path).unwrap(), b"kept");
         let long = folder.path().join("x".repeat(100));
-        let error = Listener::bind(&address(&long)).await.err().unwrap().to_string();
+        let error = Listener::bind_beside(&address(&long), &[]).await.err().unwrap().to_string();
         assert!(error.contains("exceeds the limit"), "{error}");
     }
 }

@@ -1,89 +1,81 @@
-//! Request handling common to all APIs: body reading, access log, metrics and traces.
+//! Wraps the service of every API. Records each request in the access log, metrics and traces, once its response has
+//! been sent or aborted.
 
 pub(crate) mod http_metrics;
-mod reply_body;
-pub(crate) mod request_body;
 mod traced;
 
 use super::{
-    access_log::{AccessLog, file::AccessLogFile},
+    access_log::{self, file::AccessLogFile},
     activity::{Activity, Busy},
     api_name::ApiName,
-    http_api::{BodyUse, HttpApi},
-    reply::Reply,
-    stopping::Stopping,
+    reply::{Reply, stream_error},
+    request_body::{BodyTimeout, Upload},
 };
-use axum::body::Body;
-use http::{HeaderMap, HeaderValue, Request, Response, Version, header, request::Parts};
+use axum::{body::Body, extract::Request};
+use bytes::Bytes;
+use http::{HeaderMap, Response, Version, header};
+use http_body::{Body as _, Frame, SizeHint};
 use http_metrics::HttpMetrics;
 use hyper::body::Incoming;
 use opentelemetry::trace::FutureExt as _;
-use reply_body::ReplyBody;
-use request_body::{BodyError, BodyTimeout, Upload};
-use std::{convert::Infallible, net::IpAddr, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    net::IpAddr,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+    time::{Instant, SystemTime},
+};
+use tokio_util::sync::CancellationToken;
+use tower::{ServiceExt, util::BoxCloneSyncService};
 use traced::Traced;
+
+/// The status that logs and metrics show when the client disconnected before it got a response.
+const CLIENT_CLOSED_REQUEST: u16 = 499;
 
 /// Answers the requests of all connections of a server.
 pub(crate) struct Responder {
-    pub(crate) api: Arc<dyn HttpApi>,
-    pub(crate) log: Option<Arc<AccessLogFile>>,
+    pub(crate) name: ApiName,
+    pub(crate) api: BoxCloneSyncService<Request, Reply, Infallible>,
+    pub(crate) log: Option<AccessLogFile>,
     pub(crate) metrics: Option<HttpMetrics>,
-    pub(crate) read_timeout: Option<Duration>,
-    pub(crate) stopping: Stopping,
+    pub(crate) body_timeout: BodyTimeout,
 }
 
 impl Responder {
-    pub(crate) fn name(&self) -> ApiName {
-        self.api.name()
-    }
-
+    /// Answers a request. Handlers find `stopping` and the [`BodyTimeout`] among its extensions.
     pub(crate) async fn answer(
         self: Arc<Self>,
         remote: IpAddr,
         activity: Arc<Activity>,
+        stopping: CancellationToken,
         request: Request<Incoming>,
-    ) -> Result<Response<ReplyBody>, Infallible> {
+    ) -> Result<Response<RecordedBody>, Infallible> {
         let (mut head, body) = request.into_parts();
-        activity.trailers().clear();
-        let forced_trailers = head.version == Version::HTTP_11 && !accepts_trailers(&head.headers);
-        let busy = Busy::begin(activity, head.version == Version::HTTP_2);
-        let mut measured = self
-            .metrics
-            .as_ref()
-            .map(|metrics| metrics.begin(&head.method, http_body::Body::size_hint(&body).lower()));
-        let mut log = AccessLog::start(self.name(), self.log.as_ref(), remote, &head);
-        let traced = Traced::begin(self.name(), &head);
-        let needs = self.api.needs(&head);
-        if needs.stop {
-            head.extensions.insert(self.stopping.clone());
+        head.extensions.insert(stopping);
+        head.extensions.insert(self.body_timeout);
+        *activity.trailers.lock() = None;
+        if let Some(metrics) = &self.metrics {
+            metrics.on_request(&head.method, body.size_hint().lower());
         }
-        let is_upload = needs.body == BodyUse::Streamed && !http_body::Body::is_end_stream(&body);
-        let reply = match self.take(body, needs.body, &mut head).await {
-            Ok(body) => {
-                let request = Request::from_parts(head, body);
-                let reply = self.api.answer(needs, request).with_context(traced.context()).await;
-                // The rest of a refused upload was not read, so the connection cannot be used again.
-                if is_upload && !reply.status().is_success() { close(reply) } else { reply }
-            }
-            Err(error) => close(self.api.refuse(error.status(), &error.to_string())),
+        let is_logged = self.log.is_some() || self.name.logs_requests();
+        let mut recorded = RecordedBody {
+            inner: Body::empty(),
+            busy: Busy::begin(activity, head.version == Version::HTTP_2),
+            inserts_trailers: head.version == Version::HTTP_11 && !accepts_trailers(&head.headers),
+            log_line: is_logged.then(|| access_log::request(remote, SystemTime::now().into(), &head)),
+            traced: Traced::begin(self.name, &head),
+            began: Instant::now(),
+            status: CLIENT_CLOSED_REQUEST,
+            bytes: 0,
+            responder: self,
         };
-        if let Some(log) = &mut log {
-            log.status = reply.status();
-        }
-        if let Some(measured) = &mut measured {
-            measured.status = reply.status();
-        }
-        traced.answered(reply.status());
-        Ok(reply.map(|inner| ReplyBody { inner, log, measured, _traced: traced, busy, forced_trailers }))
-    }
-
-    /// Buffers, discards or streams the request body, depending on `usage`.
-    async fn take(&self, body: Incoming, usage: BodyUse, head: &mut Parts) -> Result<Body, BodyError> {
-        if usage == BodyUse::Streamed {
-            head.extensions.insert(BodyTimeout::new(self.read_timeout));
-            return Ok(Body::new(Upload::new(head, body)));
-        }
-        request_body::read(body, usage == BodyUse::Whole, self.read_timeout).await.map(Body::from)
+        let body = Upload::wrap(&head, body);
+        let reply = recorded.responder.api.clone().oneshot(Request::from_parts(head, body));
+        let (head, body) = reply.with_context(recorded.traced.context()).await?.into_parts();
+        recorded.traced.answered(head.status);
+        (recorded.status, recorded.inner) = (head.status.as_u16(), body);
+        Ok(Response::from_parts(head, recorded))
     }
 }
 
@@ -93,7 +85,61 @@ fn accepts_trailers(headers: &HeaderMap) -> bool {
     lists.flat_map(|list| list.split(',')).any(|token| token.trim().eq_ignore_ascii_case("trailers"))
 }
 
-fn close(mut reply: Reply) -> Reply {
-    reply.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
-    reply
+/// The body of a response. It keeps its connection busy and its span open. Dropping it records the request.
+pub(crate) struct RecordedBody {
+    inner: Body,
+    responder: Arc<Responder>,
+    busy: Busy,
+    /// Whether the connection's stream has to write the trailers, because hyper would drop them.
+    inserts_trailers: bool,
+    /// The line for the access log, as far as the request determines it.
+    log_line: Option<String>,
+    traced: Traced,
+    began: Instant,
+    status: u16,
+    bytes: u64,
+}
+
+impl http_body::Body for RecordedBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        self.busy.on_poll();
+        let frame = ready!(Pin::new(&mut self.inner).poll_frame(cx));
+        if let Some(Ok(frame)) = &frame {
+            self.busy.offer();
+            self.bytes += frame.data_ref().map_or(0, |data| data.len() as u64);
+            if let Some(trailers) = frame.trailers_ref().filter(|_| self.inserts_trailers) {
+                *self.busy.activity.trailers.lock() = Some(stream_error::lines(trailers));
+            }
+        }
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.inner.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.inner.size_hint()
+    }
+}
+
+impl Drop for RecordedBody {
+    fn drop(&mut self) {
+        let Self { responder, status, bytes, .. } = &*self;
+        if let Some(metrics) = &responder.metrics {
+            metrics.on_response(*status, *bytes, self.began.elapsed());
+        }
+        let Some(request) = &self.log_line else { return };
+        let line = format!("{request} {status} {bytes}");
+        match &responder.log {
+            Some(file) => file.push(&line),
+            None => responder.name.log_request(&line),
+        }
+    }
 }

@@ -1,119 +1,100 @@
-//! Finds the handler for the path of a request.
-
-pub(crate) mod endpoint;
+//! Turns an API's table of endpoints into an axum router.
 
 use super::{
-    http_api::{BodyUse, Needs},
-    reply::{ErrorForm, Reply, empty},
+    admission::{self, Admission, Permission},
+    request_body::{self, BodyUse},
 };
-use axum::{Router, body::Body};
-use endpoint::{Route, Shared};
-use http::{HeaderValue, Method, Request, StatusCode, header, request::Parts};
-use tower_service::Service as _;
+use axum::{
+    Router,
+    handler::Handler,
+    middleware::from_fn_with_state,
+    routing::{self, MethodRouter},
+};
+use http::{Method, StatusCode, header};
+use std::{collections::BTreeMap, sync::Arc};
 
-pub(crate) struct Routes {
-    router: Router,
-    /// Method, path and requirements of each endpoint with non-default `Needs`.
-    needs: Vec<(Method, &'static str, Needs)>,
-    /// Path prefixes of the endpoints that read the pinset.
-    pinset: Vec<&'static str>,
+/// Shorthand for the bounds that axum requires of the state shared by handlers.
+pub(crate) trait Shared: Clone + Send + Sync + 'static {}
+
+impl<S: Clone + Send + Sync + 'static> Shared for S {}
+
+/// A row of an API's table.
+pub(crate) struct Endpoint<S> {
+    pub(crate) method: Method,
+    /// `{name}` matches one segment, and `{*name}` the rest of the path.
+    pub(crate) path: &'static str,
+    pub(crate) permission: Permission,
+    /// The `operationId` of the endpoint's entry in the OpenAPI document.
+    pub(crate) operation: Option<&'static str>,
+    body: BodyUse,
+    handler: MethodRouter<S>,
 }
 
-impl Routes {
-    /// Creates routes from a table. Its handlers share the state `shared`; `error` makes the response for unknown
-    /// paths.
-    pub(crate) fn new<S: Shared>(table: Vec<Route<S>>, shared: S, error: ErrorForm) -> Self {
-        let (mut router, mut needs, mut pinset) = (Router::new(), Vec::new(), Vec::new());
-        for Route { path, endpoints, shows_pinset } in table {
-            pinset.extend(shows_pinset.then_some(path));
-            for endpoint in endpoints {
-                router = router.route(path, endpoint.handler);
-                if endpoint.needs != Needs::default() {
-                    needs.push((endpoint.method, path, endpoint.needs));
-                }
-            }
-        }
-        let router = router
-            .fallback(move || async move { error(StatusCode::NOT_FOUND, "not found") })
-            .method_not_allowed_fallback(|| async { empty(StatusCode::METHOD_NOT_ALLOWED) })
-            .with_state(shared);
-        Self { router, needs, pinset }
+pub(crate) fn get<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
+    Endpoint::new(Method::GET, path, routing::get(handler))
+}
+
+pub(crate) fn post<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
+    Endpoint::new(Method::POST, path, routing::post(handler))
+}
+
+pub(crate) fn delete<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
+    Endpoint::new(Method::DELETE, path, routing::delete(handler))
+}
+
+impl<S> Endpoint<S> {
+    /// Creates an endpoint that needs a login and ignores the body.
+    fn new(method: Method, path: &'static str, handler: MethodRouter<S>) -> Self {
+        Self { method, path, permission: Permission::Login, operation: None, body: BodyUse::Ignored, handler }
     }
 
-    /// Looks up the `Needs` of the endpoint that matches a request.
-    pub(crate) fn needs(&self, head: &Parts) -> Needs {
-        let path = head.uri.path();
-        let is_endpoint = |(method, route, needs): &&(Method, &str, Needs)| {
-            // `curl -T` uploads with PUT, which should get a 405. Treat the body as streamed, as for POST; otherwise
-            // the server would try to drain it and respond with 413 if it is large.
-            let is_put = head.method == Method::PUT && needs.body == BodyUse::Streamed;
-            (*method == head.method || is_put) && fits(route, path)
-        };
-        let needs = self.needs.iter().find(is_endpoint).map_or_else(Needs::default, |(_, _, needs)| *needs);
-        let pinset = head.method == Method::GET && self.pinset.iter().any(|begin| path.starts_with(begin));
-        Needs { pinset, ..needs }
+    pub(crate) fn permission(self, permission: Permission) -> Self {
+        Self { permission, ..self }
     }
 
-    pub(crate) async fn answer(&self, mut request: Request<Body>) -> Reply {
-        // axum routes HEAD to the GET handler, but Go IPFS Cluster responds with 405. Force a 405 by rewriting the
-        // method to TRACE, which no route supports.
-        if request.method() == Method::HEAD {
-            *request.method_mut() = Method::TRACE;
-        }
-        let reply = self.router.clone().call(request).await.unwrap_or_else(|never| match never {});
-        match reply.status() {
-            StatusCode::METHOD_NOT_ALLOWED => without_head(reply),
-            _ => reply,
-        }
+    pub(crate) fn operation(self, id: &'static str) -> Self {
+        Self { operation: Some(id), ..self }
+    }
+
+    pub(crate) fn body(self, body: BodyUse) -> Self {
+        Self { body, ..self }
     }
 }
 
-/// Returns whether a path matches the pattern of a route, by the rules of the router.
-fn fits(route: &str, path: &str) -> bool {
-    let mut segments = path.split('/');
-    for part in route.split('/') {
-        let Some(segment) = segments.next() else { return false };
-        match part.strip_prefix('{') {
-            Some(name) if name.starts_with('*') => return !segment.is_empty() || segments.next().is_some(),
-            Some(_) if !segment.is_empty() => {}
-            _ if part == segment => {}
-            _ => return false,
-        }
+/// Routes requests to the endpoints of `table`, whose handlers share `state`. Unknown paths and methods pass the same
+/// layers as an endpoint that needs a login, so that a stranger learns nothing from them.
+pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission) -> Router {
+    let (error, admission) = (admission.error, Arc::new(admission));
+    // A request passes them from the first to the last.
+    let layers = |permission: Permission, body: BodyUse| {
+        (
+            from_fn_with_state(admission.clone(), admission::add_headers),
+            from_fn_with_state((body, error), request_body::limit),
+            from_fn_with_state((admission.clone(), permission), admission::authorize),
+            from_fn_with_state(admission.clone(), admission::cors_and_redirects),
+        )
+    };
+    let mut paths: BTreeMap<&str, Vec<Endpoint<S>>> = BTreeMap::new();
+    for endpoint in table {
+        paths.entry(endpoint.path).or_default().push(endpoint);
     }
-    segments.next().is_none()
-}
-
-/// Removes the HEAD method that axum adds to the `Allow` header.
-fn without_head(mut reply: Reply) -> Reply {
-    let allowed = reply.headers().get(header::ALLOW).and_then(|list| list.to_str().ok()).unwrap_or_default();
-    let rest: Vec<&str> = allowed.split(',').filter(|method| !matches!(*method, "" | "HEAD")).collect();
-    if let Ok(list) = HeaderValue::from_str(&rest.join(", ")) {
-        reply.headers_mut().insert(header::ALLOW, list);
-    }
-    reply
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_in_braces_match_segments() {
-        for (route, path) in
-            [("/pins", "/pins"), ("/pins/{cid}", "/pins/a"), ("/a/{b}/c", "/a/x/c"), ("/a/{*b}", "/a/x/y")]
-        {
-            assert!(fits(route, path), "{route} {path}");
+    let not_found = move || async move { error(StatusCode::NOT_FOUND, "not found") };
+    let mut router = Router::new().fallback(not_found.layer(layers(Permission::Login, BodyUse::Ignored)));
+    for (path, endpoints) in paths {
+        let allowed =
+            endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");
+        let not_allowed = move || async move { (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]) };
+        let not_allowed = |body| not_allowed.clone().layer(layers(Permission::Login, body));
+        // axum would give HEAD to the handler of GET, but Go IPFS Cluster responds with 405.
+        let mut methods = routing::any(not_allowed(BodyUse::Ignored)).head(not_allowed(BodyUse::Ignored));
+        // `curl -T` uploads with PUT. Its user should learn that the method is wrong, not that the body is too large.
+        if endpoints.iter().any(|endpoint| endpoint.body == BodyUse::Streamed) {
+            methods = methods.put(not_allowed(BodyUse::Streamed));
         }
-        for (route, path) in [
-            ("/pins", "/pins/"),
-            ("/pins", "/pinsx"),
-            ("/pins/{cid}", "/pins"),
-            ("/pins/{cid}", "/pins/"),
-            ("/pins/{cid}", "/pins/a/b"),
-            ("/a/{b}/c", "/a/x/d"),
-            ("/a/{*b}", "/a/"),
-        ] {
-            assert!(!fits(route, path), "{route} {path}");
+        for Endpoint { permission, body, handler, .. } in endpoints {
+            methods = methods.merge(handler.route_layer(layers(permission, body)));
         }
+        router = router.route(path, methods);
     }
+    router.with_state(state)
 }

@@ -1,63 +1,20 @@
-//! Tests the server with a minimal `HttpApi`, to show that it does not depend on any particular API.
+//! Tests the server with a minimal API, to show that it does not depend on any particular one.
 
 use super::*;
 use admission::Admission;
-use api_name::ApiName;
-use axum::body::Body;
-use cluster_core::ports::BoxFuture;
 use credentials::Credentials;
-use http::{Request, StatusCode, request::Parts};
-use http_api::{BodyUse, Needs};
-use reply::Reply;
-use routes::{
-    Routes,
-    endpoint::{at, get, post},
-};
+use http::StatusCode;
+use request_body::BodyUse;
+use routes::{get, post};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
     sync::oneshot,
 };
 
-struct Echo {
-    admission: Admission,
-    routes: Routes,
-}
-
 /// Builds an error response in a format that differs from the REST API's.
 fn error(status: StatusCode, message: &str) -> Reply {
     reply::object(status, &[message])
-}
-
-impl Echo {
-    fn new(config: &ServerConfig) -> Self {
-        let table = vec![at(
-            "/echo/{name}",
-            [get(async || "nothing"), post(async |body: String| body).body(BodyUse::Whole)],
-        )];
-        Self {
-            admission: Admission::new(config, ApiName::Rest, error),
-            routes: Routes::new(table, (), error),
-        }
-    }
-}
-
-impl HttpApi for Echo {
-    fn name(&self) -> ApiName {
-        ApiName::Rest
-    }
-
-    fn needs(&self, head: &Parts) -> Needs {
-        self.routes.needs(head)
-    }
-
-    fn answer(&self, needs: Needs, request: Request<Body>) -> BoxFuture<'_, Reply> {
-        Box::pin(self.admission.answer(needs, request, |request| self.routes.answer(request)))
-    }
-
-    fn refuse(&self, status: StatusCode, message: &str) -> Reply {
-        self.admission.refuse(status, message)
-    }
 }
 
 #[tokio::test]
@@ -72,7 +29,12 @@ async fn an_api_needs_only_its_routes_and_its_form_of_errors() {
         headers: [("X-Extra".to_owned(), vec!["a".to_owned()])].into(),
         cors: config::CorsRules::default(),
     };
-    let server = HttpServer::bind_for(Echo::new(&config), config).await.unwrap();
+    let table = vec![
+        get("/echo/{name}", async || "nothing"),
+        post("/echo/{name}", async |body: String| body).body(BodyUse::Whole),
+    ];
+    let router = routes::router(table, (), Admission::new(&config, ApiName::Rest, error));
+    let server = HttpServer::bind(ApiName::Rest, router, config).await.unwrap();
     let address = server.local_addrs()[0];
     let (stop, stopped) = oneshot::channel::<()>();
     let serving = tokio::spawn(server.serve(async { drop(stopped.await) }));

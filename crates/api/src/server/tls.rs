@@ -27,13 +27,14 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
 /// The certificate of a server, its files, and the TLS settings.
+#[derive(Debug)]
 pub(crate) struct Tls {
     name: ApiName,
     files: TlsFiles,
     /// Metadata of the certificate and key files at load time, used to detect changes.
     read: FileStates,
     served: Arc<Served>,
-    acceptor: TlsAcceptor,
+    config: Arc<ServerConfig>,
 }
 
 impl Tls {
@@ -51,11 +52,11 @@ impl Tls {
             .with_no_client_auth()
             .with_cert_resolver(served.clone());
         config.alpn_protocols = PROTOCOLS.map(<[u8]>::to_vec).to_vec();
-        Ok(Self { name, files, read, served, acceptor: TlsAcceptor::from(Arc::new(config)) })
+        Ok(Self { name, files, read, served, config: Arc::new(config) })
     }
 
     pub(crate) fn acceptor(&self) -> TlsAcceptor {
-        self.acceptor.clone()
+        self.config.clone().into()
     }
 
     /// Watches the files until the future is dropped, and uses a renewed certificate within seconds. If the new files

@@ -4,7 +4,7 @@ use crate::{
     pinset::Pinset,
     raw_client::{self, Answer},
 };
-use cluster_api::{CorsRules, Credentials, PinningServer, ServerConfig};
+use cluster_api::{CorsRules, Credentials, HttpServer, ServerConfig};
 use std::{net::SocketAddr, sync::Arc};
 use tokio::sync::oneshot;
 
@@ -32,7 +32,7 @@ impl TestServer {
             cors: CorsRules::default(),
         };
         let pinset = Arc::new(Pinset::default());
-        let server = PinningServer::bind(config, pinset.clone()).await.unwrap();
+        let server = HttpServer::bind_pinning(config, pinset.clone()).await.unwrap();
         let address = server.local_addrs()[0];
         let (stop, stopped) = oneshot::channel();
         tokio::spawn(server.serve(async { drop(stopped.await) }));

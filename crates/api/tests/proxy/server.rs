@@ -5,7 +5,7 @@ use crate::{
     fake_api::{FakeApi, peer},
     raw_client::{self, Answer},
 };
-use cluster_api::{CorsRules, Credentials, ProxyConfig, ProxyServer, ServerConfig};
+use cluster_api::{CorsRules, Credentials, HttpServer, ProxyConfig, ServerConfig};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::oneshot;
 
@@ -46,7 +46,7 @@ impl TestProxy {
         };
         change(&mut config);
         let api = Arc::new(FakeApi::default());
-        let server = ProxyServer::bind(config, api.clone()).await.unwrap();
+        let server = HttpServer::bind_proxy(config, api.clone()).await.unwrap();
         let address = server.local_addrs()[0];
         let (stop, stopped) = oneshot::channel();
         tokio::spawn(server.serve(async { drop(stopped.await) }));

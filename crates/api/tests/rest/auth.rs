@@ -88,6 +88,7 @@ async fn missing_and_unreadable_credentials_are_refused() {
             let answer = server.send(line, &headers).await;
             answer.is_error(401, "unauthorized: no auth provided");
             assert_eq!(answer.all("www-authenticate"), [BEARER, BASIC]);
+            assert_eq!(answer.header("allow"), None, "{line}");
         }
     }
 }

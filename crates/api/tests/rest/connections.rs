@@ -5,7 +5,7 @@ use crate::{
     raw_client::{DEADLINE, connect, exchange, parse, read_all, read_until, send},
     server::{TestServer, config},
 };
-use cluster_api::{BindError, ConnectionLimits, HttpStreams, RestServer, ServerConfig};
+use cluster_api::{BindError, ConnectionLimits, HttpServer, HttpStreams, ServerConfig};
 use cluster_core::{Pin, ports::cluster_api::ApiError};
 use futures_util::{StreamExt, stream};
 use std::{sync::Arc, time::Duration};
@@ -239,7 +239,7 @@ async fn each_listener_has_its_own_limit_of_connections() {
     let limits = ConnectionLimits { max_connections: 1, ..ConnectionLimits::default() };
     let mut two = config();
     two.listen.push("/ip4/127.0.0.1/tcp/0".parse().unwrap());
-    let server = RestServer::bind(two, Arc::new(FakeApi::default())).await.unwrap().with_limits(limits);
+    let server = HttpServer::bind_rest(two, Arc::new(FakeApi::default())).await.unwrap().with_limits(limits);
     let addresses = server.local_addrs();
     tokio::spawn(server.serve(std::future::pending()));
     let mut first = connect(addresses[0]).await;
@@ -256,7 +256,7 @@ async fn a_slow_reader_gets_the_end_of_an_answer() {
     api.stream_pins(stream::iter([Ok(vec![Pin::new(CID.parse().unwrap()); 5])]));
     let (connections, incoming) = mpsc::channel(1);
     let streams = HttpStreams { name: "test".to_owned(), incoming: Mutex::new(incoming) };
-    let server = RestServer::bind(ServerConfig { listen: Vec::new(), ..config() }, api).await.unwrap();
+    let server = HttpServer::bind_rest(ServerConfig { listen: Vec::new(), ..config() }, api).await.unwrap();
     tokio::spawn(server.with_limits(limits).with_streams(streams).serve(std::future::pending()));
     let (mut client, served) = tokio::io::duplex(64);
     connections.send(Box::new(served)).await.unwrap();
@@ -319,13 +319,13 @@ async fn several_addresses_and_those_that_fail() {
     let api = Arc::new(FakeApi::default());
     let mut two = config();
     two.listen.push("/ip4/127.0.0.1/tcp/0/http".parse().unwrap());
-    let server = RestServer::bind(two, api.clone()).await.unwrap();
+    let server = HttpServer::bind_rest(two, api.clone()).await.unwrap();
     let addresses = server.local_addrs();
     assert_eq!(addresses.len(), 2);
     let bind = |text: String| {
         let mut config = config();
         config.listen.push(text.parse().unwrap());
-        RestServer::bind(config, api.clone())
+        HttpServer::bind_rest(config, api.clone())
     };
     let taken = bind(format!("/ip4/127.0.0.1/tcp/{}", addresses[1].port())).await.unwrap_err();
     assert!(matches!(taken, BindError::Taken { .. }));

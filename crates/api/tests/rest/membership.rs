@@ -212,7 +212,14 @@ async fn strong_reads_wait_and_a_peer_that_is_not_ready_refuses_reads() {
         assert_eq!(server.api.calls(), [""; 0], "{path}");
     }
     server.api.unready();
-    for path in ["/allocations", "/pins", "/totals", "/events", &format!("/pins/{CID}")] {
+    for path in [
+        "/allocations",
+        "/pins",
+        "/totals",
+        "/events",
+        &format!("/pins/{CID}"),
+        &format!("/allocations/{CID}"),
+    ] {
         let answer = server.send(&format!("GET {path}"), &[]).await;
         assert!(
             answer.status == 503 && answer.body.contains("this peer is not ready"),

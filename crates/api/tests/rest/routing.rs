@@ -57,6 +57,15 @@ async fn other_methods_are_405_without_a_body() {
 }
 
 #[tokio::test]
+async fn a_large_upload_with_put_is_told_the_right_method() {
+    let server = TestServer::start().await;
+    for (line, allowed) in [("PUT /add", "POST"), ("PUT /pins", "GET, POST")] {
+        let answer = server.send(line, &["Content-Length: 2000000", "Expect: 100-continue"]).await;
+        assert_eq!((answer.status, answer.header("allow")), (405, Some(allowed)), "{line}");
+    }
+}
+
+#[tokio::test]
 async fn names_that_begin_like_fixed_segments_are_cids() {
     let server = TestServer::start().await;
     for name in ["recoverx", "recov", "ipfsx", "ip", "ipn", "r"] {
@@ -98,7 +107,19 @@ async fn configured_headers_are_added() {
         assert_eq!(answer.all("x-extra"), ["a", "b"], "{line}");
         assert_eq!(answer.all("content-type"), ["text/odd", "application/json"], "{line}");
     }
-    assert!(server.send("PUT /id", &[]).await.all("x-extra").is_empty());
+    for line in ["PUT /id", "GET /id/", "GET //id", "OPTIONS /id"] {
+        let answer = server.send(line, &["Access-Control-Request-Method: GET"]).await;
+        assert!(answer.all("x-extra").is_empty(), "{line}");
+    }
+}
+
+#[tokio::test]
+async fn the_openapi_document_has_the_paths_of_the_routes() {
+    let answer = TestServer::start().await.send("GET /openapi.json", &[]).await;
+    assert_eq!(answer.header("content-type"), Some("application/json"));
+    let paths = &answer.json()["paths"];
+    assert_eq!(paths["/pins/ipfs/{path}"]["delete"]["operationId"], "unpinIpfsPath");
+    assert_eq!(paths["/health"]["get"]["security"].to_string(), "[]");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use crate::{
     fake_api::FakeApi,
     raw_client::{self, Answer},
 };
-use cluster_api::{ConnectionLimits, CorsRules, RestServer, ServerConfig};
+use cluster_api::{ConnectionLimits, CorsRules, HttpServer, ServerConfig};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{sync::oneshot, task::JoinHandle};
 
@@ -36,7 +36,7 @@ impl TestServer {
 
     pub(crate) async fn with(config: ServerConfig, limits: ConnectionLimits) -> Self {
         let api = Arc::new(FakeApi::default());
-        let server = RestServer::bind(config, api.clone()).await.unwrap().with_limits(limits);
+        let server = HttpServer::bind_rest(config, api.clone()).await.unwrap().with_limits(limits);
         let address = server.local_addrs()[0];
         let (stop, stopped) = oneshot::channel();
         let serving = tokio::spawn(server.serve(async { drop(stopped.await) }));

@@ -5,7 +5,7 @@ use crate::{
     raw_client::{DEADLINE, connect, exchange, parse, read_all},
     server::{TestServer, config},
 };
-use cluster_api::{ConnectionLimits, RestServer, ServerConfig, TlsFiles};
+use cluster_api::{ConnectionLimits, HttpServer, ServerConfig, TlsFiles};
 use cluster_core::{Pin, ports::cluster_api::ApiError};
 use futures_util::stream;
 use rcgen::{CertificateParams, KeyPair};
@@ -241,7 +241,7 @@ async fn files_that_cannot_be_used_are_named_with_what_is_wrong() {
     other.write();
     let secret = fs::read_to_string(other.path("key.pem")).unwrap();
     let first_line = secret.lines().nth(1).unwrap();
-    let bind = |pair: &Pair| RestServer::bind(pair.config(), Arc::new(FakeApi::default()));
+    let bind = |pair: &Pair| HttpServer::bind_rest(pair.config(), Arc::new(FakeApi::default()));
     let write = |name: &str, text: &str| fs::write(pair.path(name), text).unwrap();
     let certificate = fs::read_to_string(other.path("cert.pem")).unwrap();
     let encrypted = secret.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");

@@ -14,7 +14,7 @@ use super::{
     settings,
 };
 use crate::{prepared::Prepared, state::OpenedState};
-use cluster_api::{GatewayServer, HttpMetrics, PinningServer, ProxyServer, RestServer};
+use cluster_api::{HttpMetrics, HttpServer};
 use cluster_consensus::StoredBlocks;
 use cluster_core::{PeerId, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet};
 use cluster_node::Node;
@@ -56,10 +56,10 @@ pub(super) struct Assembly {
 
 /// The configured HTTP APIs, bound to their ports.
 pub(super) struct Servers {
-    pub(super) rest: Option<RestServer>,
-    pub(super) pinning: Option<PinningServer>,
-    pub(super) proxy: Option<ProxyServer>,
-    pub(super) gateway: Option<GatewayServer>,
+    pub(super) rest: Option<HttpServer>,
+    pub(super) pinning: Option<HttpServer>,
+    pub(super) proxy: Option<HttpServer>,
+    pub(super) gateway: Option<HttpServer>,
 }
 
 /// The handles and channels needed to start the peer's workers.
@@ -186,21 +186,21 @@ impl Assembly {
         let mut servers = Servers { rest: None, pinning: None, proxy: None, gateway: None };
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = PinningServer::bind(settings, Arc::new(self.peer.clone())).await;
+            let server = HttpServer::bind_pinning(settings, Arc::new(self.peer.clone())).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
             servers.pinning = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         if let Some(proxy) = &config.ipfsproxy {
             let (settings, limits) = listen::proxy_config(proxy, prepared);
-            let server = ProxyServer::bind(settings, Arc::new(self.peer.clone())).await?;
+            let server = HttpServer::bind_proxy(settings, Arc::new(self.peer.clone())).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }
         if let Some(gateway) = &config.gateway {
             let (settings, limits) = listen::gateway_config(gateway, base);
             // No gateways outside are asked: strangers must not make this peer fetch what they like.
             let others = Arc::new(Sources::new(Some(self.content_peers.clone()), Vec::new()));
-            let server = GatewayServer::bind(settings, self.ipfs.clone(), others)
+            let server = HttpServer::bind_gateway(settings, self.ipfs.clone(), others)
                 .await
                 .map_err(DaemonError::BindGateway)?;
             servers.gateway = Some(server.with_limits(limits));
@@ -208,7 +208,7 @@ impl Assembly {
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = RestServer::bind(settings, Arc::new(self.peer.clone())).await?;
+            let server = HttpServer::bind_rest(settings, Arc::new(self.peer.clone())).await?;
             let server = server.with_limits(limits).with_metrics(metrics);
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }

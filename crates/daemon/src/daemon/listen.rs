@@ -20,11 +20,11 @@ const WAITING_STREAMS: usize = 64;
 
 /// If configured, starts a separate libp2p host that also serves the API (reference/rest-api.md#over-libp2p). The host
 /// runs in `tasks`, which must be stopped after the server so that the final responses are still delivered.
-pub(super) async fn with_libp2p<A>(
-    server: HttpServer<A>,
+pub(super) async fn with_libp2p(
+    server: HttpServer,
     api: &HttpApiConfig,
     tasks: &Tasks,
-) -> Result<HttpServer<A>, DaemonError> {
+) -> Result<HttpServer, DaemonError> {
     let Some(identity) = api.identity.as_ref().filter(|_| !api.libp2p_listen_multiaddress.is_empty()) else {
         return Ok(server);
     };

@@ -2,7 +2,7 @@
 
 use super::job_numbers::JobNumbers;
 use crate::config::MetricsConfig;
-use cluster_api::MetricsServer;
+use cluster_api::HttpServer;
 use cluster_runtime::{OnEnd, Tasks};
 use prometheus::Registry;
 
@@ -20,7 +20,7 @@ pub(super) async fn serve(numbers: Registry, config: &MetricsConfig, serving: &T
             "cannot register the Prometheus metrics for background jobs; they will be missing from /metrics"
         );
     }
-    match MetricsServer::bind(address, numbers).await {
+    match HttpServer::bind_metrics(address, numbers).await {
         Ok(server) => {
             tracing::info!(target: "cluster", "serving metrics for Prometheus at {address}, under the HTTP path /metrics");
             let stop = serving.stopping();

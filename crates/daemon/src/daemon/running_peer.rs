@@ -11,7 +11,7 @@ use super::{
     traces::Traces,
 };
 use crate::prepared::Prepared;
-use cluster_api::{GatewayServer, HttpApi, HttpServer};
+use cluster_api::HttpServer;
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use std::{sync::Arc, time::Duration};
@@ -154,7 +154,7 @@ impl RunningPeer {
 }
 
 /// Serves the gateway on a thread of its own, so that no number of its requests delays the peer's other work.
-fn serve_gateway(server: GatewayServer, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
+fn serve_gateway(server: HttpServer, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
     server.listening().for_each(|address| tracing::info!(target: "gateway", "Gateway (HTTP): {address}"));
     let stop = serving.stopping().cancelled_owned();
     let thread =
@@ -165,12 +165,7 @@ fn serve_gateway(server: GatewayServer, serving: &Tasks) -> Result<WorkerThread,
 
 /// Spawns a task that serves an API, if it is configured. Calls `log` with the scheme (`HTTP` or `HTTPS`) for each
 /// listen address.
-fn serve<A: HttpApi>(
-    name: &'static str,
-    server: Option<HttpServer<A>>,
-    serving: &Tasks,
-    log: impl Fn(&str, String),
-) {
+fn serve(name: &'static str, server: Option<HttpServer>, serving: &Tasks, log: impl Fn(&str, String)) {
     let Some(server) = server else { return };
     let scheme = if server.is_secure() { "HTTPS" } else { "HTTP" };
     server.listening().for_each(|address| log(scheme, address));

@@ -2,6 +2,11 @@
 //!
 //! It is as tolerant as Go IPFS Cluster: it accepts line endings without carriage return, spaces after a boundary, and
 //! headers that continue on the next line.
+//!
+//! `multer` 3.1 cannot replace it. It refuses such line endings and headers, an empty part without a line ending, and
+//! content with a line that only begins like the boundary (tests `common_mistakes_of_clients_are_tolerated` and
+//! `parts_end_only_at_boundaries`). It also buffers the headers of a part without a limit, so that one upload could
+//! take all memory (`the_length_of_heads_is_limited`).
 
 use super::part_head::PartHead;
 use bytes::{Buf, Bytes, BytesMut};

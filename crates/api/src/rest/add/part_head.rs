@@ -1,7 +1,10 @@
 //! Parses the headers of a multipart part: entry kind, path, permissions and modification time.
+//!
+//! `httparse` refuses the continued lines in `kind_path_and_attributes_are_read`, which Go IPFS Cluster accepts.
 
 use super::parameters::parameters;
 use cluster_core::ports::add_api::EntryAttributes;
+use percent_encoding::percent_decode;
 
 /// The setuid, setgid and sticky bits as (Go `FileMode`, Unix mode) pairs. Clients send the Go encoding.
 const GO_PERMISSIONS: [(u32, u32); 3] = [(1 << 23, 0o4000), (1 << 22, 0o2000), (1 << 20, 0o1000)];
@@ -68,22 +71,13 @@ fn headers(head: &[u8]) -> Vec<(&[u8], Vec<u8>)> {
 
 /// Percent-decodes a name, treating `+` as a space. Returns the name unchanged if it has an invalid escape.
 fn unescape(name: &[u8]) -> Vec<u8> {
-    let mut plain = Vec::with_capacity(name.len());
-    let mut rest = name;
-    while let [byte, after @ ..] = rest {
-        rest = after;
-        plain.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let digit = |at: usize| after.get(at).and_then(|byte| char::from(*byte).to_digit(16));
-                let Some((high, low)) = digit(0).zip(digit(1)) else { return name.to_vec() };
-                rest = &after[2..];
-                u8::try_from(high * 16 + low).unwrap_or_default()
-            }
-            other => *other,
-        });
+    let is_escape =
+        |after: &[u8]| after.get(..2).is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit));
+    if !name.split(|byte| *byte == b'%').skip(1).all(is_escape) {
+        return name.to_vec();
     }
-    plain
+    let spaced: Vec<u8> = name.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect();
+    percent_decode(&spaced).collect()
 }
 
 /// Removes `.`, `..` and needless slashes. A `..` never leads above the top folder.

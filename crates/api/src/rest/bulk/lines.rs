@@ -1,11 +1,12 @@
 //! Splits the body of a bulk request into groups of lines as it arrives.
 
-use crate::server::{responder::request_body::BodyError, stopping::Stopping};
+use crate::server::request_body::BodyError;
 use axum::body::{Body, BodyDataStream};
 use bytes::{Buf, BytesMut};
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
 use std::time::Duration;
+use tokio_util::sync::CancellationToken;
 
 /// The maximum line length, in bytes. Large enough for any valid pin.
 const MAX_LINE: usize = 2 << 20;
@@ -17,11 +18,11 @@ const GROUP_LINES: usize = 512;
 const GROUP_BYTES: usize = 2 << 20;
 
 /// A line number, and either the line's content or the error that stopped reading at that line.
-pub(super) type Line = (u64, Result<Vec<u8>, Unread>);
+pub(super) type Line = (u64, Result<Vec<u8>, ReadError>);
 
 /// Why the rest of a request was not read.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unread {
+pub(super) enum ReadError {
     #[error("the line is longer than {MAX_LINE} bytes; nothing after it was read")]
     TooLong,
     /// The client disconnected, paused for too long, or sent a malformed body.
@@ -31,7 +32,7 @@ pub(super) enum Unread {
     Stopping,
 }
 
-impl Unread {
+impl ReadError {
     /// Returns the HTTP status code to report for this error in the line's outcome.
     pub(super) fn status(&self) -> StatusCode {
         match self {
@@ -45,17 +46,17 @@ pub(super) struct Lines {
     body: BodyDataStream,
     /// How long the client may pause while the server waits for data.
     timeout: Duration,
-    stopping: Stopping,
+    stopping: CancellationToken,
     buffer: BytesMut,
     /// How many bytes at the start of the buffer were already searched for a line ending.
     scanned: usize,
     number: u64,
     ended: bool,
-    unread: Option<Unread>,
+    unread: Option<ReadError>,
 }
 
 impl Lines {
-    pub(super) fn new(body: Body, timeout: Duration, stopping: Stopping) -> Self {
+    pub(super) fn new(body: Body, timeout: Duration, stopping: CancellationToken) -> Self {
         Self {
             body: body.into_data_stream(),
             timeout,
@@ -90,12 +91,12 @@ impl Lines {
         // The timeout covers only this read: time spent processing earlier lines must not count against the client.
         let read = tokio::select! {
             biased;
-            () = self.stopping.begun() => Err(Unread::Stopping),
+            () = self.stopping.cancelled() => Err(ReadError::Stopping),
             read = tokio::time::timeout(self.timeout, self.body.next()) => match read {
                 Ok(None) => Ok(None),
                 Ok(Some(Ok(data))) => Ok(Some(data)),
-                Ok(Some(Err(error))) => Err(Unread::Broken(error.to_string())),
-                Err(_) => Err(Unread::Broken(BodyError::Late.to_string())),
+                Ok(Some(Err(error))) => Err(ReadError::Broken(error.to_string())),
+                Err(_) => Err(ReadError::Broken(BodyError::Late.to_string())),
             },
         };
         match read {
@@ -122,7 +123,7 @@ impl Lines {
                 return self.unread.take().map(|unread| (self.number + 1, Err(unread)));
             }
             if self.buffer.len() > MAX_LINE {
-                self.give_up(Unread::TooLong);
+                self.give_up(ReadError::TooLong);
             } else {
                 self.fill().await;
             }
@@ -145,7 +146,7 @@ impl Lines {
         })
     }
 
-    fn give_up(&mut self, unread: Unread) {
+    fn give_up(&mut self, unread: ReadError) {
         self.ended = true;
         self.unread = Some(unread);
         self.buffer.clear();
@@ -174,7 +175,7 @@ mod tests {
 
     #[tokio::test]
     async fn groups_are_limited_in_lines_and_bytes() {
-        let (_stop, stopping) = Stopping::new();
+        let stopping = CancellationToken::new();
         let sizes = async |body: String| {
             let mut lines = Lines::new(Body::from(body), TIMEOUT, stopping.clone());
             let mut sizes = Vec::new();
@@ -195,7 +196,7 @@ mod tests {
     #[tokio::test]
     async fn a_line_in_many_pieces_is_read_once() {
         const PIECES: usize = 300_000;
-        let (_stop, stopping) = Stopping::new();
+        let stopping = CancellationToken::new();
         let pieces = (0..PIECES).map(|_| Ok::<_, Infallible>(Bytes::from_static(b"x")));
         let body = Body::from_stream(stream::iter(pieces));
         let begin = Instant::now();
@@ -208,7 +209,7 @@ mod tests {
 
     #[tokio::test]
     async fn time_spent_between_reads_does_not_count_against_the_client() {
-        let (_stop, stopping) = Stopping::new();
+        let stopping = CancellationToken::new();
         let (sender, receiver) = parts();
         let timeout = Duration::from_millis(300);
         let mut lines = Lines::new(receiver, timeout, stopping);
@@ -226,12 +227,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_stop_ends_the_reading() {
-        let (stop, stopping) = Stopping::new();
+        let stop = CancellationToken::new();
         let (sender, receiver) = parts();
-        let mut lines = Lines::new(receiver, TIMEOUT, stopping);
+        let mut lines = Lines::new(receiver, TIMEOUT, stop.clone());
         sender.send("a\n\nhalf").await.unwrap();
         assert_eq!(lines.group().await.len(), 1);
-        let (group, ()) = tokio::join!(lines.group(), async { stop.begin() });
+        let (group, ()) = tokio::join!(lines.group(), async { stop.cancel() });
         let (number, unread) = &group[0];
         assert_eq!((*number, unread.as_ref().unwrap_err().status().as_u16()), (3, 503));
         assert!(lines.group().await.is_empty());

@@ -1,41 +1,39 @@
 //! Parses the path of a request.
 
-use crate::{rest::errors::bad_request, server::reply::Reply};
+use crate::rest::errors::{RestError, bad_request};
 use cluster_core::{Cid, PinKey};
 use http::Uri;
 use percent_encoding::percent_decode_str;
 use std::borrow::Cow;
 
 /// Returns the percent-decoded path segment at the zero-based `index`.
-pub(crate) fn segment(uri: &Uri, index: usize) -> Result<Cow<'_, str>, Box<Reply>> {
+pub(crate) fn segment(uri: &Uri, index: usize) -> Result<Cow<'_, str>, RestError> {
     decoded(uri.path().split('/').nth(index + 1).unwrap_or_default())
 }
 
 /// Returns the percent-decoded path after the first segment: `/pins/ipfs/x` gives `/ipfs/x`.
-pub(crate) fn below_first(uri: &Uri) -> Result<Cow<'_, str>, Box<Reply>> {
+pub(crate) fn below_first(uri: &Uri) -> Result<Cow<'_, str>, RestError> {
     let path = uri.path();
     let second = path.get(1..).and_then(|rest| rest.find('/')).map_or(path.len(), |at| at + 1);
     decoded(path.get(second..).unwrap_or_default())
 }
 
-fn decoded(text: &str) -> Result<Cow<'_, str>, Box<Reply>> {
-    percent_decode_str(text).decode_utf8().map_err(|_| Box::new(bad_request("the path is not UTF-8")))
+fn decoded(text: &str) -> Result<Cow<'_, str>, RestError> {
+    percent_decode_str(text).decode_utf8().map_err(|_| bad_request("the path is not UTF-8"))
 }
 
 /// Parses the CID in the second segment of the path.
-pub(crate) fn cid(uri: &Uri) -> Result<Cid, Box<Reply>> {
+pub(crate) fn cid(uri: &Uri) -> Result<Cid, RestError> {
     parse_cid(&segment(uri, 1)?)
 }
 
 /// Parses the CID in the second segment of the path as the key of a pin.
-pub(crate) fn pin_key(uri: &Uri) -> Result<PinKey, Box<Reply>> {
+pub(crate) fn pin_key(uri: &Uri) -> Result<PinKey, RestError> {
     cid(uri).map(|cid| PinKey::from_cid(&cid))
 }
 
-/// Parses a CID. On failure, returns the error response to send.
-pub(crate) fn parse_cid(text: &str) -> Result<Cid, Box<Reply>> {
-    cluster_core::parse_cid(text)
-        .map_err(|error| Box::new(bad_request(&format!("error decoding Cid: {error}"))))
+pub(crate) fn parse_cid(text: &str) -> Result<Cid, RestError> {
+    cluster_core::parse_cid(text).map_err(|error| bad_request(format!("error decoding Cid: {error}")))
 }
 
 #[cfg(test)]

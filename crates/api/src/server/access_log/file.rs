@@ -1,14 +1,18 @@
 //! Writes the access log to a dedicated file (reference/configuration.md#apirestapi). If the file is renamed, for
 //! example by logrotate, a new file is created at the configured path.
+//!
+//! `tracing-appender` would go on writing into the renamed file: see the test
+//! `lines_are_appended_and_the_file_is_reopened_after_a_rename`.
 
 use crate::server::api_name::{self, ApiName};
+use parking_lot::{Condvar, Mutex};
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Write},
     mem,
     os::unix::fs::{MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     thread::{self, JoinHandle},
     time::Duration,
 };
@@ -18,7 +22,7 @@ const WAIT: Duration = Duration::from_millis(25);
 
 /// How many bytes of lines may wait to be written. If the disk is too slow, further lines are dropped and counted, so
 /// that requests never wait for the log.
-const ROOM: usize = 4 << 20;
+const MAX_WAITING_BYTES: usize = 4 << 20;
 
 /// An access log file. Buffered lines are flushed on drop.
 #[derive(Debug)]
@@ -56,8 +60,8 @@ impl AccessLogFile {
 
     /// Adds a line, given without its line ending.
     pub(crate) fn push(&self, line: &str) {
-        let mut waiting = lock(&self.shared.waiting);
-        if waiting.lines.len() + line.len() >= ROOM {
+        let mut waiting = self.shared.waiting.lock();
+        if waiting.lines.len() + line.len() >= MAX_WAITING_BYTES {
             waiting.lost += 1;
             return;
         }
@@ -73,7 +77,7 @@ impl AccessLogFile {
 
 impl Drop for AccessLogFile {
     fn drop(&mut self) {
-        lock(&self.shared.waiting).ended = true;
+        self.shared.waiting.lock().ended = true;
         self.shared.more.notify_one();
         if let Some(writer) = self.writer.take() {
             // Ignore a panic in the writer thread, since the log is being closed anyway.
@@ -94,15 +98,14 @@ struct Writer {
 impl Writer {
     fn run(mut self) {
         loop {
-            let waiting = lock(&self.shared.waiting);
-            let idle = |waiting: &mut Waiting| waiting.lines.is_empty() && !waiting.ended;
-            let waiting = self.shared.more.wait_while(waiting, idle).unwrap_or_else(PoisonError::into_inner);
+            let mut waiting = self.shared.waiting.lock();
+            self.shared.more.wait_while(&mut waiting, |waiting| waiting.lines.is_empty() && !waiting.ended);
             let ended = waiting.ended;
             drop(waiting);
             if !ended {
                 thread::sleep(WAIT);
             }
-            let mut waiting = lock(&self.shared.waiting);
+            let mut waiting = self.shared.waiting.lock();
             let (lines, lost) = (mem::take(&mut waiting.lines), mem::take(&mut waiting.lost));
             drop(waiting);
             self.write(&lines, lost);
@@ -139,10 +142,6 @@ impl Writer {
 
 fn open(path: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).mode(0o644).open(path)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -184,7 +183,7 @@ mod tests {
         let line = "x".repeat(1 << 20);
         for _ in 0..50 {
             log.push(&line);
-            assert!(lock(&log.shared.waiting).lines.len() <= ROOM);
+            assert!(log.shared.waiting.lock().lines.len() <= MAX_WAITING_BYTES);
         }
         drop(log);
     }

@@ -1,23 +1,32 @@
 //! Authentication of requests (reference/rest-api.md#authentication).
 
-use super::token;
+use super::token::{self, Authenticated};
 use crate::server::{
     credentials::Credentials,
     reply::{ErrorForm, Reply},
 };
-use http::{HeaderMap, HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const BASIC: &str = "Basic realm=\"Restricted IPFS Cluster API\"";
 const BEARER: &str = "Bearer realm=\"Restricted IPFS Cluster API\"";
 const BAD_TOKEN: &str = "Bearer realm=\"Restricted IPFS Cluster API\", error=\"invalid_token\"";
 
-/// Checks the credentials of a request. Returns the user, or the response that refuses the request.
-pub(crate) fn check(
-    credentials: &Credentials,
-    headers: &HeaderMap,
+/// Adds the user of a request to its extensions, if the API has users. Returns the response that refuses the request.
+pub(crate) fn log_in(
+    credentials: Option<&Credentials>,
+    head: &mut Parts,
     error: ErrorForm,
-) -> Result<String, Box<Reply>> {
+) -> Result<(), Box<Reply>> {
+    // Browsers send CORS preflights without a password.
+    if let Some(credentials) = credentials.filter(|_| head.method != Method::OPTIONS) {
+        let user = check(credentials, &head.headers, error)?;
+        head.extensions.insert(Authenticated { user, credentials: credentials.clone() });
+    }
+    Ok(())
+}
+
+fn check(credentials: &Credentials, headers: &HeaderMap, error: ErrorForm) -> Result<String, Box<Reply>> {
     let refuse = |message, challenges| refuse(error(StatusCode::UNAUTHORIZED, message), challenges);
     let given = headers.get(header::AUTHORIZATION).and_then(|v| v.to_str().ok()).unwrap_or_default();
     let (scheme, value) = given.split_once(' ').unwrap_or((given, ""));

@@ -1,4 +1,8 @@
 //! CORS handling (reference/rest-api.md#cors).
+//!
+//! tower-http's `CorsLayer` answers differently from Go IPFS Cluster. It takes every OPTIONS for a preflight, answers
+//! with 200, and lets a page read the responses to all methods, whatever `cors_allowed_methods` says. The tests in
+//! `tests/rest/cors.rs` show the differences.
 
 use crate::server::{
     config::CorsRules,

@@ -11,7 +11,7 @@ use http::{HeaderValue, StatusCode, header};
 use ring::hmac::{self, HMAC_SHA256, HMAC_SHA384, HMAC_SHA512, Key};
 use serde::{Deserialize, Serialize};
 
-/// The user who sent a request. The server adds this to the request's extensions if the endpoint needs it.
+/// The user who sent a request. It is among the request's extensions after a login.
 #[derive(Debug, Clone)]
 pub(crate) struct Authenticated {
     pub(crate) user: String,

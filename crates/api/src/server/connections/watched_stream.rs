@@ -1,40 +1,40 @@
 //! A stream that keeps the [`Activity`] of its connection up to date, and inserts trailers that hyper would drop.
+//!
+//! Go IPFS Cluster always sends trailers (reference/rest-api.md#answers-and-errors), and its client relies on them
+//! without sending `TE: trailers`. hyper drops trailers in that case, so such a client would take a failed listing or
+//! upload for a complete one: see the test `failed_uploads_have_their_status`.
 
-use crate::server::activity::{
-    Activity,
-    forced_trailers::{Insertion, before_last_chunk},
-};
+use crate::server::activity::Activity;
+use bytes::{Buf, Bytes};
 use std::{
-    io,
+    io::{self, IoSlice},
     pin::Pin,
     sync::Arc,
-    task::{Context, Poll},
+    task::{Context, Poll, ready},
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
 /// The first bytes that a client of HTTP/2 sends.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
+/// The bytes with which hyper ends a chunked body that has no trailers.
+const LAST_CHUNK: &[u8] = b"0\r\n\r\n";
+
 /// Up to this many bytes, copying the parts of a write into one buffer is cheaper than a vectored write.
 const SMALL_WRITE: usize = 4096;
 
-#[derive(Debug)]
 pub(super) struct WatchedStream<S> {
     inner: S,
     activity: Arc<Activity>,
-    insertion: Option<Insertion>,
+    /// The end of a response with its trailers, which hyper counts as written. The next write or flush sends it.
+    unsent: Bytes,
     /// Bytes that were read to find out the HTTP version. The next read returns them again.
     peeked: Vec<u8>,
 }
 
 impl<S> WatchedStream<S> {
     pub(super) fn new(inner: S, activity: Arc<Activity>) -> Self {
-        Self { inner, activity, insertion: None, peeked: Vec::new() }
-    }
-
-    fn noted(&self, result: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
-        self.activity.wrote(result.is_pending());
-        result
+        Self { inner, activity, unsent: Bytes::new(), peeked: Vec::new() }
     }
 }
 
@@ -70,24 +70,42 @@ impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
     }
 }
 
+impl<S: AsyncWrite + Unpin> WatchedStream<S> {
+    fn noted<T>(&self, result: Poll<T>) -> Poll<T> {
+        self.activity.wrote(result.is_pending());
+        result
+    }
+
+    fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.unsent.is_empty() {
+            let result = Pin::new(&mut self.inner).poll_write(cx, &self.unsent);
+            match ready!(self.noted(result))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                written => self.unsent.advance(written),
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
 impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let this = &mut *self;
-        if this.insertion.is_none() {
-            this.insertion = this.activity.trailers().insertion(bytes);
+        ready!(self.poll_unsent(cx))?;
+        // Content cannot be mistaken for the last chunk: only NDJSON responses have trailers.
+        let trailers = self.activity.trailers.lock().take_if(|_| bytes.ends_with(LAST_CHUNK));
+        if let Some(trailers) = trailers {
+            let (before, empty_line) = bytes.split_at(bytes.len() - b"\r\n".len());
+            self.unsent = [before, &trailers, empty_line].concat().into();
+            return Poll::Ready(Ok(bytes.len()));
         }
-        let result = match &mut this.insertion {
-            None => Pin::new(&mut this.inner).poll_write(cx, bytes),
-            Some(insertion) => insertion.poll_write(&mut this.inner, cx, bytes),
-        };
-        this.insertion.take_if(|insertion| insertion.is_done());
+        let result = Pin::new(&mut self.inner).poll_write(cx, bytes);
         self.noted(result)
     }
 
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-        slices: &[io::IoSlice<'_>],
+        slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let length = slices.iter().map(|slice| slice.len()).sum();
         if length <= SMALL_WRITE {
@@ -95,8 +113,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
             slices.iter().for_each(|slice| joined.extend_from_slice(slice));
             return self.poll_write(cx, &joined);
         }
-        // The last chunk is left for a small write, which inserts the trailers.
-        let result = Pin::new(&mut self.inner).poll_write_vectored(cx, before_last_chunk(slices));
+        ready!(self.poll_unsent(cx))?;
+        let slices = match slices {
+            // The last chunk is left for a small write, which inserts the trailers.
+            [before @ .., last] if **last == *LAST_CHUNK => before,
+            all => all,
+        };
+        let result = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
         self.noted(result)
     }
 
@@ -105,13 +128,40 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        ready!(self.poll_unsent(cx))?;
         // TLS buffers writes, so a client that has stopped reading may only show up as a pending flush.
         let result = Pin::new(&mut self.inner).poll_flush(cx);
-        self.activity.wrote(result.is_pending());
-        result
+        self.noted(result)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        ready!(self.poll_unsent(cx))?;
         Pin::new(&mut self.inner).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Instant;
+    use tokio::io::AsyncWriteExt;
+
+    #[tokio::test]
+    async fn trailers_are_inserted_once_however_few_bytes_a_write_takes() {
+        for width in 1..40 {
+            let (mut client, served) = tokio::io::duplex(width);
+            let activity = Arc::new(Activity::new(Instant::now()));
+            *activity.trailers.lock() = Some(Bytes::from_static(b"X-A: b\r\n"));
+            let writing = async {
+                let mut stream = WatchedStream::new(served, activity);
+                for bytes in ["3\r\n{}\n\r\n", "2\r\n1\n\r\n0\r\n\r\n", "0\r\n\r\n"] {
+                    stream.write_all(bytes.as_bytes()).await.unwrap();
+                }
+                stream.shutdown().await.unwrap();
+            };
+            let mut text = String::new();
+            tokio::join!(writing, client.read_to_string(&mut text)).1.unwrap();
+            assert_eq!(text, "3\r\n{}\n\r\n2\r\n1\n\r\n0\r\nX-A: b\r\n\r\n0\r\n\r\n", "{width} bytes a call");
+        }
     }
 }

@@ -1,10 +1,9 @@
 //! Prometheus metrics of the APIs, with the names that dashboards for Go IPFS Cluster use
 //! (reference/observability.md#metrics).
 
-use crate::server::access_log::client_closed_request;
-use http::{Method, StatusCode};
+use http::Method;
 use prometheus::{Histogram, HistogramOpts, IntCounter, IntCounterVec, Opts, Registry, core::Collector};
-use std::{sync::Arc, time::Instant};
+use std::{sync::Arc, time::Duration};
 
 const PREFIX: &str = "ipfscluster_opencensus_io_http_server_";
 
@@ -34,10 +33,10 @@ const BYTES: [f64; 13] = [
 
 /// Prometheus metrics for HTTP requests. All clones update the same metrics.
 #[derive(Debug, Clone)]
-pub struct HttpMetrics(Arc<Numbers>);
+pub struct HttpMetrics(Arc<Collectors>);
 
 #[derive(Debug)]
-struct Numbers {
+struct Collectors {
     requests: IntCounter,
     by_method: IntCounterVec,
     /// Number of finished or aborted responses, by status.
@@ -61,7 +60,7 @@ impl HttpMetrics {
             let opts = HistogramOpts { common_opts: opts(name, help), buckets: classes.to_vec() };
             Histogram::with_opts(opts)
         };
-        let numbers = Numbers {
+        let collectors = Collectors {
             requests: IntCounter::with_opts(opts("request_count", "HTTP requests begun"))?,
             by_method: IntCounterVec::new(
                 opts("request_count_by_method", "HTTP requests begun, by method"),
@@ -76,44 +75,32 @@ impl HttpMetrics {
             response_bytes: histogram("response_bytes", "Bytes of the body of an answer", &BYTES)?,
         };
         let all: [Box<dyn Collector>; 6] = [
-            Box::new(numbers.requests.clone()),
-            Box::new(numbers.by_method.clone()),
-            Box::new(numbers.by_status.clone()),
-            Box::new(numbers.latency.clone()),
-            Box::new(numbers.request_bytes.clone()),
-            Box::new(numbers.response_bytes.clone()),
+            Box::new(collectors.requests.clone()),
+            Box::new(collectors.by_method.clone()),
+            Box::new(collectors.by_status.clone()),
+            Box::new(collectors.latency.clone()),
+            Box::new(collectors.request_bytes.clone()),
+            Box::new(collectors.response_bytes.clone()),
         ];
-        for number in all {
-            registry.register(number)?;
+        for collector in all {
+            registry.register(collector)?;
         }
-        Ok(Self(Arc::new(numbers)))
+        Ok(Self(Arc::new(collectors)))
     }
 
-    pub(crate) fn begin(&self, method: &Method, request_bytes: u64) -> Measured {
+    pub(crate) fn on_request(&self, method: &Method, request_bytes: u64) {
         self.0.requests.inc();
         // Limit the label to known methods, or clients could create unbounded time series by inventing methods.
         let known = ["GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH"];
         let method = known.into_iter().find(|known| *known == method.as_str()).unwrap_or("other");
         self.0.by_method.with_label_values(&[method]).inc();
         self.0.request_bytes.observe(request_bytes as f64);
-        let numbers = self.0.clone();
-        Measured { numbers, began: Instant::now(), bytes: 0, status: client_closed_request() }
     }
-}
 
-/// Measurements of an in-flight request, recorded in the metrics on drop.
-#[derive(Debug)]
-pub(crate) struct Measured {
-    numbers: Arc<Numbers>,
-    began: Instant,
-    pub(crate) bytes: u64,
-    pub(crate) status: StatusCode,
-}
-
-impl Drop for Measured {
-    fn drop(&mut self) {
-        self.numbers.by_status.with_label_values(&[self.status.as_str()]).inc();
-        self.numbers.latency.observe(self.began.elapsed().as_secs_f64() * 1000.0);
-        self.numbers.response_bytes.observe(self.bytes as f64);
+    /// Records a response that was sent or aborted.
+    pub(crate) fn on_response(&self, status: u16, bytes: u64, latency: Duration) {
+        self.0.by_status.with_label_values(&[status.to_string()]).inc();
+        self.0.latency.observe(latency.as_secs_f64() * 1000.0);
+        self.0.response_bytes.observe(bytes as f64);
     }
 }

@@ -16,7 +16,7 @@ pub(crate) struct Traced(Context);
 impl Traced {
     /// Starts a span. Its parent is the span that the client names in the header `traceparent`.
     pub(crate) fn begin(name: ApiName, head: &Parts) -> Self {
-        if !cluster_runtime::collects_traces() {
+        if !cluster_runtime::collects_traces() || name == ApiName::Metrics {
             return Self(Context::new());
         }
         let caller =
