@@ -21,7 +21,8 @@ use cluster_core::{
 };
 use cluster_runtime::Tasks;
 use libp2p::StreamProtocol;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use parking_lot::Mutex;
+use std::sync::{Arc, OnceLock};
 use tokio_util::sync::CancellationToken;
 
 /// Maximum number of inbound RPCs queued before `Swarm::serve` is called. Further calls are dropped.
@@ -290,7 +291,7 @@ struct Calls {
 
 impl Calls {
     fn serve(&self, local: Arc<dyn PeerCalls>) {
-        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut early = self.early.lock();
         let server = RpcServer::new(local, self.trusted.clone(), self.follower);
         // This fails only if `serve` is called twice, which would be a bug.
         let _ = self.server.set(Arc::new(server));
@@ -300,7 +301,7 @@ impl Calls {
     }
 
     fn on_call(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
-        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut early = self.early.lock();
         let call = (peer, protocol, stream);
         if self.server.get().is_some() {
             drop(early);

@@ -97,13 +97,13 @@ impl Bitswap {
     /// Returns the size in bytes of the cache of unsolicited blocks.
     #[cfg(test)]
     pub(super) fn cached_bytes(&self) -> usize {
-        self.shared.lock_fetches().cached_bytes()
+        self.shared.fetches.lock().cached_bytes()
     }
 
     /// Says whether the peer no longer has a want for this block.
     #[cfg(test)]
     pub(super) fn is_forgotten(&self, peer: &PeerId, cid: &Cid) -> bool {
-        self.shared.lock_ledger().is_forgotten(peer, cid)
+        self.shared.ledger.lock().is_forgotten(peer, cid)
     }
 
     fn on_connected(&self, peer: PeerId) {
@@ -111,7 +111,7 @@ impl Bitswap {
         // The caller should never report a peer as connected twice. If it does, replace the old session.
         shared.end_session(peer);
         let session = Arc::new(Session::new(peer, shared.stop.child_token()));
-        shared.lock_sessions().insert(peer, Arc::clone(&session));
+        shared.sessions.lock().insert(peer, Arc::clone(&session));
         shared.ledger(LedgerInput::Connected(peer));
         spawn_for(&session, write_wants(Arc::clone(shared), Arc::clone(&session)));
         spawn_for(&session, write_answers(Arc::clone(shared), Arc::clone(&session)));
@@ -121,7 +121,7 @@ impl Bitswap {
     async fn fetch(&self, cid: Cid, first: Option<PeerId>, limit: Duration) -> Result<Vec<u8>, FetchError> {
         let shared = &self.shared;
         let mut ready = Vec::new();
-        let started = shared.lock_fetches().start(cid, first, now(), &mut ready)?;
+        let started = shared.fetches.lock().start(cid, first, now(), &mut ready)?;
         let (number, block) = match started {
             Started::Kept(data) => {
                 shared.counters.blocks_kept_used.increase();
@@ -154,7 +154,7 @@ impl Blocks for Bitswap {
     }
 
     fn offer(&self, cids: &[Cid], announcement: &[u8]) {
-        if !self.shared.lock_ledger().has_takers() {
+        if !self.shared.ledger.lock().has_takers() {
             return;
         }
         let mut room = MAX_OFFERED;
@@ -180,7 +180,7 @@ struct Waiting<'a> {
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        let ready = self.shared.lock_fetches().end(&self.cid, self.number, now());
+        let ready = self.shared.fetches.lock().end(&self.cid, self.number, now());
         self.shared.wake(&ready, |session| &session.wants_ready);
     }
 }
@@ -196,7 +196,7 @@ async fn run_timer(shared: Arc<Shared>) {
     loop {
         let now = now();
         let (ready, next) = {
-            let mut fetches = shared.lock_fetches();
+            let mut fetches = shared.fetches.lock();
             let ready = fetches.list.handle(WantInput::Tick, now);
             let next = fetches.list.next_alarm().unwrap_or(now + IDLE_SLEEP);
             fetches.armed = Some(next);
@@ -209,5 +209,5 @@ async fn run_timer(shared: Arc<Shared>) {
             () = shared.stop.cancelled() => break,
         }
     }
-    shared.lock_fetches().stop();
+    shared.fetches.lock().stop();
 }

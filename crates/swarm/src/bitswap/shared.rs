@@ -16,9 +16,10 @@ use cluster_core::{
     PeerId,
     ports::{BlockSource, SwarmListener},
 };
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
 };
 use tokio::{
     sync::{Notify, Semaphore},
@@ -41,9 +42,9 @@ pub(super) struct Shared {
     pub(super) counters: BitswapCounters,
     pub(super) reads: Semaphore,
     pub(super) inbound_bytes: Arc<Semaphore>,
-    fetches: Mutex<Fetches>,
-    ledger: Mutex<Ledger>,
-    sessions: Mutex<HashMap<PeerId, Arc<Session>>>,
+    pub(super) fetches: Mutex<Fetches>,
+    pub(super) ledger: Mutex<Ledger>,
+    pub(super) sessions: Mutex<HashMap<PeerId, Arc<Session>>>,
     /// Wakes the timer of the want list.
     pub(super) timer: Notify,
     /// Cancelled when the exchange stops.
@@ -74,7 +75,7 @@ impl Shared {
     /// Passes `input` to the want list, unless `session` has ended.
     pub(super) fn update_want_list(&self, session: &Session, input: WantInput) {
         let ready = {
-            let mut fetches = self.lock_fetches();
+            let mut fetches = self.fetches.lock();
             if session.gone.is_cancelled() {
                 return;
             }
@@ -85,19 +86,19 @@ impl Shared {
 
     /// Says whether wants or cancels must be sent to a peer.
     pub(super) fn has_outgoing_wants(&self, session: &Session) -> bool {
-        self.lock_fetches().list.has_outgoing(&session.peer)
+        self.fetches.lock().list.has_outgoing(&session.peer)
     }
 
     /// Dequeues up to `most` wants and cancels for the peer. Returns nothing if `session` has ended, because any queued
     /// entries then belong to the peer's new connection.
     pub(super) fn take_outgoing_wants(&self, session: &Session, most: usize) -> Vec<(Cid, WantKind)> {
-        let mut fetches = self.lock_fetches();
+        let mut fetches = self.fetches.lock();
         if session.gone.is_cancelled() { Vec::new() } else { fetches.list.take_outgoing(&session.peer, most) }
     }
 
     /// Accepts verified blocks from a peer.
     pub(super) fn on_blocks(&self, session: &Session, blocks: Vec<(Cid, Vec<u8>)>) {
-        let taken = self.lock_fetches().take_blocks(session.peer, session.runs_this_suite(), blocks, now());
+        let taken = self.fetches.lock().take_blocks(session.peer, session.runs_this_suite(), blocks, now());
         self.counters.blocks_received.add(taken.wanted());
         self.counters.blocks_kept.add(taken.kept);
         self.counters.blocks_unwanted.add(taken.unwanted);
@@ -108,7 +109,7 @@ impl Shared {
     /// Runs `act` on the ledger, unless `session` has ended. The peer may have reconnected by then, and a stale task
     /// must not touch the new session's wants.
     pub(super) fn with_ledger<R: Default>(&self, session: &Session, act: impl FnOnce(&mut Ledger) -> R) -> R {
-        let mut ledger = self.lock_ledger();
+        let mut ledger = self.ledger.lock();
         if session.gone.is_cancelled() { R::default() } else { act(&mut ledger) }
     }
 
@@ -128,7 +129,7 @@ impl Shared {
     }
 
     pub(super) fn ledger(&self, input: LedgerInput<'_>) {
-        let output = self.lock_ledger().handle(input);
+        let output = self.ledger.lock().handle(input);
         self.after_ledger(output);
     }
 
@@ -137,29 +138,17 @@ impl Shared {
         self.wake(&output.ready, |session| &session.answers_ready);
     }
 
-    pub(super) fn lock_ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn lock_fetches(&self) -> MutexGuard<'_, Fetches> {
-        self.fetches.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn lock_sessions(&self) -> MutexGuard<'_, HashMap<PeerId, Arc<Session>>> {
-        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn session(&self, peer: &PeerId) -> Option<Arc<Session>> {
-        self.lock_sessions().get(peer).cloned()
+        self.sessions.lock().get(peer).cloned()
     }
 
     pub(super) fn end_session(&self, peer: PeerId) {
-        let Some(session) = self.lock_sessions().remove(&peer) else { return };
+        let Some(session) = self.sessions.lock().remove(&peer) else { return };
         // Cancel the session's tasks before removing the peer from the ledger and want list. Otherwise a leftover task
         // could modify the peer's wants after it reconnects.
         session.gone.cancel();
         self.ledger(LedgerInput::Disconnected(peer));
-        let ready = self.lock_fetches().list.handle(WantInput::Disconnected(peer), now());
+        let ready = self.fetches.lock().list.handle(WantInput::Disconnected(peer), now());
         self.after_wants(ready);
     }
 
@@ -167,7 +156,7 @@ impl Shared {
     /// has moved earlier.
     pub(super) fn after_wants(&self, ready: Vec<PeerId>) {
         let is_earlier = {
-            let fetches = self.lock_fetches();
+            let fetches = self.fetches.lock();
             match (fetches.list.next_alarm(), fetches.armed) {
                 (Some(next), Some(armed)) => next < armed,
                 (next, None) => next.is_some(),
@@ -184,7 +173,7 @@ impl Shared {
         if peers.is_empty() {
             return;
         }
-        let sessions = self.lock_sessions();
+        let sessions = self.sessions.lock();
         for peer in peers {
             if let Some(session) = sessions.get(peer) {
                 which(session).notify_one();

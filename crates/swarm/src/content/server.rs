@@ -10,10 +10,11 @@ use cluster_core::{
     ports::{ContentBlocks, content::MAX_BLOCK},
 };
 use futures_util::io::AsyncWriteExt;
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
     io,
-    sync::{Arc, Mutex, OnceLock, PoisonError, Weak},
+    sync::{Arc, OnceLock, Weak},
 };
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -101,7 +102,7 @@ impl ContentServer {
     }
 
     fn turns_of(&self, peer: PeerId) -> Arc<Semaphore> {
-        let mut all = self.turns_of_peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.turns_of_peers.lock();
         all.retain(|_, turns| turns.strong_count() > 0);
         all.get(&peer).and_then(Weak::upgrade).unwrap_or_else(|| {
             let turns = Arc::new(Semaphore::new(AT_ONCE_PER_PEER));

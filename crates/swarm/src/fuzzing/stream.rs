@@ -1,10 +1,11 @@
 //! Helpers shared by the fuzz targets: a stream over the fuzz input, and a runtime to read it on.
 
 use futures_util::io::{AsyncRead, AsyncWrite, Cursor};
+use parking_lot::Mutex;
 use std::{
     io,
     pin::Pin,
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
     task::{Context, Poll},
 };
 
@@ -41,7 +42,7 @@ impl AsyncRead for FuzzedStream {
 
 impl AsyncWrite for FuzzedStream {
     fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
+        self.written.lock().extend_from_slice(bytes);
         Poll::Ready(Ok(bytes.len()))
     }
 

@@ -7,10 +7,8 @@ use super::{
 };
 use cluster_core::ports::swarm::Traffic;
 use libp2p::{PeerId, StreamProtocol, core::muxing::StreamMuxerBox};
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 
 /// The name under which libp2p's own traffic is reported.
 const LIBRARY: &str = "libp2p";
@@ -77,7 +75,7 @@ impl Bandwidth {
     /// Updates the rates with the bytes since the last call; called every [`TICK`].
     pub(super) fn tick(&self) {
         let totals = self.totals();
-        let mut rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rates = self.rates.lock();
         for (rate, (_, totals)) in rates.iter_mut().zip(totals) {
             for ((smooth, now), before) in rate.rates.iter_mut().zip(totals).zip(rate.totals) {
                 let new = now.saturating_sub(before) as f64 / TICK.as_secs_f64();
@@ -93,7 +91,7 @@ impl Bandwidth {
 
     /// Returns traffic statistics per protocol, omitting protocols with no traffic.
     pub(super) fn traffic(&self) -> Vec<(String, Traffic)> {
-        let rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let rates = self.rates.lock().clone();
         let all = self.totals().into_iter().zip(rates);
         all.filter(|((_, totals), _)| *totals != [0, 0])
             .map(|((name, [received, sent]), rate)| {

@@ -77,7 +77,7 @@ impl Host {
 
     /// Returns the addresses that the host listens on, one per interface, without the `/p2p/` suffix.
     pub fn listen_addresses(&self) -> Vec<Multiaddr> {
-        self.shared.state().listening.clone()
+        self.shared.state.lock().listening.clone()
     }
 
     /// Returns the counters of refused or dropped connections, streams and messages.
@@ -120,19 +120,19 @@ impl Network for Host {
     }
 
     fn local_addresses(&self) -> Vec<Multiaddr> {
-        self.with_own_id(&self.shared.state().advertised)
+        self.with_own_id(&self.shared.state.lock().advertised)
     }
 
     fn known_peers(&self) -> Vec<KnownPeer> {
-        self.shared.state().book.known()
+        self.shared.state.lock().book.known()
     }
 
     fn runs_this_suite(&self, peer: &PeerId) -> Option<bool> {
-        self.shared.state().book.runs_this_suite(peer)
+        self.shared.state.lock().book.runs_this_suite(peer)
     }
 
     fn addresses_of(&self, peer: &PeerId) -> Vec<Multiaddr> {
-        self.shared.state().book.addresses_of(peer)
+        self.shared.state.lock().book.addresses_of(peer)
     }
 
     fn connect(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<(), ConnectError>> {
@@ -156,7 +156,7 @@ impl Network for Host {
             let others: BTreeSet<PeerId> =
                 named.iter().map(|(peer, _)| *peer).filter(|peer| *peer != self.shared.own).collect();
             let is_new = {
-                let mut state = self.shared.state();
+                let mut state = self.shared.state.lock();
                 let is_new = state.domains.add(&domain, false);
                 state.domains.set_peers(&domain, &named);
                 is_new
@@ -181,7 +181,7 @@ impl Network for Host {
     }
 
     fn forget(&self, peer: PeerId) {
-        let mut state = self.shared.state();
+        let mut state = self.shared.state.lock();
         state.book.forget(&peer);
         state.forgotten.insert(peer);
         drop(state);
@@ -189,12 +189,12 @@ impl Network for Host {
     }
 
     fn allow(&self, peer: PeerId) {
-        self.shared.state().forgotten.remove(&peer);
+        self.shared.state.lock().forgotten.remove(&peer);
         self.shared.forgotten_changed.notify_one();
     }
 
     fn protect(&self, peers: Vec<PeerId>) {
-        self.shared.state().book.protect(peers);
+        self.shared.state.lock().book.protect(peers);
     }
 }
 
@@ -219,7 +219,7 @@ impl OpenStreams for Host {
         protocols: &'static [StreamProtocol],
     ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
         Box::pin(async move {
-            let connected = self.shared.state().book.is_connected(&peer);
+            let connected = self.shared.state.lock().book.is_connected(&peer);
             if !connected {
                 self.connect(peer, Vec::new()).await.map_err(|error| match error {
                     ConnectError::Stopping => OpenError::Stopping,

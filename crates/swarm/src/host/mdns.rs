@@ -101,7 +101,7 @@ struct Discovery {
 impl Discovery {
     /// Joins the mDNS multicast group on every non-loopback IPv4 interface that the host listens on.
     fn join(&mut self) {
-        let listening = self.shared.state().listening.clone();
+        let listening = self.shared.state.lock().listening.clone();
         self.interfaces = listening
             .iter()
             .filter_map(|address| match routing::ip(address) {
@@ -123,7 +123,7 @@ impl Discovery {
             self.answer();
         }
         for (peer, addresses) in content.peers {
-            let known = peer == self.shared.own || self.shared.state().book.is_connected(&peer);
+            let known = peer == self.shared.own || self.shared.state.lock().book.is_connected(&peer);
             if !known && self.commands.try_send(Command::Discovered { peer, addresses }).is_err() {
                 self.shared.counters.dropped_discoveries.increase();
             }
@@ -132,7 +132,7 @@ impl Discovery {
 
     fn answer(&mut self) {
         self.answered = Some(Instant::now());
-        let advertised = self.shared.state().advertised.clone();
+        let advertised = self.shared.state.lock().advertised.clone();
         let addresses: Vec<Multiaddr> = advertised
             .into_iter()
             .filter(|address| !routing::is_loopback(address))

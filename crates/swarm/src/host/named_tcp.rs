@@ -6,9 +6,10 @@ use libp2p::{
     core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
     dns,
 };
+use parking_lot::Mutex;
 use std::{
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     task::{Context, Poll},
 };
 
@@ -69,12 +70,6 @@ impl Transport for NamedTcp {
 #[derive(Clone, Default)]
 pub(super) struct SharedTcp(Arc<Mutex<OwnPortTcp>>);
 
-impl SharedTcp {
-    fn lock(&self) -> MutexGuard<'_, OwnPortTcp> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Transport for SharedTcp {
     type Output = <OwnPortTcp as Transport>::Output;
     type Error = <OwnPortTcp as Transport>::Error;
@@ -82,11 +77,11 @@ impl Transport for SharedTcp {
     type Dial = <OwnPortTcp as Transport>::Dial;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<Self::Error>> {
-        self.lock().listen_on(id, address)
+        self.0.lock().listen_on(id, address)
     }
 
     fn remove_listener(&mut self, id: ListenerId) -> bool {
-        self.lock().remove_listener(id)
+        self.0.lock().remove_listener(id)
     }
 
     fn dial(
@@ -94,13 +89,13 @@ impl Transport for SharedTcp {
         address: Multiaddr,
         options: DialOpts,
     ) -> Result<Self::Dial, TransportError<Self::Error>> {
-        self.lock().dial(address, options)
+        self.0.lock().dial(address, options)
     }
 
     fn poll(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<TransportEvent<Self::ListenerUpgrade, Self::Error>> {
-        Pin::new(&mut *self.lock()).poll(context)
+        Pin::new(&mut *self.0.lock()).poll(context)
     }
 }

@@ -9,10 +9,8 @@ use hickory_resolver::{
     net::{NetError, runtime::TokioRuntimeProvider},
     system_conf,
 };
-use std::{
-    fs,
-    sync::{Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::fs;
 
 /// The file that lists the name servers. It may appear after the start, when the network comes up late, and it
 /// changes with the network.
@@ -27,7 +25,7 @@ type Settings = (ResolverConfig, ResolverOpts);
 /// Returns the current settings. Without name servers, only `/etc/hosts` resolves names.
 pub(super) fn settings() -> Settings {
     let text = fs::read(RESOLV_CONF).ok();
-    let mut last = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut last = CACHE.lock();
     if let Some((_, settings)) = last.as_ref().filter(|(known, _)| *known == text) {
         return settings.clone();
     }

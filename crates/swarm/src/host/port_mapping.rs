@@ -94,7 +94,7 @@ impl Mapper {
     /// Returns the listeners that need a port mapping. Empty if there is no router or this peer is reachable without
     /// one.
     fn wanted(&self) -> Vec<Listener> {
-        let listening = self.shared.state().listening.clone();
+        let listening = self.shared.state.lock().listening.clone();
         if !listening.iter().any(is_behind_a_router) {
             return Vec::new();
         }

@@ -2,10 +2,11 @@
 
 use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains};
 use cluster_core::{Multiaddr, PeerId};
+use parking_lot::Mutex;
 use std::{
     collections::HashSet,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -21,7 +22,7 @@ pub(super) struct Shared {
     /// Signals to mDNS and port mapping that this peer's addresses changed.
     pub(super) addresses_changed: watch::Sender<()>,
     ready: AtomicBool,
-    state: Mutex<State>,
+    pub(super) state: Mutex<State>,
 }
 
 /// The mutable state shared by the worker and the `Host` handles. Hold its lock only briefly.
@@ -59,11 +60,6 @@ impl Shared {
             ready: AtomicBool::new(false),
             state: Mutex::default(),
         }
-    }
-
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        // A poisoned lock can still be used: a panic never leaves the state half changed.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn set_ready(&self) {

@@ -207,7 +207,7 @@ async fn import_peers(config: &SwarmConfig, shared: &Shared) {
                     .await;
             match read {
                 Ok(Ok(text)) => {
-                    let mut state = shared.state();
+                    let mut state = shared.state.lock();
                     for domain in peerstore::domains(&text) {
                         state.domains.add(&domain, false);
                     }
@@ -227,7 +227,7 @@ async fn import_peers(config: &SwarmConfig, shared: &Shared) {
             }
         }
     };
-    let mut state = shared.state();
+    let mut state = shared.state.lock();
     for address in &config.peer_addresses {
         match Named::by(address) {
             Some(Named::Peer(peer)) if peer != shared.own => {

@@ -237,7 +237,7 @@ impl Worker {
                     self.resend_topics(peer_id, connection_id, &endpoint);
                 }
                 if num_established == 0 {
-                    self.shared.state().book.disconnected(&peer_id);
+                    self.shared.state.lock().book.disconnected(&peer_id);
                     self.forget_relay(&peer_id);
                     self.topic_alarm.on_disconnected(&peer_id);
                     self.schedule_redial(peer_id, Instant::now());
@@ -355,7 +355,7 @@ impl Worker {
         let remote = endpoint.get_remote_address().clone();
         let inbound = endpoint.is_listener();
         if first {
-            self.shared.state().book.connected(peer, (!inbound).then_some(&remote));
+            self.shared.state.lock().book.connected(peer, (!inbound).then_some(&remote));
         }
         self.connections.insert(connection, Connection { peer, remote, inbound, since: Instant::now() });
         if first {
@@ -407,7 +407,7 @@ impl Worker {
     /// Syncs the swarm's blocklist with `State::forgotten`: disconnects and blocks removed peers, and unblocks
     /// readmitted peers.
     fn apply_forgotten(&mut self) {
-        let forgotten = self.shared.state().forgotten.clone();
+        let forgotten = self.shared.state.lock().forgotten.clone();
         let behaviour = self.swarm.behaviour_mut();
         let allowed: Vec<PeerId> = behaviour
             .blocked
@@ -437,7 +437,7 @@ impl Worker {
     fn advertise_addresses(&mut self) {
         let advertised = self.own_addresses.advertised();
         {
-            let mut state = self.shared.state();
+            let mut state = self.shared.state.lock();
             state.listening = self.own_addresses.listening().to_vec();
             state.advertised.clone_from(&advertised);
         }
@@ -467,7 +467,7 @@ impl Worker {
 }
 
 fn peerstore_text(shared: &Shared) -> String {
-    let state = shared.state();
+    let state = shared.state.lock();
     peerstore::format(&state.book, &shared.own, &state.domains.peerstore_lines())
 }
 

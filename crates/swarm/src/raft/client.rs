@@ -12,10 +12,8 @@ use cluster_core::{
         raft::{MAX_RAFT_MESSAGE, RaftCallError, RaftLane},
     },
 };
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -38,7 +36,7 @@ impl RaftClient {
     /// Must be called when `peer` connects. Clears the retry back-off, so that the next request is sent
     /// immediately.
     pub(crate) fn on_connected(&self, peer: PeerId) {
-        let lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
+        let lanes = self.lanes.lock();
         for lane in RaftLane::ALL {
             if let Some(lane) = lanes.get(&(peer, lane)) {
                 lane.connected();
@@ -48,7 +46,7 @@ impl RaftClient {
 
     /// Must be called when a peer disconnects. Fails all pending requests to that peer.
     pub(crate) fn on_disconnected(&self, peer: PeerId) {
-        let lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
+        let lanes = self.lanes.lock();
         for lane in RaftLane::ALL {
             if let Some(lane) = lanes.get(&(peer, lane)) {
                 lane.gone.notify_waiters();
@@ -57,7 +55,7 @@ impl RaftClient {
     }
 
     fn lane(&self, peer: PeerId, lane: RaftLane) -> Arc<Lane> {
-        let mut lanes = self.lanes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lanes = self.lanes.lock();
         lanes.entry((peer, lane)).or_insert_with(|| Arc::new(Lane::new(lane))).clone()
     }
 

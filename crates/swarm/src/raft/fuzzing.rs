@@ -16,7 +16,6 @@ use cluster_core::{
     },
 };
 use futures_util::{FutureExt, io::Cursor};
-use std::sync::PoisonError;
 
 /// Number of requests that the client has sent before the fuzzer's bytes arrive as answers.
 const SENT_REQUESTS: usize = 8;
@@ -49,7 +48,7 @@ async fn requests(bytes: &[u8], frames: usize) {
     let (stream, drops) = (FuzzedStream::new(bytes), RaftDrops::default());
     let written = stream.written.clone();
     let _ = server_stream::serve(&Echo, PeerId::random(), RaftLane::Log, Box::pin(stream), &drops).await;
-    let written = written.lock().unwrap_or_else(PoisonError::into_inner);
+    let written = written.lock();
     assert!(read(&written) <= frames);
 }
 

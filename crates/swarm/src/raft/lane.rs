@@ -7,10 +7,8 @@ use super::{
     pause::Pause,
 };
 use cluster_core::ports::raft::{RaftCallError, RaftLane};
-use std::{
-    collections::{BTreeMap, HashMap},
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, HashMap};
 use tokio::{
     sync::{Notify, oneshot},
     time::Instant,
@@ -84,17 +82,12 @@ impl Lane {
         Self { queue: Mutex::default(), max_in_flight_bytes, sendable: Notify::new(), gone: Notify::new() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        // A poisoned lock can still be used: a panic never leaves the queue half changed.
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Queues a request behind all others.
     ///
     /// # Errors
     /// [`RaftCallError::NotSent`] if the lane is backing off after a failure, or its queue is full.
     pub(super) fn push(&self, request: Vec<u8>, now: Instant) -> Result<Queued, RaftCallError> {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if !queue.running && queue.pause.holds(now) {
             return Err(not_sent(&queue.last_failure));
         }
@@ -114,7 +107,7 @@ impl Lane {
 
     /// Removes a request, unless it was already sent.
     pub(super) fn withdraw(&self, number: u64) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if let Some(waiting) = queue.waiting.remove(&number) {
             queue.waiting_bytes -= waiting.request.len();
         }
@@ -123,7 +116,7 @@ impl Lane {
     /// Appends waiting requests to `frames`, in order, and marks them as sent. Stops when `frames` has [`WRITE_SIZE`]
     /// bytes, when no request waits, or when the peer has too many unanswered requests.
     pub(super) fn fill(&self, frames: &mut Vec<u8>) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         while frames.len() < WRITE_SIZE && queue.in_flight.len() < MAX_IN_FLIGHT {
             let Some(first) = queue.waiting.first_entry() else { return };
             let (number, bytes) = (*first.key(), first.get().request.len());
@@ -140,12 +133,12 @@ impl Lane {
 
     /// Says whether a request was sent and not answered yet.
     pub(super) fn has(&self, number: u64) -> bool {
-        self.lock().in_flight.contains_key(&number)
+        self.queue.lock().in_flight.contains_key(&number)
     }
 
     /// Delivers `result` to the caller waiting on request `number`. Returns `false` if that request is not in flight.
     pub(super) fn answer(&self, number: u64, result: CallResult) -> bool {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         let Some(InFlight { bytes, reply }) = queue.in_flight.remove(&number) else { return false };
         queue.in_flight_bytes -= bytes;
         queue.answered = true;
@@ -164,7 +157,7 @@ impl Lane {
     /// [`RaftCallError::NotAnswered`] if they were sent, and with [`RaftCallError::NotSent`] if not. The next request
     /// starts a new task.
     pub(super) fn ended(&self, cause: String, now: Instant) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if !std::mem::take(&mut queue.answered) {
             queue.pause.grow(now);
         }
@@ -182,7 +175,7 @@ impl Lane {
 
     /// Must be called when the peer connects. Clears the retry back-off.
     pub(super) fn connected(&self) {
-        self.lock().pause.end();
+        self.queue.lock().pause.end();
     }
 }
 

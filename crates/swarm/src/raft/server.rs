@@ -9,10 +9,11 @@ use cluster_core::{
     PeerId,
     ports::{RaftAnswers, raft::RaftLane},
 };
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
     sync::{
-        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -64,17 +65,13 @@ impl RaftServer {
         &self.drops
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<(PeerId, RaftLane), Current>> {
-        self.streams.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Spawns a task to serve `stream`. First cancels `peer`'s previous stream in this lane, so that leftover requests
     /// on the old stream cannot be handled after requests on the new one.
     pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, lane: RaftLane, stream: BoxedStream) {
         let Some(answers) = self.answers.get().cloned() else { return };
         let end = self.stop.child_token();
         let generation = self.generations.fetch_add(1, Ordering::Relaxed);
-        let mut streams = self.lock();
+        let mut streams = self.streams.lock();
         let turn = streams.get(&(peer, lane)).map(|before| before.turn.clone()).unwrap_or_default();
         let current = Current { end: end.clone(), turn: turn.clone(), generation };
         if let Some(before) = streams.insert((peer, lane), current) {
@@ -102,7 +99,7 @@ impl RaftServer {
                     "closing an incoming Raft stream after an error"
                 );
             }
-            let mut streams = server.lock();
+            let mut streams = server.streams.lock();
             if streams.get(&(peer, lane)).is_some_and(|current| current.generation == generation) {
                 streams.remove(&(peer, lane));
             }
@@ -112,7 +109,7 @@ impl RaftServer {
     /// Must be called when a peer has disconnected. Ends the peer's streams. A stream that is not being read would not
     /// notice the disconnect by itself.
     pub(crate) fn on_disconnected(&self, peer: PeerId) {
-        let streams = self.lock();
+        let streams = self.streams.lock();
         for lane in RaftLane::ALL {
             if let Some(current) = streams.get(&(peer, lane)) {
                 current.end.cancel();
@@ -123,7 +120,7 @@ impl RaftServer {
     /// Returns the number of streams that are being served.
     #[cfg(test)]
     pub(super) fn streams_held(&self) -> usize {
-        self.lock().len()
+        self.streams.lock().len()
     }
 
     fn count_error(&self, error: &ServeError) {

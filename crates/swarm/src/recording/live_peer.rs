@@ -15,9 +15,10 @@ use cluster_core::{
 };
 use cluster_runtime::Tasks;
 use libp2p::{StreamProtocol, identity::Keypair};
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 use tokio::{sync::mpsc, time::timeout};
@@ -33,7 +34,7 @@ pub(super) const LIMIT: Duration = Duration::from_secs(60);
 static METRICS: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
 
 fn tap_metric(payload: &[u8]) -> Option<Metric> {
-    METRICS.lock().unwrap().push(payload.to_vec());
+    METRICS.lock().push(payload.to_vec());
     rpc::decode_metric(payload)
 }
 
@@ -138,7 +139,7 @@ impl LivePeer {
         let data = block.encode();
         let id = BlockId::of(&data);
         self.known.push(id);
-        self.blocks.0.lock().unwrap().insert(id.cid(), data);
+        self.blocks.0.lock().insert(id.cid(), data);
         self.bitswap.announce(id.cid());
         let payload = Heads { heads: vec![id] }.encode();
         self.tape.on_gossip(&heads_topic(CLUSTER), self.host.local_peer(), &payload);
@@ -150,7 +151,7 @@ impl LivePeer {
     pub(super) async fn stop(self) -> Tape {
         self.host.stop().await;
         assert!(self.tasks.stop(LIMIT).await);
-        for payload in METRICS.lock().unwrap().drain(..) {
+        for payload in METRICS.lock().drain(..) {
             let author = rpc::decode_metric(&payload).unwrap().peer;
             self.tape.on_gossip("monitor.metrics", author, &payload);
         }
@@ -164,7 +165,7 @@ struct Store(Mutex<HashMap<Cid, Vec<u8>>>);
 
 impl BlockSource for Store {
     fn block(&self, cid: &Cid) -> Option<Vec<u8>> {
-        self.0.lock().unwrap().get(cid).cloned()
+        self.0.lock().get(cid).cloned()
     }
 }
 

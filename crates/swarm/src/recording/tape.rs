@@ -2,7 +2,8 @@
 
 use cluster_core::PeerId;
 use libp2p::StreamProtocol;
-use std::sync::{Arc, Mutex, MutexGuard};
+use parking_lot::Mutex;
+use std::sync::Arc;
 
 #[derive(Clone)]
 pub(super) struct StreamRecord {
@@ -33,34 +34,30 @@ struct Reel {
 impl Tape {
     /// Starts the record of a stream and returns its number.
     pub(super) fn begin(&self, protocol: &StreamProtocol, by_us: bool) -> usize {
-        let mut reel = self.reel();
+        let mut reel = self.0.lock();
         let (sent, received) = (Vec::new(), Vec::new());
         reel.streams.push(StreamRecord { protocol: protocol.clone(), by_us, sent, received });
         reel.streams.len() - 1
     }
 
     pub(super) fn on_sent(&self, number: usize, bytes: &[u8]) {
-        self.reel().streams[number].sent.extend_from_slice(bytes);
+        self.0.lock().streams[number].sent.extend_from_slice(bytes);
     }
 
     pub(super) fn on_received(&self, number: usize, bytes: &[u8]) {
-        self.reel().streams[number].received.extend_from_slice(bytes);
+        self.0.lock().streams[number].received.extend_from_slice(bytes);
     }
 
     pub(super) fn on_gossip(&self, topic: &str, author: PeerId, payload: &[u8]) {
         let message = GossipMessage { topic: topic.to_owned(), author, payload: payload.to_vec() };
-        self.reel().gossip.push(message);
+        self.0.lock().gossip.push(message);
     }
 
     pub(super) fn streams(&self) -> Vec<StreamRecord> {
-        self.reel().streams.clone()
+        self.0.lock().streams.clone()
     }
 
     pub(super) fn gossip(&self) -> Vec<GossipMessage> {
-        self.reel().gossip.clone()
-    }
-
-    fn reel(&self) -> MutexGuard<'_, Reel> {
-        self.0.lock().unwrap()
+        self.0.lock().gossip.clone()
     }
 }

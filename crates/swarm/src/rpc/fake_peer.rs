@@ -11,7 +11,8 @@ use cluster_core::{
     },
 };
 use futures_util::{FutureExt, StreamExt, stream};
-use std::{future::pending, sync::Mutex};
+use parking_lot::Mutex;
+use std::future::pending;
 use tokio::sync::Notify;
 
 pub(crate) type Logged = (PinKey, Option<Box<Pin>>);
@@ -81,7 +82,7 @@ impl FakePeer {
         call: String,
         value: &T,
     ) -> BoxFuture<'static, Result<T, CallError>> {
-        self.calls.lock().unwrap().push(call);
+        self.calls.lock().push(call);
         self.started.notify_one();
         match &self.behaviour {
             Behaviour::Answers
@@ -111,7 +112,7 @@ impl FakePeer {
         call: String,
         pages: &[T],
     ) -> BoxStream<'static, Result<T, CallError>> {
-        self.calls.lock().unwrap().push(call);
+        self.calls.lock().push(call);
         self.started.notify_one();
         match &self.behaviour {
             Behaviour::Answers => stream::iter(pages.to_vec()).map(Ok).boxed(),
@@ -236,7 +237,7 @@ impl PeerCalls for FakePeer {
     }
 
     fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>> {
-        self.logged.lock().unwrap().push((key, pin));
+        self.logged.lock().push((key, pin));
         self.answer("log".to_owned(), &())
     }
 
@@ -256,7 +257,7 @@ impl PeerCalls for FakePeer {
         let answer = self.answer("blocks".to_owned(), &());
         async move {
             while let Some(block) = blocks.next().await {
-                self.stored.lock().unwrap().push(block);
+                self.stored.lock().push(block);
                 if self.behaviour != Behaviour::Answers {
                     break;
                 }

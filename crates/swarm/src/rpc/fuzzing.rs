@@ -28,7 +28,7 @@ use cluster_core::{
 };
 use futures_util::{StreamExt, future::ready, stream};
 use libp2p::StreamProtocol;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 /// Decodes a metric (reference/wire-protocol.md#metric-messages). If the bytes are valid, the metric must stay the same
 /// when it is encoded and decoded again.
@@ -50,7 +50,7 @@ pub(crate) fn call(bytes: &[u8]) {
         let stream = FuzzedStream::new(bytes);
         let answer = Arc::clone(&stream.written);
         run(server.serve(caller(), protocol, Box::pin(stream)));
-        let answer = answer.lock().unwrap_or_else(PoisonError::into_inner);
+        let answer = answer.lock();
         let mut from = Decoder::new(&answer);
         while !from.rest().is_empty() {
             let header = Response::read(&mut from);

@@ -14,10 +14,8 @@ use cluster_swarm::{
 };
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::{StreamProtocol, identity::Keypair, multiaddr::Protocol};
-use std::{
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::{runtime::Handle, sync::Notify};
 
 /// How long a test waits for one event.
@@ -43,12 +41,12 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     fn note(&self, heard: Heard) {
-        self.heard.lock().unwrap().push(heard);
+        self.heard.lock().push(heard);
         self.news.notify_waiters();
     }
 
     pub(crate) fn heard(&self) -> Vec<Heard> {
-        self.heard.lock().unwrap().clone()
+        self.heard.lock().clone()
     }
 
     /// Waits for a recorded event that satisfies `matches`.
@@ -105,7 +103,7 @@ struct Streams {
 impl InboundStreams for Streams {
     fn on_stream(&self, _: PeerId, protocol: StreamProtocol, mut stream: BoxedStream) {
         if self.on_stream == OnStream::Hold {
-            self.held.lock().unwrap().push(stream);
+            self.held.lock().push(stream);
             return;
         }
         self.runtime.spawn(async move {

@@ -16,10 +16,11 @@ use cluster_core::{
 };
 use futures_util::io::AsyncWriteExt;
 use libp2p::StreamProtocol;
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
     sync::{
-        Arc, Mutex, Weak,
+        Arc, Weak,
         atomic::{AtomicUsize, Ordering::SeqCst},
     },
     time::Duration,
@@ -47,19 +48,19 @@ pub(super) struct Store {
 impl BlockSource for Store {
     fn block(&self, cid: &Cid) -> Option<Vec<u8>> {
         self.reads.fetch_add(1, SeqCst);
-        let held = self.held.lock().unwrap().take();
+        let held = self.held.lock().take();
         if let Some((released, data)) = held {
             let _ = released.recv();
             return Some(data);
         }
-        let block = self.blocks.lock().unwrap().get(cid).cloned();
+        let block = self.blocks.lock().get(cid).cloned();
         block.or_else(|| self.filler.map(|size| vec![7; size]))
     }
 }
 
 impl Store {
     pub(super) fn put(&self, block: &(Cid, Vec<u8>)) {
-        self.blocks.lock().unwrap().insert(block.0, block.1.clone());
+        self.blocks.lock().insert(block.0, block.1.clone());
     }
 
     /// Makes a store that has a block of `size` bytes for every CID.
@@ -70,7 +71,7 @@ impl Store {
     /// Makes the next read return `data`, but only after the returned sender is dropped.
     pub(super) fn hold(&self, data: &[u8]) -> std::sync::mpsc::Sender<()> {
         let (release, released) = std::sync::mpsc::channel();
-        *self.held.lock().unwrap() = Some((released, data.to_vec()));
+        *self.held.lock() = Some((released, data.to_vec()));
         release
     }
 
@@ -178,21 +179,21 @@ impl Network {
 
     fn add(&self, peer: PeerId, end: End) {
         let node = Node { end, protocol: PROTOCOLS[0].clone(), refusal: None, opened: 0 };
-        self.nodes.lock().unwrap().insert(peer, node);
+        self.nodes.lock().insert(peer, node);
     }
 
     pub(super) fn set_protocol(&self, peer: PeerId, protocol: usize) {
-        self.nodes.lock().unwrap().get_mut(&peer).unwrap().protocol = PROTOCOLS[protocol].clone();
+        self.nodes.lock().get_mut(&peer).unwrap().protocol = PROTOCOLS[protocol].clone();
     }
 
     /// Makes all attempts to open a stream to a peer fail, or lets them succeed again.
     pub(super) fn refuse(&self, peer: PeerId, refusal: Option<OpenError>) {
-        self.nodes.lock().unwrap().get_mut(&peer).unwrap().refusal = refusal;
+        self.nodes.lock().get_mut(&peer).unwrap().refusal = refusal;
     }
 
     /// Returns how many streams were opened to a peer.
     pub(super) fn opened(&self, peer: PeerId) -> usize {
-        self.nodes.lock().unwrap()[&peer].opened
+        self.nodes.lock()[&peer].opened
     }
 
     pub(super) fn connect(&self, one: PeerId, other: PeerId) {
@@ -211,7 +212,7 @@ impl Network {
 
     pub(super) fn notify(&self, one: PeerId, other: PeerId, event: impl Fn(PeerId) -> PeerEvent) {
         for (to, about) in [(one, other), (other, one)] {
-            let bitswap = match &self.nodes.lock().unwrap()[&to].end {
+            let bitswap = match &self.nodes.lock()[&to].end {
                 End::Real(bitswap) => bitswap.clone(),
                 End::Played(_) => continue,
             };
@@ -222,7 +223,7 @@ impl Network {
     fn open(&self, from: PeerId, to: PeerId) -> Result<(StreamProtocol, BoxedStream), OpenError> {
         let (near, far) = tokio::io::duplex(PIPE);
         let (near, far): (BoxedStream, BoxedStream) = (Box::pin(near.compat()), Box::pin(far.compat()));
-        let mut nodes = self.nodes.lock().unwrap();
+        let mut nodes = self.nodes.lock();
         let node = nodes.get_mut(&to).ok_or(OpenError::NotConnected("unknown".into()))?;
         if let Some(refusal) = &node.refusal {
             return Err(refusal.clone());

@@ -10,12 +10,13 @@ use futures_util::{
     io::{AsyncRead, AsyncWrite},
     task::AtomicWaker,
 };
+use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
     io,
     pin::Pin,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     task::{Context, Poll, Waker, ready},
@@ -63,7 +64,7 @@ impl StreamEnds {
 
     /// Wraps a new stream. Call this before yamux reads another frame.
     pub(super) fn track(&self, inner: yamux::Stream) -> Stream {
-        let (id, mut record) = (inner.id().val(), self.lock());
+        let (id, mut record) = (inner.id().val(), self.0.lock());
         let is_closed = AtomicBool::new(record.closed_last == Some(id));
         let input = Arc::new(Input { is_closed, reader: AtomicWaker::new() });
         record.inputs.insert(id, input.clone());
@@ -72,13 +73,13 @@ impl StreamEnds {
 
     /// Wakes the readers of all streams. Yamux does that when the connection fails, but not when this side closes it.
     pub(super) fn wake_readers(&self) {
-        self.lock().inputs.values().for_each(|input| input.reader.wake());
+        self.0.lock().inputs.values().for_each(|input| input.reader.wake());
     }
 
     fn on_read(&self, header: Header) {
         self.forget_if_reset(header);
         let Some(id) = header.closed_stream() else { return };
-        let mut record = self.lock();
+        let mut record = self.0.lock();
         record.closed_last = Some(id);
         if let Some(input) = record.inputs.get(&id) {
             input.is_closed.store(true, Ordering::Release);
@@ -88,17 +89,13 @@ impl StreamEnds {
     /// Returns a reset to write instead of `header`, if `header` would close an abandoned stream.
     fn reset_instead_of(&self, header: Header) -> Option<Header> {
         let id = header.closed_stream()?;
-        self.lock().abandoned.contains(&id).then(|| header.into_reset())
+        self.0.lock().abandoned.contains(&id).then(|| header.into_reset())
     }
 
     fn forget_if_reset(&self, header: Header) {
         if let Some(id) = header.reset_stream() {
-            self.lock().abandoned.remove(&id);
+            self.0.lock().abandoned.remove(&id);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Record> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -113,7 +110,7 @@ pub(in crate::host) struct Stream {
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        let (id, mut record) = (self.inner.id().val(), self.ends.lock());
+        let (id, mut record) = (self.inner.id().val(), self.ends.0.lock());
         record.inputs.remove(&id);
         if self.is_strict && !self.is_output_closed && !self.inner.is_closed() {
             record.abandoned.insert(id);
@@ -201,7 +198,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
 #[cfg(test)]
 impl StreamEnds {
     pub(super) fn is_empty(&self) -> bool {
-        let record = self.lock();
+        let record = self.0.lock();
         record.inputs.is_empty() && record.abandoned.is_empty()
     }
 }

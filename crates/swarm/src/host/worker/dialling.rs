@@ -40,7 +40,7 @@ impl Worker {
             self.apply_forgotten();
         }
         let (refused, new, connected) = {
-            let mut state = self.shared.state();
+            let mut state = self.shared.state.lock();
             let refused = state.forgotten.contains(&peer);
             let new = !refused
                 && peer != self.shared.own
@@ -69,7 +69,7 @@ impl Worker {
     /// rather than added to the address book.
     pub(super) fn dial_in_background(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         let unwanted = {
-            let state = self.shared.state();
+            let state = self.shared.state.lock();
             state.forgotten.contains(&peer) || state.book.is_connected(&peer) || peer == self.shared.own
         };
         if !unwanted && !self.dialling.is_full() && !self.dialling.attempts.contains_key(&peer) {
@@ -80,7 +80,7 @@ impl Worker {
 
     /// Queues all known peers for dialling, in priority order.
     pub(super) fn dial_all_known(&mut self) {
-        let ranked = self.shared.state().book.ranked();
+        let ranked = self.shared.state.lock().book.ranked();
         self.dialling.enqueue(ranked);
     }
 
@@ -96,7 +96,7 @@ impl Worker {
     fn advance(&mut self, peer: PeerId) {
         loop {
             let (known, mut domains) = {
-                let state = self.shared.state();
+                let state = self.shared.state.lock();
                 (state.dial_addresses(&peer), state.domains.naming(&peer))
             };
             let Some(attempt) = self.dialling.attempts.get_mut(&peer) else { return };
@@ -261,7 +261,7 @@ impl Worker {
 
     fn give_up(&mut self, peer: PeerId) {
         let Some(attempt) = self.dialling.end(&peer) else { return };
-        self.shared.state().book.rank_last(&peer);
+        self.shared.state.lock().book.rank_last(&peer);
         let (error, waiters) = attempt.error(peer);
         tracing::debug!(target: "swarm", %peer, %error, "cannot connect to a peer");
         for reply in waiters {
@@ -280,17 +280,17 @@ impl Worker {
         for peer in late {
             self.give_up(peer);
         }
-        self.dialling.enqueue_lost(now, &self.shared.state().book);
+        self.dialling.enqueue_lost(now, &self.shared.state.lock().book);
         let missing = self.limits.low_water.saturating_sub(self.swarm.connected_peers().count());
         self.query_domains(now, missing == 0);
-        self.dialling.enqueue_due(now, &self.shared.state().book, missing);
+        self.dialling.enqueue_due(now, &self.shared.state.lock().book, missing);
     }
 
     /// Schedules a redial after the last connection to `peer` closes. If we already have many connections, this one may
     /// have been trimmed on purpose, so only configured or protected peers are redialled.
     pub(super) fn schedule_redial(&mut self, peer: PeerId, now: Instant) {
         let wanted = {
-            let state = self.shared.state();
+            let state = self.shared.state.lock();
             let few = self.connections.len() < self.limits.low_water;
             (few || state.is_kept(&peer)) && !state.dial_addresses(&peer).is_empty()
         };

@@ -21,7 +21,7 @@ impl Worker {
         self.domain_queries.next = now + QUERY_EVERY;
         let own = self.shared.own;
         let domains = {
-            let state = self.shared.state();
+            let state = self.shared.state.lock();
             let is_missing = |peer: &PeerId| {
                 *peer != own && !state.book.is_connected(peer) && !state.forgotten.contains(peer)
             };
@@ -43,7 +43,7 @@ impl Worker {
                     "resolved a domain to addresses of peers"
                 );
                 self.domain_queries.logged.remove(&domain);
-                let mut state = self.shared.state();
+                let mut state = self.shared.state.lock();
                 state.domains.set_peers(&domain, named);
                 let missing =
                     named.iter().map(|(peer, _)| *peer).filter(|peer| !state.book.is_connected(peer));

@@ -28,7 +28,7 @@ impl Worker {
         addresses.truncate(MAX_ADDRESSES);
         let runs_this_suite = info.protocols.contains(&OWN_RPC_PROTOCOL);
         let (was_unknown, is_new) = {
-            let mut state = self.shared.state();
+            let mut state = self.shared.state.lock();
             if state.forgotten.contains(&peer) {
                 return;
             }

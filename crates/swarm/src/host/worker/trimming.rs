@@ -14,7 +14,7 @@ impl Worker {
         }
         let excess = self.connections.len().saturating_sub(self.limits.low_water);
         let streams = &self.swarm.behaviour().streams;
-        let state = self.shared.state();
+        let state = self.shared.state.lock();
         let mut idle: Vec<(bool, Instant, ConnectionId)> = self
             .connections
             .iter()

@@ -53,7 +53,7 @@ async fn requests_arrive_in_the_order_of_their_first_poll() {
     calls.reverse();
     let answers = join_all(calls).await;
     let expected: Vec<Vec<u8>> = (0..1000).rev().map(numbered).collect();
-    assert_eq!(*members.requests.lock().unwrap(), expected);
+    assert_eq!(*members.requests.lock(), expected);
     assert_eq!(answers.into_iter().collect::<Result<Vec<_>, _>>(), Ok(expected));
     assert_eq!(wire.opened.load(Ordering::Relaxed), 1, "one stream for all");
 }
@@ -76,7 +76,7 @@ async fn when_a_stream_breaks_callers_learn_whether_their_request_was_sent_and_n
     tokio::time::sleep(pause::RETRIES.max).await;
     assert_eq!(client.call(peer, RaftLane::Log, b"again".to_vec()).await, Ok(b"again".to_vec()));
     assert_eq!(wire.opened.load(Ordering::Relaxed), 2);
-    let requests = members.requests.lock().unwrap();
+    let requests = members.requests.lock();
     assert_eq!(requests.len(), MAX_IN_FLIGHT + 1);
     assert_eq!(requests.iter().collect::<HashSet<_>>().len(), requests.len(), "each of them once");
 }
@@ -138,7 +138,7 @@ async fn calls_to_a_peer_end_when_it_disconnects_even_if_the_stream_does_not() {
 async fn a_request_does_not_wait_for_other_peers_or_lanes() {
     let members = Members::silent();
     let (wire, silent, peer) = (Wire::to(members.clone()), PeerId::random(), PeerId::random());
-    *wire.silent.lock().unwrap() = Some(silent);
+    *wire.silent.lock() = Some(silent);
     let client = client(wire.clone());
     let mut stuck = client.call(silent, RaftLane::Log, Vec::new());
     assert!(poll!(&mut stuck).is_pending());
@@ -153,7 +153,7 @@ async fn a_request_does_not_wait_for_other_peers_or_lanes() {
     let mut vote = client.call(peer, RaftLane::Control, b"vote".to_vec());
     assert!(poll!(&mut vote).is_pending());
     members.wait_for(MAX_SNAPSHOT_IN_FLIGHT_BYTES / part.len() + 1).await;
-    assert_eq!(members.requests.lock().unwrap().last().map(Vec::as_slice), Some(&b"vote"[..]));
+    assert_eq!(members.requests.lock().last().map(Vec::as_slice), Some(&b"vote"[..]));
     assert_eq!(began.elapsed(), Duration::ZERO);
 }
 
@@ -177,7 +177,7 @@ async fn dropping_a_call_withdraws_its_request_if_it_was_not_sent() {
     drop(taken_back);
     members.answers.add_permits(MAX_IN_FLIGHT + 1);
     assert_eq!(kept.await, Ok(b"kept".to_vec()));
-    let requests = members.requests.lock().unwrap();
+    let requests = members.requests.lock();
     assert_eq!((requests.len(), requests.last().unwrap().as_slice()), (MAX_IN_FLIGHT + 1, &b"kept"[..]));
 }
 
@@ -214,13 +214,13 @@ async fn after_a_refusal_the_stream_stays_open() {
     let members = Members::new();
     let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
     let client = client(wire.clone());
-    members.strangers.lock().unwrap().insert(wire.from);
+    members.strangers.lock().insert(wire.from);
     for _ in 0..3 {
         let refused = client.call(peer, RaftLane::Log, vec![1; 100_000]).await;
         assert_eq!(refused, Err(RaftCallError::Refused(RaftRefusal::NotMember)));
     }
     assert_eq!((members.request_count(), wire.server.drops().refused.get()), (0, 3));
-    members.strangers.lock().unwrap().clear();
+    members.strangers.lock().clear();
     assert!(client.call(peer, RaftLane::Log, b"now".to_vec()).await.is_ok());
     assert_eq!(wire.opened.load(Ordering::Relaxed), 1);
 }

@@ -92,7 +92,7 @@ async fn bytes_that_break_the_rules_end_the_stream_and_are_counted() {
         tokio::task::yield_now().await;
         assert_eq!(server.drops().garbage.get(), count);
     }
-    assert_eq!(*members.requests.lock().unwrap(), [b"a", b"a"], "no request was passed on twice");
+    assert_eq!(*members.requests.lock(), [b"a", b"a"], "no request was passed on twice");
 }
 
 #[tokio::test(start_paused = true)]
@@ -123,7 +123,7 @@ async fn a_new_stream_replaces_the_old_one_and_its_unread_requests() {
         stream.read_exact(&mut answer).await.unwrap();
         assert_eq!(&answer[HEADER..], b"two");
     }
-    assert_eq!(*members.requests.lock().unwrap(), [&b"old"[..], b"new", b"two", b"two"]);
+    assert_eq!(*members.requests.lock(), [&b"old"[..], b"new", b"two", b"two"]);
 }
 
 #[tokio::test(start_paused = true)]

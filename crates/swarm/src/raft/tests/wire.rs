@@ -9,10 +9,11 @@ use cluster_core::{
     ports::{BoxFuture, RaftAnswers, raft::RaftRefusal},
 };
 use libp2p::StreamProtocol;
+use parking_lot::Mutex;
 use std::{
     collections::HashSet,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
 };
@@ -68,7 +69,7 @@ impl Members {
     }
 
     pub(super) fn request_count(&self) -> usize {
-        self.requests.lock().unwrap().len()
+        self.requests.lock().len()
     }
 
     /// Waits until the handler has received `count` requests.
@@ -81,12 +82,12 @@ impl Members {
 
 impl RaftAnswers for Members {
     fn admit(&self, from: &PeerId) -> Result<(), RaftRefusal> {
-        if self.strangers.lock().unwrap().contains(from) { Err(RaftRefusal::NotMember) } else { Ok(()) }
+        if self.strangers.lock().contains(from) { Err(RaftRefusal::NotMember) } else { Ok(()) }
     }
 
     fn answer(&self, _: PeerId, request: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(async move {
-            self.requests.lock().unwrap().push(request.clone());
+            self.requests.lock().push(request.clone());
             self.request_came.notify_one();
             self.waiting.fetch_add(1, Ordering::Relaxed);
             let _waits = Waits(&self.waiting);
@@ -123,7 +124,7 @@ impl Wire {
 
     /// Breaks every stream and discards the bytes in it.
     pub(super) fn cut(&self) {
-        std::mem::take(&mut *self.cut.lock().unwrap()).cancel();
+        std::mem::take(&mut *self.cut.lock()).cancel();
     }
 }
 
@@ -135,7 +136,7 @@ impl OpenStreams for Wire {
     ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
         Box::pin(async move {
             self.opened.fetch_add(1, Ordering::Relaxed);
-            if *self.silent.lock().unwrap() == Some(peer) {
+            if *self.silent.lock() == Some(peer) {
                 std::future::pending::<()>().await;
             }
             if self.broken.load(Ordering::Relaxed) {
@@ -143,7 +144,7 @@ impl OpenStreams for Wire {
             }
             let (near, mut near_end) = duplex(PIPE);
             let (far, mut far_end) = duplex(PIPE);
-            let cut = self.cut.lock().unwrap().clone();
+            let cut = self.cut.lock().clone();
             tokio::spawn(async move {
                 let pump = tokio::io::copy_bidirectional(&mut near_end, &mut far_end);
                 let _ = cut.run_until_cancelled(pump).await;

@@ -1,10 +1,8 @@
 //! Limits how many calls run at the same time.
 
 use cluster_core::PeerId;
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc};
 
 /// Limit on the calls that run at the same time for one peer. Further ones are dropped and counted.
 pub(super) const CALLS_PER_PEER: usize = 64;
@@ -34,7 +32,7 @@ pub(super) struct Slot {
 impl Slots {
     /// Acquires a permit for a call from `peer`; returns `None` if too many calls are running.
     pub(super) fn take(&self, peer: PeerId) -> Option<Slot> {
-        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut running = self.running.lock();
         if running.total >= CALLS_IN_TOTAL || running.by_peer.get(&peer).is_some_and(|n| *n >= CALLS_PER_PEER)
         {
             return None;
@@ -47,7 +45,7 @@ impl Slots {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut running = self.slots.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut running = self.slots.running.lock();
         running.total -= 1;
         if let Some(count) = running.by_peer.get_mut(&self.peer) {
             *count -= 1;
@@ -73,7 +71,7 @@ mod tests {
         }
         assert!(slots.take(PeerId::random()).is_none());
         held.clear();
-        assert!(slots.running.lock().unwrap().by_peer.is_empty());
+        assert!(slots.running.lock().by_peer.is_empty());
         assert!(slots.take(peer).is_some());
     }
 }

@@ -151,7 +151,7 @@ async fn blocks_streamed_by_go_reach_the_local_peer() {
     let peer = Arc::new(FakePeer::new());
     assert_eq!(answer_by(&peer, &streamed.call).await, b"");
     let values = Plain::read_all(&streamed.call);
-    let stored = std::mem::take(&mut *peer.stored.lock().unwrap());
+    let stored = std::mem::take(&mut *peer.stored.lock());
     assert!(!stored.is_empty());
     assert_eq!(stored.len(), values.len() - 1);
     for (block, value) in stored.iter().zip(&values[1..]) {
@@ -177,7 +177,7 @@ async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
     let failing = CallError::Failed { message: "the disk is full".to_owned() };
     let peer = Arc::new(FakePeer { behaviour: Behaviour::Fails(failing), ..FakePeer::new() });
     assert_eq!(error_of(&answer_by(&peer, &many).await), ("the disk is full".to_owned(), 0));
-    assert_eq!(peer.stored.lock().unwrap().len(), 1);
+    assert_eq!(peer.stored.lock().len(), 1);
     let peer = Arc::new(FakePeer::new());
     for (argument, text) in [
         ("80", "no cid"),
@@ -219,7 +219,7 @@ async fn arguments_reach_the_local_peer() {
     ] {
         reply_to(&server, name, argument).await;
     }
-    let calls = std::mem::take(&mut *peer.calls.lock().unwrap());
+    let calls = std::mem::take(&mut *peer.calls.lock());
     let expected = [
         format!("status {CID_1}"),
         format!("recover {CID_1}"),
@@ -236,7 +236,7 @@ async fn arguments_reach_the_local_peer() {
     assert_eq!(calls, expected);
     // A filter with only unknown status bits matches nothing, whereas a filter of 0 matches everything.
     assert!(reply_to(&server, "PinTracker.StatusAll", "01").await.is_empty());
-    assert!(peer.calls.lock().unwrap().is_empty());
+    assert!(peer.calls.lock().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -247,7 +247,7 @@ async fn pins_are_logged_unchanged() {
         let answer = exchange(&server, GO_PROTOCOL, &recording.call, false).await;
         assert_eq!(Plain::read_all(&answer), Plain::read_all(&recording.reply), "{}", recording.name);
     }
-    let logged = std::mem::take(&mut *peer.logged.lock().unwrap());
+    let logged = std::mem::take(&mut *peer.logged.lock());
     let pin = logged[0].1.as_ref().unwrap();
     assert_eq!((pin.options.name.as_str(), pin.key()), ("logpin", logged[0].0.clone()));
     assert!(pin.is_everywhere());
@@ -256,7 +256,7 @@ async fn pins_are_logged_unchanged() {
     let answer = reply_to(&server, "Consensus.LogPin", "81a163da0024<C1>").await;
     assert_eq!(error_of(&answer), ("msgpack decode error: no pin type".to_owned(), 1));
     reply_to(&server, "Consensus.LogUnpin", "81a163da0024<C1>").await;
-    assert_eq!(*peer.logged.lock().unwrap(), [(PinKey::from_cid(&cid_1()), None)]);
+    assert_eq!(*peer.logged.lock(), [(PinKey::from_cid(&cid_1()), None)]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -281,7 +281,7 @@ async fn statuses_after_a_key_exist_only_on_our_own_protocol() {
     StatusesAfter { filter: 16, after }.write(&mut argument);
     let request = call("PinTracker.StatusAllAfter", &data_encoding::HEXLOWER.encode(argument.bytes()));
     assert_eq!(Plain::read_all_of(&exchange(&server, OUR_PROTOCOL, &request, true).await).len() % 2, 0);
-    assert_eq!(*peer.calls.lock().unwrap(), ["statuses_after 16 bafkqaaa"]);
+    assert_eq!(*peer.calls.lock(), ["statuses_after 16 bafkqaaa"]);
     let answer = exchange(&server, GO_PROTOCOL, &request, true).await;
     assert_eq!(error_of(&answer).0, "rpc: can't find method StatusAllAfter");
     // A call without the `after` CID is rejected.
@@ -508,5 +508,5 @@ async fn statuses_of_many_keys_need_one_call() {
     // Each status comes after a header.
     assert_eq!(Plain::read_all_of(&ask(4096).await).len(), 2 * 4096);
     assert!(!error_of(&ask(4097).await).0.is_empty());
-    assert_eq!(*peer.calls.lock().unwrap(), ["statuses_of 4096 keys"]);
+    assert_eq!(*peer.calls.lock(), ["statuses_of 4096 keys"]);
 }

@@ -58,14 +58,14 @@ async fn a_peer_speaks_raft_once_it_answers_and_not_before() {
 async fn a_peer_that_is_no_member_is_refused_as_such() {
     let members = Members::new();
     let (stranger, callee) = (Peer::start().await, Peer::serving(&members).await);
-    members.strangers.lock().unwrap().insert(stranger.id);
+    members.strangers.lock().insert(stranger.id);
     stranger.meet(&callee).await;
     let calls = stranger.swarm.raft_calls();
     let refused = calls.call(callee.id, RaftLane::Log, vec![0; 1 << 20]).await;
     assert_eq!(refused, Err(RaftCallError::Refused(RaftRefusal::NotMember)));
     assert_eq!(callee.dropped("Raft requests of peers that are not members"), 1);
     assert!(members.requests_of(&stranger.id).is_empty());
-    members.strangers.lock().unwrap().clear();
+    members.strangers.lock().clear();
     assert_eq!(calls.call(callee.id, RaftLane::Log, b"ask".to_vec()).await, Ok(b"ask".to_vec()));
 }
 

@@ -11,10 +11,11 @@ use cluster_core::{
 use cluster_swarm::{BoxedStream, InboundStreams, Swarm, SwarmConfig, SwarmParts};
 use cluster_testkit::waiting::eventually;
 use libp2p::{StreamProtocol, identity::Keypair, multiaddr::Protocol};
+use parking_lot::Mutex;
 use std::{
     collections::HashSet,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
@@ -154,21 +155,21 @@ impl Members {
 
     /// Returns the requests received from `peer`, in order.
     pub(crate) fn requests_of(&self, peer: &PeerId) -> Vec<Vec<u8>> {
-        let requests = self.requests.lock().unwrap();
+        let requests = self.requests.lock();
         requests.iter().filter(|(from, _)| from == peer).map(|(_, request)| request.clone()).collect()
     }
 }
 
 impl RaftAnswers for Members {
     fn admit(&self, from: &PeerId) -> Result<(), RaftRefusal> {
-        if self.strangers.lock().unwrap().contains(from) { Err(RaftRefusal::NotMember) } else { Ok(()) }
+        if self.strangers.lock().contains(from) { Err(RaftRefusal::NotMember) } else { Ok(()) }
     }
 
     fn answer(&self, from: PeerId, request: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         Box::pin(async move {
             // Record the request before any `.await`: the server starts these futures in the order of the requests, but
             // may resume them in any order.
-            self.requests.lock().unwrap().push((from, request.clone()));
+            self.requests.lock().push((from, request.clone()));
             if request.starts_with(b"slow") {
                 self.waiting.fetch_add(1, Ordering::Relaxed);
                 let _waits = Waits(&self.waiting);

@@ -61,7 +61,7 @@ async fn exactly_the_permitted_callers_get_a_result() {
             }
         }
         answered.push(count);
-        assert_eq!(peer.logged.lock().unwrap().len(), if trusted { 2 } else { 0 });
+        assert_eq!(peer.logged.lock().len(), if trusted { 2 } else { 0 });
     }
     // Anyone may call 4 methods, and trusted peers 15 more. A follower refuses one of those 15.
     assert_eq!(answered, [4, 19, 4, 18]);
