@@ -14,7 +14,6 @@ mod dag_links;
 mod dialect;
 mod exchange;
 mod fetches;
-mod fields;
 mod frame;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
@@ -24,6 +23,7 @@ mod message;
 mod ordered_map;
 mod out_stream;
 mod read_ahead;
+mod schema;
 mod session;
 mod shared;
 mod want_list;

@@ -107,7 +107,7 @@ impl ChunkBuffer {
         self.end = ROOM_BEFORE + self.end - chunk.end;
         let mut buffer = std::mem::replace(&mut self.buffer, next);
         buffer.truncate(chunk.end);
-        Chunk::behind_room(buffer)
+        Chunk::with_headroom(buffer)
     }
 }
 

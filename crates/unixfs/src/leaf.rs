@@ -3,9 +3,10 @@
 use crate::{
     Attributes, Block, ImportError, Layout, LongCid, Options,
     cid_format::{self, DAG_PB, RAW},
-    node::{DagNode, DagWriter, Kind, UnixFs, put_header, put_varint},
+    node::{DagNode, DagWriter, Kind, UnixFs, put_header},
 };
 use bytes::Bytes;
+use prost::encoding::uint64;
 
 /// A chunk of a file. Its buffer has headroom, so that the chunk can be wrapped in a dag-pb node without copying.
 #[derive(Debug)]
@@ -19,7 +20,7 @@ pub(crate) const ROOM_BEHIND: usize = 8;
 
 impl Chunk {
     /// Wraps a buffer that holds [`ROOM_BEFORE`] bytes of headroom followed by the chunk's data.
-    pub(crate) fn behind_room(buffer: Vec<u8>) -> Self {
+    pub(crate) fn with_headroom(buffer: Vec<u8>) -> Self {
         Self(buffer)
     }
 
@@ -120,7 +121,7 @@ impl LeafFormat {
         match self.kind {
             None => self.leaf(Chunk::copy_from(&[])),
             Some(kind) => {
-                self.node(&UnixFs { file_size: Some(0), ..UnixFs::new(kind, Attributes::default()) })
+                self.node(UnixFs { file_size: Some(0), ..UnixFs::new(kind, Attributes::default()) })
             }
         }
     }
@@ -131,26 +132,27 @@ impl LeafFormat {
         if self.kind.is_none() || attributes.is_empty() {
             return Ok(leaf);
         }
-        match DagNode::read(&leaf.data).and_then(|node| UnixFs::read(node.data)) {
-            Ok(node) => self.node(&UnixFs { attributes, ..node }),
+        match DagNode::read(&leaf.data).and_then(|node| UnixFs::read(leaf.data.slice_ref(node.data))) {
+            Ok(node) => self.node(UnixFs { attributes, ..node }),
             // Unreachable: `LeafFormat::leaf` encoded this node, so it always parses.
             Err(_) => Ok(leaf),
         }
     }
 
-    fn node(&self, node: &UnixFs<'_>) -> Result<Leaf, ImportError> {
-        let (data, _) = DagWriter::default().finish(&node.to_bytes());
+    fn node(&self, node: UnixFs) -> Result<Leaf, ImportError> {
+        let file_size = node.file_size.unwrap_or(0);
+        let (data, _) = DagWriter::default().finish(&node.into_bytes());
         let cid = self.cids.cid(DAG_PB, &data)?;
-        Ok(Leaf { cid, data: data.into(), file_size: node.file_size.unwrap_or(0) })
+        Ok(Leaf { cid, data: data.into(), file_size })
     }
 }
 
 /// Wraps the chunk in a dag-pb node in place, using the buffer's headroom. Returns the offset at which the node starts.
 fn wrap(buffer: &mut Vec<u8>, kind: Kind) -> usize {
     let length = buffer.len() - ROOM_BEFORE;
-    put_varint(buffer, 3, length as u64);
+    uint64::encode(3, &(length as u64), buffer);
     let (mut before, mut message) = (Vec::with_capacity(ROOM_BEFORE), Vec::with_capacity(ROOM_BEFORE));
-    put_varint(&mut message, 1, kind as u64);
+    uint64::encode(1, &(kind as u64), &mut message);
     put_header(&mut message, 2, length);
     put_header(&mut before, 1, message.len() + buffer.len() - ROOM_BEFORE);
     before.extend(message);

@@ -1,10 +1,12 @@
 //! Encodes and decodes dag-pb nodes and the UnixFS messages in their `Data` field.
 
 mod dag_pb;
-mod fields;
 mod unixfs;
 
-pub(crate) use dag_pb::{DagNode, DagWriter, NodeLink, link_len, read_cid};
-pub use fields::Malformed;
-pub(crate) use fields::{put_header, put_varint};
-pub(crate) use unixfs::{Kind, UnixFs, folder_len};
+pub(crate) use dag_pb::{DagNode, DagWriter, NodeLink, link_len, put_header, read_cid};
+pub(crate) use unixfs::{Kind, UnixFs};
+
+/// An error while decoding a DAG-PB node or its UnixFS data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("malformed node: {0}")]
+pub struct Malformed(pub(crate) &'static str);

@@ -16,8 +16,9 @@ pub fn symlink(
     target: &[u8],
     attributes: Attributes,
 ) -> Result<(Option<Block>, Link), ImportError> {
-    let message = UnixFs { data: Some(target.into()), ..UnixFs::new(Kind::Symlink, attributes.of_symlink()) };
-    let (bytes, cumulative_size) = DagWriter::default().finish(&message.to_bytes());
+    let message =
+        UnixFs { data: Some(target.to_vec().into()), ..UnixFs::new(Kind::Symlink, attributes.of_symlink()) };
+    let (bytes, cumulative_size) = DagWriter::default().finish(&message.into_bytes());
     let (cid, block) = name_block(options.cids, DAG_PB, bytes)?;
     Ok((block, Link { cid, cumulative_size }))
 }

@@ -1,10 +1,9 @@
 //! Reads the messages of one inbound stream.
 
 use super::{
-    fields::Malformed,
     frame::{FrameError, FrameReader},
     ledger::LedgerInput,
-    message::Message,
+    message::{Malformed, Message},
     session::Session,
     shared::Shared,
     want_list::WantInput,

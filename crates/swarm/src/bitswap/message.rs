@@ -2,11 +2,11 @@
 
 use super::{
     dialect::Dialect,
-    fields::{Malformed, Value, bytes_len, next_field, put_bytes, put_header, put_number, varint},
+    schema::{Block, Entry, Envelope, Presence, Wantlist, fields},
 };
 use cid::{Cid, Version};
 use multihash::Multihash;
-use prost::encoding::encode_varint;
+use prost::{Message as _, encoding::encode_varint, length_delimiter_len};
 use sha2::{Digest, Sha256};
 
 /// Largest message, in bytes, read or written.
@@ -19,14 +19,25 @@ pub(super) const MAX_BLOCK: usize = MAX_MESSAGE - 64;
 /// the sender has a block). Further ones are skipped and counted.
 pub(super) const MAX_ENTRIES: usize = 4096;
 
-/// The field for [`Message::announcement`]. Its number is far from those of bitswap's own fields.
-const ANNOUNCEMENT: u64 = 9096;
-
 const DAG_PB: u64 = 0x70;
 const SHA2_256: u64 = 0x12;
 
+/// How the CID of each block of the DAG begins: version 1, dag-pb, and a SHA2-256 digest of 32 bytes.
+const DAG_PREFIX: [u8; 4] = [1, DAG_PB as u8, SHA2_256 as u8, 32];
+
 /// Longest binary CID accepted: four varints and a digest of 64 bytes.
 const MAX_CID: usize = 4 * 10 + 64;
+
+/// The bytes are not a valid message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("malformed message: {0}")]
+pub(super) struct Malformed(pub(super) &'static str);
+
+impl From<prost::DecodeError> for Malformed {
+    fn from(_: prost::DecodeError) -> Self {
+        Self("invalid protobuf")
+    }
+}
 
 /// What a want asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,153 +88,97 @@ impl Message {
     ///
     /// # Errors
     /// When the bytes are not a valid message.
-    pub(super) fn decode(mut input: &[u8]) -> Result<Self, Malformed> {
+    pub(super) fn decode(input: &[u8]) -> Result<Self, Malformed> {
         let mut message = Self::default();
-        while let Some((field, value)) = next_field(&mut input)? {
-            match field {
-                1 => message.read_wantlist(value.bytes()?)?,
-                2..=4 if !message.has_room() => message.skipped += 1,
-                2 => {
-                    let data = value.bytes()?;
-                    message.blocks.push((dag_cid(data), data.to_vec()));
+        for field in fields(input) {
+            let Envelope { wantlist, bare_blocks, blocks, presences, announcement } = field?;
+            for field in fields(&wantlist) {
+                let Wantlist { entries, full } = field?;
+                message.full |= full;
+                if message.admits(entries.len()) {
+                    for entry in &entries {
+                        message.wants.push(read_want(entry)?);
+                    }
                 }
-                3 => message.read_payload(value.bytes()?)?,
-                4 => message.presences.push(read_presence(value.bytes()?)?),
-                ANNOUNCEMENT => message.announcement = value.bytes().unwrap_or_default().to_vec(),
-                _ => {}
+            }
+            if !message.admits(bare_blocks.len() + blocks.len() + presences.len()) {
+                continue;
+            }
+            message.blocks.extend(bare_blocks.into_iter().map(|data| (dag_cid(&data), data)));
+            for Block { prefix, data } in blocks {
+                if prefix == DAG_PREFIX {
+                    message.blocks.push((dag_cid(&data), data));
+                } else {
+                    message.foreign += 1;
+                }
+            }
+            for Presence { cid, is_missing } in presences {
+                message.presences.push((read_cid(&cid)?, !is_missing));
+            }
+            if !announcement.is_empty() {
+                message.announcement = announcement;
             }
         }
         Ok(message)
     }
 
-    fn has_room(&self) -> bool {
-        self.wants.len() + self.blocks.len() + self.foreign + self.presences.len() < MAX_ENTRIES
-    }
-
-    fn read_wantlist(&mut self, mut input: &[u8]) -> Result<(), Malformed> {
-        while let Some((field, value)) = next_field(&mut input)? {
-            match field {
-                1 if !self.has_room() => self.skipped += 1,
-                1 => self.wants.push(read_want(value.bytes()?)?),
-                2 => self.full = value.number()? != 0,
-                _ => {}
-            }
+    /// Says whether there is room for `count` more entries, and counts them as skipped if not.
+    fn admits(&mut self, count: usize) -> bool {
+        let taken = self.wants.len() + self.blocks.len() + self.foreign + self.presences.len();
+        let has_room = taken + count <= MAX_ENTRIES;
+        if !has_room {
+            self.skipped += count;
         }
-        Ok(())
-    }
-
-    fn read_payload(&mut self, mut input: &[u8]) -> Result<(), Malformed> {
-        let (mut prefix, mut data): (&[u8], &[u8]) = (&[], &[]);
-        while let Some((field, value)) = next_field(&mut input)? {
-            match field {
-                1 => prefix = value.bytes()?,
-                2 => data = value.bytes()?,
-                _ => {}
-            }
-        }
-        match (varint(&mut prefix)?, varint(&mut prefix)?, varint(&mut prefix)?, varint(&mut prefix)?) {
-            (1, DAG_PB, SHA2_256, 32) if prefix.is_empty() => {
-                self.blocks.push((dag_cid(data), data.to_vec()))
-            }
-            _ => self.foreign += 1,
-        }
-        Ok(())
+        has_room
     }
 
     /// Returns the encoded size of a block within a Bitswap message.
     pub(super) fn block_len(data: &[u8]) -> usize {
-        bytes_len(bytes_len(4) + bytes_len(data.len()))
+        let field_len = |length| 1 + length_delimiter_len(length) + length;
+        field_len(field_len(DAG_PREFIX.len()) + field_len(data.len()))
     }
 
     /// Encodes the message with a length prefix, omitting anything that `dialect` does not support.
     pub(super) fn encode(&self, dialect: Dialect) -> Vec<u8> {
-        let mut list = Vec::with_capacity(self.wants.len() * 52);
-        for want in &self.wants {
-            write_want(&mut list, want, dialect);
-        }
-        put_number(&mut list, 2, u64::from(self.full));
-
-        let blocks: usize = self.blocks.iter().map(|(_, data)| Self::block_len(data)).sum();
-        let mut body = Vec::with_capacity(list.len() + 16 + blocks + self.presences.len() * 44);
-        put_bytes(&mut body, 1, &list);
+        let is_current = dialect == Dialect::Current;
+        let entries = self.wants.iter().map(|want| Entry {
+            cid: want.cid.to_bytes(),
+            priority: want.priority,
+            cancel: want.kind == WantKind::Cancel,
+            want_type: u64::from(is_current && want.kind == WantKind::Have),
+            dont_have: is_current && want.dont_have,
+        });
+        let presences = self.presences.iter().filter(|_| is_current);
+        let mut envelope = Envelope {
+            wantlist: Wantlist { entries: entries.collect(), full: self.full }.encode_to_vec(),
+            presences: presences
+                .map(|(cid, have)| Presence { cid: cid.to_bytes(), is_missing: !have })
+                .collect(),
+            announcement: self.announcement.clone(),
+            ..Envelope::default()
+        };
         for (cid, data) in &self.blocks {
             if dialect == Dialect::Oldest {
-                put_bytes(&mut body, 2, data);
-                continue;
-            }
-            let prefix = prefix(cid);
-            put_header(&mut body, 3, bytes_len(prefix.len()) + bytes_len(data.len()));
-            put_bytes(&mut body, 1, &prefix);
-            put_bytes(&mut body, 2, data);
-        }
-        if dialect == Dialect::Current {
-            for (cid, have) in &self.presences {
-                let cid = cid.to_bytes();
-                put_header(&mut body, 4, bytes_len(cid.len()) + if *have { 0 } else { 2 });
-                put_bytes(&mut body, 1, &cid);
-                put_number(&mut body, 2, u64::from(!have));
+                envelope.bare_blocks.push(data.clone());
+            } else {
+                envelope.blocks.push(Block { prefix: prefix(cid), data: data.clone() });
             }
         }
-        if !self.announcement.is_empty() {
-            put_bytes(&mut body, ANNOUNCEMENT, &self.announcement);
-        }
-
-        let mut frame = Vec::with_capacity(body.len() + 4);
-        encode_varint(body.len() as u64, &mut frame);
-        frame.extend_from_slice(&body);
-        frame
+        envelope.encode_length_delimited_to_vec()
     }
 }
 
-fn read_want(mut input: &[u8]) -> Result<Want, Malformed> {
-    let (mut cid, mut priority, mut cancel, mut have, mut dont_have) = (None, 0, false, false, false);
-    while let Some((field, value)) = next_field(&mut input)? {
-        match field {
-            1 => cid = Some(read_cid(value)?),
-            // The priority is a protobuf `int32`: keep the low 32 bits of the varint.
-            2 => priority = value.number()? as u32 as i32,
-            3 => cancel = value.number()? != 0,
-            4 => have = value.number()? == 1,
-            5 => dont_have = value.number()? != 0,
-            _ => {}
-        }
-    }
-    let kind = match (cancel, have) {
+fn read_want(entry: &Entry) -> Result<Want, Malformed> {
+    let kind = match (entry.cancel, entry.want_type) {
         (true, _) => WantKind::Cancel,
-        (false, true) => WantKind::Have,
-        (false, false) => WantKind::Block,
+        (false, 1) => WantKind::Have,
+        (false, _) => WantKind::Block,
     };
-    Ok(Want { cid: cid.ok_or(Malformed("a want has no CID"))?, kind, priority, dont_have })
+    Ok(Want { cid: read_cid(&entry.cid)?, kind, priority: entry.priority, dont_have: entry.dont_have })
 }
 
-fn write_want(list: &mut Vec<u8>, want: &Want, dialect: Dialect) {
-    let cid = want.cid.to_bytes();
-    let mut entry = Vec::with_capacity(cid.len() + 14);
-    put_bytes(&mut entry, 1, &cid);
-    // A negative int32 is written as ten bytes, so extend the sign first.
-    put_number(&mut entry, 2, i64::from(want.priority) as u64);
-    put_number(&mut entry, 3, u64::from(want.kind == WantKind::Cancel));
-    if dialect == Dialect::Current {
-        put_number(&mut entry, 4, u64::from(want.kind == WantKind::Have));
-        put_number(&mut entry, 5, u64::from(want.dont_have));
-    }
-    put_bytes(list, 1, &entry);
-}
-
-fn read_presence(mut input: &[u8]) -> Result<(Cid, bool), Malformed> {
-    let (mut cid, mut have) = (None, true);
-    while let Some((field, value)) = next_field(&mut input)? {
-        match field {
-            1 => cid = Some(read_cid(value)?),
-            2 => have = value.number()? == 0,
-            _ => {}
-        }
-    }
-    Ok((cid.ok_or(Malformed("a presence has no CID"))?, have))
-}
-
-fn read_cid(value: Value<'_>) -> Result<Cid, Malformed> {
-    parse_cid(value.bytes()?).ok_or(Malformed("invalid CID"))
+fn read_cid(bytes: &[u8]) -> Result<Cid, Malformed> {
+    parse_cid(bytes).ok_or(Malformed("invalid CID"))
 }
 
 /// Parses a binary CID. Refuses trailing bytes and varints that are longer than necessary.

@@ -52,7 +52,7 @@ impl Nodes<'_> {
             block_sizes: node.block_sizes,
             ..UnixFs::new(Kind::File, attributes)
         };
-        let (bytes, cumulative_size) = node.links.finish(&message.to_bytes());
+        let (bytes, cumulative_size) = node.links.finish(&message.into_bytes());
         let (cid, block) = name_block(self.options.cids, DAG_PB, bytes)?;
         self.ready.extend(block);
         Ok(Part { link: Link { cid, cumulative_size }, file_size })

@@ -1,7 +1,28 @@
 //! The dag-pb codec. A node is encoded as its links followed by its data.
+//!
+//! A derived protobuf message cannot stand for a whole node. It would write the data first, which gives other CIDs than
+//! Kubo's, and it would accept the repeated, misplaced and unknown fields that Kubo refuses.
 
-use super::fields::{Malformed, Value, bytes_len, next_field, put_bytes, put_header, put_varint, varint_len};
+use super::Malformed;
 use crate::LongCid;
+use prost::{
+    Message,
+    encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint, message},
+};
+
+const DATA: u32 = 1;
+const LINK: u32 = 2;
+
+/// A link as it is written: Kubo leaves out neither an empty name nor the size 0.
+#[derive(Message)]
+struct WrittenLink {
+    #[prost(bytes = "vec", required, tag = "1")]
+    cid: Vec<u8>,
+    #[prost(bytes = "vec", required, tag = "2")]
+    name: Vec<u8>,
+    #[prost(uint64, required, tag = "3")]
+    cumulative_size: u64,
+}
 
 /// Encodes a DAG-PB node incrementally, one link at a time.
 #[derive(Debug, Default)]
@@ -14,30 +35,29 @@ pub(crate) struct DagWriter {
 impl DagWriter {
     /// Appends a link. The caller must add links sorted by name.
     pub(crate) fn link(&mut self, name: &[&[u8]], cid: &[u8], cumulative_size: u64) {
-        let name_len = name.iter().map(|part| part.len()).sum();
-        put_header(&mut self.bytes, 2, link_fields_len(name_len, cid.len(), cumulative_size));
-        put_bytes(&mut self.bytes, 1, cid);
-        put_header(&mut self.bytes, 2, name_len);
-        name.iter().for_each(|part| self.bytes.extend_from_slice(part));
-        put_varint(&mut self.bytes, 3, cumulative_size);
+        let link = WrittenLink { cid: cid.to_vec(), name: name.concat(), cumulative_size };
+        message::encode(LINK, &link, &mut self.bytes);
         self.linked = self.linked.saturating_add(cumulative_size);
     }
 
     /// Appends the `Data` field. Returns the encoded node and its cumulative size, which includes all linked blocks.
     pub(crate) fn finish(mut self, data: &[u8]) -> (Vec<u8>, u64) {
-        put_bytes(&mut self.bytes, 1, data);
+        put_header(&mut self.bytes, DATA, data.len());
+        self.bytes.extend_from_slice(data);
         let cumulative_size = self.linked.saturating_add(self.bytes.len() as u64);
         (self.bytes, cumulative_size)
     }
 }
 
-/// Returns the encoded size of a link whose name and CID are `name` and `cid` bytes long.
-pub(crate) fn link_len(name: usize, cid: usize, cumulative_size: u64) -> usize {
-    bytes_len(link_fields_len(name, cid, cumulative_size))
+/// Appends the key and the length of a field of bytes. The caller appends the bytes.
+pub(crate) fn put_header(out: &mut Vec<u8>, field: u32, length: usize) {
+    encode_key(field, WireType::LengthDelimited, out);
+    encode_varint(length as u64, out);
 }
 
-fn link_fields_len(name: usize, cid: usize, cumulative_size: u64) -> usize {
-    bytes_len(cid) + bytes_len(name) + varint_len(cumulative_size)
+/// Returns the encoded size of a link.
+pub(crate) fn link_len(name: &[u8], cid: &[u8], cumulative_size: u64) -> usize {
+    message::encoded_len(LINK, &WrittenLink { cid: cid.to_vec(), name: name.to_vec(), cumulative_size })
 }
 
 /// A decoded node.
@@ -61,15 +81,15 @@ impl<'a> DagNode<'a> {
     pub(crate) fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut node = Self::default();
         let (mut has_data, mut links_ended) = (false, false);
-        while let Some((field, value)) = next_field(&mut bytes)? {
-            match field {
-                1 if has_data => return Err(Malformed("it has data twice")),
-                1 => {
-                    node.data = value.bytes()?;
+        while !bytes.is_empty() {
+            match next_field(&mut bytes)? {
+                (DATA, _) if has_data => return Err(Malformed("it has data twice")),
+                (DATA, Value::Bytes(data)) => {
+                    node.data = data;
                     (has_data, links_ended) = (true, !node.links.is_empty());
                 }
-                2 if links_ended => return Err(Malformed("data stands between its links")),
-                2 => node.links.push(NodeLink::read(value.bytes()?)?),
+                (LINK, _) if links_ended => return Err(Malformed("data stands between its links")),
+                (LINK, Value::Bytes(link)) => node.links.push(NodeLink::read(link)?),
                 _ => return Err(Malformed("it has a field that is neither links nor data")),
             }
         }
@@ -80,7 +100,8 @@ impl<'a> DagNode<'a> {
 impl<'a> NodeLink<'a> {
     fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let (mut cid, mut name, mut cumulative_size, mut last) = (None, &[][..], 0, 0);
-        while let Some((field, value)) = next_field(&mut bytes)? {
+        while !bytes.is_empty() {
+            let (field, value) = next_field(&mut bytes)?;
             if field <= last {
                 return Err(Malformed("a link has fields that are repeated or out of order"));
             }
@@ -93,6 +114,26 @@ impl<'a> NodeLink<'a> {
             last = field;
         }
         Ok(Self { cid: cid.ok_or(Malformed("a link has no valid CID"))?, name, cumulative_size })
+    }
+}
+
+enum Value<'a> {
+    Number(u64),
+    Bytes(&'a [u8]),
+}
+
+/// Removes the next field from `input`, and returns its number and its value.
+fn next_field<'a>(input: &mut &'a [u8]) -> Result<(u32, Value<'a>), Malformed> {
+    let invalid = |_| Malformed("it has an invalid number");
+    let (field, wire_type) = decode_key(input).map_err(invalid)?;
+    let number = decode_varint(input).map_err(invalid)?;
+    match wire_type {
+        WireType::Varint => Ok((field, Value::Number(number))),
+        WireType::LengthDelimited => {
+            let bytes = usize::try_from(number).ok().and_then(|length| input.split_off(..length));
+            Ok((field, Value::Bytes(bytes.ok_or(Malformed("a field is cut off"))?)))
+        }
+        _ => Err(Malformed("a field has an unknown type")),
     }
 }
 

@@ -6,6 +6,7 @@ use crate::{
     cid_format::{DAG_PB, RAW},
     node::{DagNode, Kind, UnixFs},
 };
+use bytes::Bytes;
 
 /// The type and attributes of a UnixFS entry, as read from its root block.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +37,7 @@ pub fn inspect(cid: &LongCid, block: &[u8]) -> Result<Inspected, ReadError> {
         let content = Content::File(block.len() as u64);
         return Ok(Inspected { content, attributes: Attributes::default() });
     }
-    let (_, message) = parse(cid, block)?;
+    let (_, message) = parse(cid, &Bytes::copy_from_slice(block))?;
     let data = message.data.as_deref().unwrap_or_default();
     let content = match message.kind {
         Kind::File | Kind::Raw => Content::File(message.file_size.unwrap_or(data.len() as u64)),
@@ -48,13 +49,13 @@ pub fn inspect(cid: &LongCid, block: &[u8]) -> Result<Inspected, ReadError> {
 }
 
 /// Decodes a node and the UnixFS message inside it.
-pub(super) fn parse<'a>(cid: &LongCid, block: &'a [u8]) -> Result<(DagNode<'a>, UnixFs<'a>), ReadError> {
+pub(super) fn parse<'a>(cid: &LongCid, block: &'a Bytes) -> Result<(DagNode<'a>, UnixFs), ReadError> {
     if cid.codec() != DAG_PB {
         return Err(ReadError::Format((*cid).into()));
     }
     let read = || {
         let node = DagNode::read(block)?;
-        let message = UnixFs::read(node.data)?;
+        let message = UnixFs::read(block.slice_ref(node.data))?;
         Ok((node, message))
     };
     read().map_err(|cause| ReadError::Malformed { cid: (*cid).into(), cause })

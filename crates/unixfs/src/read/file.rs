@@ -104,7 +104,7 @@ impl FileReader {
         if sizes.len() != node.links.len() {
             return Err(ReadError::malformed(&cid, "it does not have one size for each link"));
         }
-        let data = message.data.as_deref().unwrap_or_default();
+        let data = message.data.unwrap_or_default();
         let length = sizes.iter().try_fold(data.len() as u64, |sum, size| sum.checked_add(*size));
         let length = length.filter(|length| message.file_size.is_none_or(|size| size == *length));
         let length =
@@ -119,7 +119,7 @@ impl FileReader {
             }
             end = start;
         }
-        self.read(part.start, block.slice_ref(data));
+        self.read(part.start, data);
         Ok(())
     }
 

@@ -36,7 +36,7 @@ impl Position {
 pub(super) fn check_shard(
     cid: &LongCid,
     node: &DagNode<'_>,
-    message: &UnixFs<'_>,
+    message: &UnixFs,
     position: Position,
 ) -> Result<Fanout, ReadError> {
     let malformed = |cause| Err(ReadError::malformed(cid, cause));

@@ -224,12 +224,12 @@ fn a_split_folder_cannot_repeat_its_parts_without_end() {
             node.link(&[slot.to_string().as_bytes()], &below.to_bytes(), 1);
         }
         let message = UnixFs {
-            data: Some([0xff][..].into()),
+            data: Some(vec![0xff].into()),
             hash_type: Some(crate::hamt::HASH_TYPE),
             fanout: Some(8),
             ..UnixFs::new(crate::node::Kind::Shard, Attributes::default())
         };
-        let (block, _) = node.finish(&message.to_bytes());
+        let (block, _) = node.finish(&message.into_bytes());
         below = crate::CidFormat::default().cid(DAG_PB, &block).unwrap();
         store.insert(cid_format::shorten(&below).unwrap(), block.into());
     }

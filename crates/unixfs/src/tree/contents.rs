@@ -6,7 +6,7 @@ use crate::{
     block::name_block,
     cid_format::DAG_PB,
     hamt,
-    node::{DagWriter, Kind, UnixFs, folder_len, link_len},
+    node::{DagWriter, Kind, UnixFs, link_len},
 };
 
 /// The HAMT hash of an entry's name, and the entry's index.
@@ -66,14 +66,15 @@ impl<'a> Contents<'a> {
     }
 
     /// Returns whether the folder has to be split into shards.
-    pub(super) fn is_to_be_split(self, options: &Options, attributes: Attributes) -> bool {
+    pub(super) fn needs_sharding(self, options: &Options, attributes: Attributes) -> bool {
         let sharding = options.sharding;
         let size = match sharding.estimate {
             SizeEstimate::Links => self.linked().map(|(_, link)| link.name.len() + link.cid.len()).sum(),
             SizeEstimate::Block => {
-                let link_len =
-                    |link: Linked<'_>| link_len(link.name.len(), link.cid.len(), link.cumulative_size);
-                folder_len(attributes) + self.linked().map(|(_, link)| link_len(link)).sum::<usize>()
+                let link_len = |link: Linked<'_>| link_len(link.name, link.cid, link.cumulative_size);
+                let (empty, _) =
+                    DagWriter::default().finish(&UnixFs::new(Kind::Folder, attributes).into_bytes());
+                empty.len() + self.linked().map(|(_, link)| link_len(link)).sum::<usize>()
             }
             SizeEstimate::Disabled => 0,
         };
@@ -106,7 +107,7 @@ impl<'a> Contents<'a> {
         for linked in order.iter().map(|entry| self.get(*entry)) {
             links.link(&[linked.name], linked.cid, linked.cumulative_size);
         }
-        let (bytes, cumulative_size) = links.finish(&UnixFs::new(Kind::Folder, attributes).to_bytes());
+        let (bytes, cumulative_size) = links.finish(&UnixFs::new(Kind::Folder, attributes).into_bytes());
         let (cid, block) = name_block(options.cids, DAG_PB, bytes)?;
         Ok((block, Link { cid, cumulative_size }))
     }

@@ -84,7 +84,7 @@ impl Folders {
                 Step::Shard(block) => return Ok(block),
                 Step::Root(block, link) => (block, link),
             },
-            None if contents.is_to_be_split(&self.options, attributes) => {
+            None if contents.needs_sharding(&self.options, attributes) => {
                 let split = ShardedFolder::new(contents.keys(), &self.options, attributes);
                 let inner = contents.folders(split.order());
                 self.made[number].inner = inner;

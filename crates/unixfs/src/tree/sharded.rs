@@ -82,12 +82,12 @@ impl ShardedFolder {
         let attributes = if depth == 0 { self.attributes } else { Attributes::default() };
         let unused = shard.taken.iter().take_while(|byte| **byte == 0).count();
         let message = UnixFs {
-            data: Some(shard.taken[unused..].into()),
+            data: Some(shard.taken[unused..].to_vec().into()),
             hash_type: Some(hamt::HASH_TYPE),
             fanout: Some(fanout.get() as u64),
             ..UnixFs::new(Kind::Shard, attributes)
         };
-        let (bytes, cumulative_size) = shard.links.finish(&message.to_bytes());
+        let (bytes, cumulative_size) = shard.links.finish(&message.into_bytes());
         let (cid, block) = name_block(options.cids, DAG_PB, bytes)?;
         let Some(above) = self.open.last_mut() else {
             return Ok(Step::Root(block, Link { cid, cumulative_size }));

@@ -1,14 +1,10 @@
 use super::{MAX_ENTRIES, Message, Want, WantKind, dag_cid, parse_cid};
-use crate::bitswap::{
-    dag_links::dag_links,
-    dialect::Dialect,
-    fields::{put_bytes, put_number, varint},
-};
+use crate::bitswap::{dag_links::dag_links, dialect::Dialect};
 use cid::Cid;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
-/// Block 1 of the wire protocol's examples, and its CID (reference/wire-protocol.md#bitswap).
+/// Block 1 of the wire protocol's examples, and its CID (reference/wire-protocol.md#blocks).
 const NODE: &str = "0a790a750a3b2f41464b524549474832414b49534341494c444351414253594733444652364348553346475052454749594d53434b374537415141345335325a591a360a2401551220c7d01489080858c500065836c658f847a6ca67c4864619212be4f8200e4bbace100120013204080110013880e2cfaa061801";
 const CID1: &str = "01701220bcf40a28052350d9e29a61b765db3dbd4aec6f7b7e920632ba422f7b93359d63";
 
@@ -30,8 +26,12 @@ fn bytes(value: &Value) -> Vec<u8> {
 /// Strips a frame's length prefix.
 fn body(frame: &[u8]) -> &[u8] {
     let mut rest = frame;
-    assert_eq!(varint(&mut rest).unwrap(), rest.len() as u64);
+    assert_eq!(prost::decode_length_delimiter(&mut rest).unwrap(), rest.len());
     rest
+}
+
+fn put_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
+    prost::encoding::bytes::encode(field, &bytes.to_vec(), out);
 }
 
 fn cid1() -> Cid {
@@ -177,8 +177,7 @@ fn too_many_entries_are_skipped_and_counted() {
 
 #[test]
 fn broken_messages_are_refused() {
-    let mut no_cid = Vec::new();
-    put_number(&mut no_cid, 2, 1);
+    let no_cid = hex::decode("1001").unwrap();
     let entry = |bytes: &[u8]| {
         let (mut list, mut message) = (Vec::new(), Vec::new());
         put_bytes(&mut list, 1, bytes);

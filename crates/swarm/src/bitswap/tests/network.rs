@@ -4,7 +4,6 @@ use crate::{
     Bitswap, BoxedStream, OpenError, OpenStreams,
     bitswap::{
         dialect::{Dialect, PROTOCOLS},
-        fields::{put_bytes, put_number},
         frame::FrameReader,
         message::{Message, Want, WantKind, dag_cid},
     },
@@ -82,6 +81,10 @@ impl Store {
     }
 }
 
+fn put_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
+    prost::encoding::bytes::encode(field, &bytes.to_vec(), out);
+}
+
 /// Makes a block of the DAG (reference/wire-protocol.md#blocks) with at least `size` bytes. `salt` makes it unique.
 pub(super) fn block(links: &[Cid], salt: u64, size: usize) -> (Cid, Vec<u8>) {
     let (mut node, mut data) = (Vec::new(), salt.to_be_bytes().to_vec());
@@ -89,7 +92,6 @@ pub(super) fn block(links: &[Cid], salt: u64, size: usize) -> (Cid, Vec<u8>) {
         let mut entry = Vec::new();
         put_bytes(&mut entry, 1, &link.to_bytes());
         put_bytes(&mut entry, 2, b"");
-        put_number(&mut entry, 3, 0);
         put_bytes(&mut node, 2, &entry);
     }
     data.resize(size.max(8), 0x5a);
