@@ -1,11 +1,14 @@
 //! Writes msgpack as Go peers do (reference/wire-protocol.md#msgpack).
+//!
+//! rmp-serde cannot write these forms: it gives bytes the type `bin`, texts of 32 to 255 bytes `str8`, and positive
+//! numbers an unsigned type. The recorded calls and metrics of Go peers would no longer match byte for byte.
 
 use cid::Cid;
 use cluster_core::{Multiaddr, PeerId, UnixMillis};
+use rmp::{Marker, encode};
 use std::collections::BTreeMap;
 
-/// Writes msgpack in the old format that Go peers write: without the types `bin` and `str8`, and without extensions. A
-/// signed number never gets an unsigned type, even if it is positive.
+/// Writes msgpack in the old format that Go peers write. Writing to a `Vec` cannot fail, so rmp's results are ignored.
 #[derive(Debug, Default)]
 pub(super) struct Encoder {
     out: Vec<u8>,
@@ -32,70 +35,56 @@ impl Encoder {
     }
 
     pub(super) fn nil(&mut self) {
-        self.out.push(0xc0);
+        _ = encode::write_nil(&mut self.out);
     }
 
     pub(super) fn flag(&mut self, value: bool) {
-        self.out.push(if value { 0xc3 } else { 0xc2 });
+        _ = encode::write_bool(&mut self.out, value);
     }
 
     pub(super) fn int(&mut self, value: i64) {
-        if let Ok(small) = i8::try_from(value) {
-            if small < -32 {
-                self.out.push(0xd0);
-            }
-            self.out.extend_from_slice(&small.to_be_bytes());
-        } else if let Ok(short) = i16::try_from(value) {
-            self.marked(0xd1, &short.to_be_bytes());
-        } else if let Ok(middle) = i32::try_from(value) {
-            self.marked(0xd2, &middle.to_be_bytes());
-        } else {
-            self.marked(0xd3, &value.to_be_bytes());
-        }
+        _ = match value {
+            ..0x80 => encode::write_sint(&mut self.out, value).map(drop),
+            0x80..0x8000 => encode::write_i16(&mut self.out, value as i16),
+            0x8000..0x8000_0000 => encode::write_i32(&mut self.out, value as i32),
+            _ => encode::write_i64(&mut self.out, value),
+        };
     }
 
     pub(super) fn uint(&mut self, value: u64) {
-        if let Ok(small) = u8::try_from(value) {
-            if small > 0x7f {
-                self.out.push(0xcc);
-            }
-            self.out.push(small);
-        } else if let Ok(short) = u16::try_from(value) {
-            self.marked(0xcd, &short.to_be_bytes());
-        } else if let Ok(middle) = u32::try_from(value) {
-            self.marked(0xce, &middle.to_be_bytes());
-        } else {
-            self.marked(0xcf, &value.to_be_bytes());
-        }
+        _ = encode::write_uint(&mut self.out, value);
     }
 
     /// Writes text or bytes.
     pub(super) fn raw(&mut self, bytes: &[u8]) {
-        self.length(bytes.len(), 0xa0, 31, 0xda);
+        match bytes.len() {
+            length @ 32..=255 => self.out.extend([Marker::Str16.to_u8(), 0, length as u8]),
+            length => _ = encode::write_str_len(&mut self.out, length as u32),
+        }
         self.out.extend_from_slice(bytes);
     }
 
     /// Writes the header of an array. The caller must write the elements after it.
     pub(super) fn array(&mut self, length: usize) {
-        self.length(length, 0x90, 15, 0xdc);
+        _ = encode::write_array_len(&mut self.out, length as u32);
     }
 
     /// Writes the header of a map. The caller must write the keys and values after it.
     pub(super) fn map(&mut self, length: usize) {
-        self.length(length, 0x80, 15, 0xde);
+        _ = encode::write_map_len(&mut self.out, length as u32);
     }
 
     /// Writes a struct: a map of the fields that `write` adds.
     pub(super) fn structure(&mut self, write: impl FnOnce(&mut Fields<'_>)) {
         let at = self.out.len();
-        self.out.push(0x80);
+        self.map(0);
         let mut fields = Fields { to: self, count: 0 };
         write(&mut fields);
         let count = fields.count;
         if count <= 15 {
-            self.out[at] |= count;
+            self.out[at] = Marker::FixMap(count).to_u8();
         } else {
-            self.out.splice(at..=at, [0xde, 0, count]);
+            self.out.splice(at..=at, [Marker::Map16.to_u8(), 0, count]);
         }
     }
 
@@ -120,20 +109,6 @@ impl Encoder {
                 self.raw(&payload);
             }
         }
-    }
-
-    fn length(&mut self, length: usize, short: u8, short_max: u8, wide: u8) {
-        match (u8::try_from(length), u16::try_from(length)) {
-            (Ok(small), _) if small <= short_max => self.out.push(short | small),
-            (_, Ok(middle)) => self.marked(wide, &middle.to_be_bytes()),
-            // The length always fits into 32 bits, because no value here reaches 4 GiB.
-            _ => self.marked(wide + 1, &u32::try_from(length).unwrap_or(u32::MAX).to_be_bytes()),
-        }
-    }
-
-    fn marked(&mut self, marker: u8, bytes: &[u8]) {
-        self.out.push(marker);
-        self.out.extend_from_slice(bytes);
     }
 }
 

@@ -137,7 +137,7 @@ impl FakePeer {
     }
 }
 
-/// Returns the `PeerInfo` of peer A from the examples in the wire-protocol reference.
+/// Returns the `PeerInfo` of peer A.
 pub(crate) fn info() -> PeerInfo {
     PeerInfo {
         id: peer_a(),

@@ -2,14 +2,14 @@
 
 use super::{
     RpcClient, RpcServer, decode_metric,
-    decoder::Decoder,
+    decoder::{Number, Raw, decode},
     encode_metric,
     encoder::Encoder,
     limits::Limits,
     method::Method,
     protocols::{GO_PROTOCOL, OUR_PROTOCOL},
     response::Response,
-    scanner::Scanner,
+    scanner::{Scanner, split},
     service_id::ServiceId,
     wire::Wire,
 };
@@ -51,12 +51,11 @@ pub(crate) fn call(bytes: &[u8]) {
         let answer = Arc::clone(&stream.written);
         run(server.serve(caller(), protocol, Box::pin(stream)));
         let answer = answer.lock();
-        let mut from = Decoder::new(&answer);
-        while !from.rest().is_empty() {
-            let header = Response::read(&mut from);
-            assert!(header.is_ok_and(|header| header.is_failure()), "{answer:02x?}");
-            assert_eq!(from.rest().first(), Some(&0xc0), "{answer:02x?}");
-            let _ = from.skip();
+        let values = split(&answer);
+        assert_eq!(values.concat(), *answer);
+        for reply in values.chunks(2) {
+            assert!(Response::read(reply[0]).is_ok_and(|header| header.is_failure()), "{answer:02x?}");
+            assert_eq!(reply[1..], [[0xc0]], "{answer:02x?}");
         }
     }
 }
@@ -66,7 +65,7 @@ pub(crate) fn call(bytes: &[u8]) {
 pub(crate) fn reply(bytes: &[u8]) {
     let Ok(Some(length)) = Scanner::default().advance(bytes, Limits::SERVICE_ID) else { return };
     let (names, answer) = bytes.split_at(length);
-    let id = ServiceId::read(&mut Decoder::new(names));
+    let id = ServiceId::read(names);
     let Some(method) = id.ok().and_then(|id| Method::find(&id, true).ok()) else { return };
     let client = RpcClient::new(Arc::new(Answers(answer.to_vec())), caller());
     let calls = client.peer(called());
@@ -100,24 +99,23 @@ pub(crate) fn reply(bytes: &[u8]) {
 pub(crate) fn values(bytes: &[u8]) {
     let Ok(Some(length)) = Scanner::default().advance(bytes, Limits::VALUE) else { return };
     let value = &bytes[..length];
-    same_again::<Pin>(value);
-    same_again::<LocalPinStatus>(value);
-    same_again::<PeerInfo>(value);
-    same_again::<RepoGc>(value);
-    same_again::<RepoStat>(value);
-    same_again::<ContentBlock>(value);
-    same_again::<Vec<PeerId>>(value);
-    same_again::<Vec<u8>>(value);
-    same_again::<()>(value);
-    let _ = Decoder::new(value).int();
-    let _ = Decoder::new(value).cid();
-    let _ = Decoder::new(value).peer();
+    assert_round_trip::<Pin>(value);
+    assert_round_trip::<LocalPinStatus>(value);
+    assert_round_trip::<PeerInfo>(value);
+    assert_round_trip::<RepoGc>(value);
+    assert_round_trip::<RepoStat>(value);
+    assert_round_trip::<ContentBlock>(value);
+    assert_round_trip::<Vec<PeerId>>(value);
+    assert_round_trip::<Vec<u8>>(value);
+    assert_round_trip::<()>(value);
+    let _ = decode::<Number>(value);
+    let _ = decode::<Raw<'_>>(value).map(|raw| (raw.cid(), raw.peer()));
 }
 
-fn same_again<T: Wire>(value: &[u8]) {
-    let Ok(first) = T::read(&mut Decoder::new(value)) else { return };
+fn assert_round_trip<T: Wire>(value: &[u8]) {
+    let Ok(first) = T::read(value) else { return };
     let written = written(&first);
-    let again = T::read(&mut Decoder::new(&written)).map(|again| self::written(&again));
+    let again = T::read(&written).map(|again| self::written(&again));
     assert_eq!(again.ok().as_ref(), Some(&written), "{value:02x?}");
 }
 

@@ -1,13 +1,33 @@
 //! Encodes metrics as sent by gossip (reference/wire-protocol.md#metric-messages).
 
-use super::{decoder::Decoder, encoder::Encoder, limits::Limits, scanner::Scanner};
+use super::{
+    decoder::{Number, Raw, decode},
+    encoder::Encoder,
+    limits::Limits,
+    scanner::Scanner,
+};
 use cluster_core::{Metric, metric::UnixNanos};
+use serde::{Deserialize, de::IgnoredAny};
 
 /// Longest name of a metric, in bytes.
 const MAX_NAME: usize = 256;
 
 /// Prefix of metrics from Go peers before version 0.13.4.
 const LEGACY_PREFIX: &[u8] = b"\x09/msgpack\n";
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    n: Raw<'a>,
+    p: Raw<'a>,
+    v: Raw<'a>,
+    e: Number,
+    d: Option<bool>,
+    w: Number,
+    o: Option<bool>,
+    t: IgnoredAny,
+}
 
 /// Encodes a metric as a gossip message. The time of receipt is left out.
 pub(crate) fn encode_metric(metric: &Metric) -> Vec<u8> {
@@ -29,39 +49,16 @@ pub(crate) fn encode_metric(metric: &Metric) -> Vec<u8> {
 pub(crate) fn decode_metric(payload: &[u8]) -> Option<Metric> {
     let payload = payload.strip_prefix(LEGACY_PREFIX).unwrap_or(payload);
     let length = Scanner::default().advance(payload, Limits::METRIC).ok()??;
-    let mut peer = None;
-    let mut name = String::new();
-    let mut value = String::new();
-    let mut expires = UnixNanos(0);
-    let mut valid = false;
-    let mut weight = 0;
-    let mut partitionable = false;
-    Decoder::new(payload.get(..length)?)
-        .structure(&["n", "p", "v", "e", "d", "w", "o", "t"], |place, from| {
-            match place {
-                0 => name = from.string()?,
-                1 => peer = from.peer()?,
-                2 => value = from.string()?,
-                3 => expires = UnixNanos(from.int()?),
-                4 => valid = from.flag()?,
-                5 => weight = from.int()?,
-                6 => partitionable = from.flag()?,
-                _ => from.skip()?,
-            }
-            Ok(())
-        })
-        .ok()?;
-    let received_at = UnixNanos(0);
-    let peer = peer?;
-    (name.len() <= MAX_NAME).then_some(Metric {
-        name,
-        peer,
-        value,
-        expires,
-        valid,
-        weight,
-        partitionable,
-        received_at,
+    let Fields { n, p, v, e, d, w, o, t: IgnoredAny } = decode(payload.get(..length)?).ok()?;
+    Some(Metric {
+        name: Some(n.text()).filter(|name| name.len() <= MAX_NAME)?,
+        peer: p.peer().ok()?,
+        value: v.text(),
+        expires: UnixNanos(e.0),
+        valid: d.unwrap_or_default(),
+        weight: w.0,
+        partitionable: o.unwrap_or_default(),
+        received_at: UnixNanos(0),
     })
 }
 

@@ -1,4 +1,4 @@
-//! Reads msgpack with another library, to check this implementation against it.
+//! Reads any msgpack value, so that tests can compare what was written with what Go peers write.
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::{collections::BTreeMap, fmt, io::Cursor};

@@ -1,10 +1,11 @@
 //! The header of a reply.
 
 use super::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Number, Raw, decode},
     encoder::Encoder,
     service_id::ServiceId,
 };
+use serde::{Deserialize, de::IgnoredAny};
 
 /// Error messages are truncated to this many bytes, because an IPFS daemon error may quote an entire HTTP response.
 const MAX_ERROR: usize = 16 << 10;
@@ -29,19 +30,20 @@ pub(super) struct Response {
     pub(super) error_type: i64,
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase", expecting = "a map")]
+struct Fields<'a> {
+    service: IgnoredAny,
+    #[serde(borrow)]
+    error: Raw<'a>,
+    err_type: Number,
+}
+
 impl Response {
     /// Reads a header. Ignores the names of service and method in it, which are the same as in the call.
-    pub(super) fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut response = Self { error: String::new(), error_type: 0 };
-        from.structure(&["Service", "Error", "ErrType"], |place, from| {
-            match place {
-                0 => from.skip()?,
-                1 => response.error = from.string()?,
-                _ => response.error_type = from.int()?,
-            }
-            Ok(())
-        })?;
-        Ok(response)
+    pub(super) fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { service: IgnoredAny, error, err_type } = decode(value)?;
+        Ok(Self { error: error.text(), error_type: err_type.0 })
     }
 
     /// Says whether the call failed.

@@ -1,9 +1,14 @@
 //! Finds the end of a msgpack value in bytes that arrive in pieces.
+//!
+//! rmp's `MessageLen` does that too, but it cannot limit the elements of all arrays and maps together, and they decide how
+//! much memory decoding takes. It also keeps waiting for the rest of a value that a Go peer refuses at its first key. The
+//! test `limits_apply_as_soon_as_a_header_arrives` shows both.
 
 use super::{
-    head::{Head, Reserved},
+    head::Head,
     limits::{Limits, MAX_DEPTH},
 };
+use rmp::Marker;
 
 /// Why bytes are not an acceptable msgpack value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -27,12 +32,6 @@ pub(super) enum ScanError {
     /// The total number of array and map elements exceeds the limit.
     #[error("the RPC message has more than {max} elements in its arrays and maps")]
     TooMany { max: usize },
-}
-
-impl From<Reserved> for ScanError {
-    fn from(_: Reserved) -> Self {
-        Self::Reserved
-    }
 }
 
 /// Finds the end of a value whose bytes arrive in pieces. Remembers how far it has come, so that it reads no byte
@@ -59,11 +58,14 @@ impl Scanner {
     /// When the bytes are not msgpack or exceed the limits. The error comes as soon as a header announces too much.
     pub(super) fn advance(&mut self, bytes: &[u8], limits: Limits) -> Result<Option<usize>, ScanError> {
         while !self.all_seen {
-            let Some(head) = bytes.get(self.at..).map_or(Ok(None), Head::read)? else { return Ok(None) };
-            if self.expects_key() && !head.is_raw() && !head.is_nil() {
-                return Err(ScanError::Key { found: head.marker });
+            let Some(head) = bytes.get(self.at..).and_then(Head::read) else { return Ok(None) };
+            if head.marker == Marker::Reserved {
+                return Err(ScanError::Reserved);
             }
-            self.at = self.at.saturating_add(head.size).saturating_add(head.body);
+            if self.expects_key() && !head.is_key() {
+                return Err(ScanError::Key { found: head.marker.to_u8() });
+            }
+            self.at = self.at.saturating_add(head.size);
             self.elements = self.elements.saturating_add(head.children);
             if self.elements > limits.elements as u64 {
                 return Err(ScanError::TooMany { max: limits.elements });
@@ -109,6 +111,13 @@ impl Scanner {
         }
         self.all_seen = true;
     }
+}
+
+/// Splits `bytes` into the complete values with which they begin.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(super) fn split(mut bytes: &[u8]) -> Vec<&[u8]> {
+    let next = || bytes.split_off(..Scanner::default().advance(bytes, Limits::GARBAGE).ok()??);
+    std::iter::from_fn(next).collect()
 }
 
 #[cfg(test)]

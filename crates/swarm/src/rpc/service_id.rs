@@ -1,9 +1,10 @@
 //! The service and method names that identify an RPC on the wire.
 
 use super::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Raw, decode},
     encoder::Encoder,
 };
+use serde::Deserialize;
 use std::borrow::Cow;
 
 /// The first value of every call, and part of every reply header.
@@ -13,7 +14,15 @@ pub(super) struct ServiceId<'a> {
     pub(super) method: Cow<'a, str>,
 }
 
-impl<'a> ServiceId<'a> {
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase", expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    name: Raw<'a>,
+    method: Raw<'a>,
+}
+
+impl ServiceId<'_> {
     pub(super) fn write(&self, to: &mut Encoder) {
         to.structure(|fields| {
             fields.text("Name", &self.name);
@@ -21,21 +30,8 @@ impl<'a> ServiceId<'a> {
         });
     }
 
-    pub(super) fn read(from: &mut Decoder<'a>) -> Result<Self, DecodeError> {
-        let mut name = Cow::default();
-        let mut method = Cow::default();
-        from.structure(&["Name", "Method"], |place, from| {
-            match place {
-                0 => name = from.text()?,
-                _ => method = from.text()?,
-            }
-            Ok(())
-        })?;
-        Ok(Self { name, method })
-    }
-
-    /// Copies the names, so that they no longer borrow from the input.
-    pub(super) fn into_owned(self) -> ServiceId<'static> {
-        ServiceId { name: Cow::Owned(self.name.into_owned()), method: Cow::Owned(self.method.into_owned()) }
+    pub(super) fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { name, method } = decode(value)?;
+        Ok(Self { name: name.text().into(), method: method.text().into() })
     }
 }

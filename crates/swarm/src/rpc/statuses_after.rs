@@ -1,11 +1,12 @@
 //! The argument of `PinTracker.StatusAllAfter`, a method that only peers of ipfs-cluster-rs have.
 
 use super::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Number, Raw, decode},
     encoder::Encoder,
     wire::Wire,
 };
 use cluster_core::Cid;
+use serde::Deserialize;
 
 /// Requests the statuses that match `filter`, for pins whose key sorts after `after`. Encoded as a struct with the
 /// fields `f` (filter bits) and `a` (CID).
@@ -13,6 +14,14 @@ use cluster_core::Cid;
 pub(super) struct StatusesAfter {
     pub(super) filter: i64,
     pub(super) after: Cid,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    f: Number,
+    #[serde(borrow)]
+    a: Raw<'a>,
 }
 
 impl Wire for StatusesAfter {
@@ -23,15 +32,8 @@ impl Wire for StatusesAfter {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let (mut filter, mut after) = (0, None);
-        from.structure(&["f", "a"], |place, from| {
-            match place {
-                0 => filter = from.int()?,
-                _ => after = from.cid()?,
-            }
-            Ok(())
-        })?;
-        Ok(Self { filter, after: after.ok_or(DecodeError::Missing { what: "cid" })? })
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { f, a } = decode(value)?;
+        Ok(Self { filter: f.0, after: a.cid()? })
     }
 }

@@ -1,5 +1,5 @@
 //! The values that calls carry (reference/wire-protocol.md#fields-of-the-types). Fields are in the order of the Go
-//! structs.
+//! structs, and are named by their keys.
 
 mod block;
 mod confirmation;
@@ -9,7 +9,7 @@ mod pin_info;
 mod repo;
 
 use super::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, List, Raw, decode},
     encoder::Encoder,
 };
 use cluster_core::{PeerId, PinKey};
@@ -22,7 +22,7 @@ pub(super) trait Wire: Sized {
     ///
     /// # Errors
     /// When the value has another type, or a required field is missing.
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError>;
+    fn read(value: &[u8]) -> Result<Self, DecodeError>;
 }
 
 /// No value: written as a struct without fields. When it is read, any value is accepted.
@@ -31,8 +31,8 @@ impl Wire for () {
         to.structure(|_| ());
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        from.skip()
+    fn read(_: &[u8]) -> Result<Self, DecodeError> {
+        Ok(())
     }
 }
 
@@ -41,8 +41,8 @@ impl Wire for Vec<u8> {
         to.raw(self);
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        Ok(from.raw()?.to_vec())
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        Ok(decode::<Raw<'_>>(value)?.bytes().to_vec())
     }
 }
 
@@ -51,8 +51,8 @@ impl Wire for Vec<PeerId> {
         to.peers(self);
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        from.peers()
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        decode::<List<'_>>(value)?.peers()
     }
 }
 
@@ -62,13 +62,8 @@ impl Wire for Vec<PinKey> {
         self.iter().for_each(|key| to.raw(key.as_bytes()));
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut keys = Vec::new();
-        from.array(|element| {
-            keys.push(PinKey::from_cid(&element.cid()?.ok_or(DecodeError::Missing { what: "cid" })?));
-            Ok(())
-        })?;
-        Ok(keys)
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        Ok(decode::<List<'_>>(value)?.cids()?.iter().map(PinKey::from_cid).collect())
     }
 }
 

@@ -2,7 +2,6 @@
 
 use crate::rpc::{
     call_stream::{CallStream, ReadError},
-    decoder::{DecodeError, Decoder},
     limits::Limits,
     method::Method,
     response::{ErrorType, Response},
@@ -41,7 +40,7 @@ impl Answers {
         if !*header_read {
             let header = stream.read_value(Limits::RESPONSE).await.map_err(|e| read_error(*method, e))?;
             let Some(header) = header else { return Ok(None) };
-            let response = Response::read(&mut Decoder::new(header)).map_err(|e| bad_answer(*method, e))?;
+            let response = Response::read(header).map_err(|e| bad_answer(*method, e))?;
             if response.is_failure() {
                 // An error header is followed only by a placeholder value, which need not be read.
                 return Err(failure(*method, response));
@@ -52,7 +51,7 @@ impl Answers {
         let value = value.ok_or_else(|| bad_answer(*method, ReadError::EndsEarly))?;
         *header_read = false;
         *bytes_read += value.len();
-        let value = T::read(&mut Decoder::new(value)).map_err(|e: DecodeError| bad_answer(*method, e))?;
+        let value = T::read(value).map_err(|e| bad_answer(*method, e))?;
         Ok(Some(value))
     }
 }

@@ -115,7 +115,7 @@ async fn called(calls: &dyn PeerCalls, recording: &Recording) -> Result<Vec<Vec<
         "IPFSConnector.SwarmPeers" => one(calls.ipfs_swarm_peers().await.map(|peers| encoded(&peers))),
         "Consensus.LogPin" | "Consensus.LogUnpin" => {
             let (_, length) = Plain::read_first(&recording.call).unwrap();
-            let pin = Pin::read(&mut crate::rpc::decoder::Decoder::new(&recording.call[length..])).unwrap();
+            let pin = Pin::read(&recording.call[length..]).unwrap();
             let wanted = (recording.method == "Consensus.LogPin").then(|| Box::new(pin.clone()));
             one(calls.log(pin.key(), wanted).await.map(|()| encoded(&())))
         }
@@ -292,11 +292,11 @@ async fn invalid_replies_get_a_specific_error() {
         (with(&bytes("c1")), "0xc1"),
         (with(&bytes("dbffffffff")), "larger than 8388608 bytes"),
         (with(&bytes("ddffffffff")), "more than 1048576 elements"),
-        (with(&bytes("a0")), "wanted a map"),
+        (with(&bytes("a0")), "expected a map"),
         (with(&bytes("c0")), "no peer ID"),
-        (bytes("07"), "wanted a map"),
+        (bytes("07"), "expected a map"),
         (bytes("db00010001"), "larger than 65536 bytes"),
-        (b"HTTP/1.1 400 Bad Request".to_vec(), "wanted a map"),
+        (b"HTTP/1.1 400 Bad Request".to_vec(), "expected a map"),
         (with(&another), "about another peer"),
     ] {
         let (calls, mut ends) = calls_to(peer_a());

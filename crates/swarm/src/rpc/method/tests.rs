@@ -1,6 +1,6 @@
 use super::*;
 
-/// The methods table of the wire-protocol reference, copied by hand. Each line has the name, U (unary) or S
+/// Go's table of methods, written out independently of `Method`. Each line has the name, U (unary) or S
 /// (streaming), and the policy: O (open), T (trusted) or C (closed).
 const TABLE: &str = "
 Cluster.Alerts U C

@@ -121,8 +121,8 @@ fn damaged_recordings_scan_the_same_in_pieces_and_with_another_reader() {
             }
             agreed += 1;
         } else if let Ok(Some(length)) = whole {
-            let mut from = crate::rpc::decoder::Decoder::new(&value[..length]);
-            assert_eq!(from.skip(), Ok(()), "seed {seed}");
+            let skipped = crate::rpc::decoder::decode::<serde::de::IgnoredAny>(&value[..length]);
+            assert!(skipped.is_ok(), "seed {seed}");
         }
     }
     assert!(agreed > 10_000, "{agreed}");

@@ -1,10 +1,9 @@
 //! Receives blocks that another peer streams to our IPFS daemon (`IPFSConnector.BlockStream`,
-//! reference/wire-protocol.md#worked-calls).
+//! reference/wire-protocol.md#ends-of-calls).
 
 use super::{RpcServer, write_call_error};
 use crate::rpc::{
     call_stream::{CallStream, ReadError},
-    decoder::Decoder,
     encoder::Encoder,
     limits::Limits,
     method::Method,
@@ -84,8 +83,7 @@ async fn read_blocks(stream: &mut CallStream, sender: mpsc::Sender<ContentBlock>
             Err(ReadError::Broken(error)) => return Err(End::Broken(error)),
             Err(error) => return Err(End::Bad(error.to_string())),
         };
-        let block =
-            ContentBlock::read(&mut Decoder::new(value)).map_err(|error| End::Bad(error.to_string()))?;
+        let block = ContentBlock::read(value).map_err(|error| End::Bad(error.to_string()))?;
         match timeout(BLOCK_LIMIT, sender.send(block)).await {
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Ok(()),

@@ -3,7 +3,7 @@
 use super::unary_call::UnaryCall;
 use crate::rpc::{
     call_stream::{CallStream, ReadError},
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Number, decode},
     encoder::Encoder,
     limits::Limits,
     method::Method,
@@ -78,19 +78,19 @@ pub(super) async fn read_request(
         Err(ReadError::Broken(error)) => return Err(Refusal::Broken(error)),
         Err(error) => return Err(refuse(&error.to_string(), ErrorType::Server)),
     };
-    let request = match (method, argument.map(Decoder::new), read_argument) {
+    let request = match (method, argument, read_argument) {
         // A Go peer may close the stream without sending a filter. Treat that as filter 0, which matches every status.
         (Method::TrackerStatusAll, None, _) => Ok(Request::StatusAll(filter_of(0))),
         (_, None, _) => Err(DecodeError::Truncated),
-        (_, Some(mut from), Some(read)) => read(&mut from).map(|call| Request::Unary(method, call)),
-        (Method::TrackerStatusOf, Some(mut from), None) => Wire::read(&mut from).map(Request::StatusOf),
-        (Method::TrackerStatusAllAfter, Some(mut from), None) => {
-            StatusesAfter::read(&mut from).map(|wanted| match filter_of(wanted.filter) {
+        (_, Some(value), Some(read)) => read(value).map(|call| Request::Unary(method, call)),
+        (Method::TrackerStatusOf, Some(value), None) => Wire::read(value).map(Request::StatusOf),
+        (Method::TrackerStatusAllAfter, Some(value), None) => {
+            StatusesAfter::read(value).map(|wanted| match filter_of(wanted.filter) {
                 Some(filter) => Request::StatusAllAfter(filter, PinKey::from_cid(&wanted.after)),
                 None => Request::StatusAll(None),
             })
         }
-        (_, Some(mut from), None) => from.int().map(|bits| Request::StatusAll(filter_of(bits))),
+        (_, Some(value), None) => decode(value).map(|Number(bits)| Request::StatusAll(filter_of(bits))),
     };
     request.map_err(|error| refuse(&error.to_string(), ErrorType::Server))
 }
@@ -99,8 +99,8 @@ pub(super) async fn read_request(
 /// error, then an unknown-service error for the empty name.
 async fn read_service_id(stream: &mut CallStream) -> Result<ServiceId<'static>, Refusal> {
     let error = match stream.read_value(Limits::SERVICE_ID).await {
-        Ok(Some(value)) => match ServiceId::read(&mut Decoder::new(value)) {
-            Ok(id) => return Ok(id.into_owned()),
+        Ok(Some(value)) => match ServiceId::read(value) {
+            Ok(id) => return Ok(id),
             Err(error) => error.to_string(),
         },
         Ok(None) => "EOF".to_owned(),

@@ -3,7 +3,6 @@ mod rights;
 
 use super::*;
 use crate::rpc::{
-    decoder::Decoder,
     fake_peer::{Behaviour, FakePeer, status},
     fixtures::{CID_1, Recording, bytes, cid_1, peer_a, peer_b, recordings},
     method::MethodKind,
@@ -12,6 +11,7 @@ use crate::rpc::{
     pipe_opener::{boxed, resetting},
     protocols::GO_PROTOCOL,
     response::Response,
+    scanner::split,
     service_id::ServiceId,
     statuses_after::StatusesAfter,
 };
@@ -69,8 +69,7 @@ async fn reply_to(server: &RpcServer, name: &str, argument: &str) -> Vec<u8> {
 fn error_of(answer: &[u8]) -> (String, i64) {
     let all = Plain::read_all(answer);
     assert_eq!((all.len(), &all[1]), (2, &Plain::Nil));
-    let mut from = Decoder::new(answer);
-    let response = Response::read(&mut from).unwrap();
+    let response = Response::read(answer).unwrap();
     (response.error, response.error_type)
 }
 
@@ -79,36 +78,31 @@ fn peer_answering(recording: &Recording) -> FakePeer {
     let mut peer = FakePeer::new();
     peer.statuses.clear();
     peer.peers.clear();
-    let mut from = Decoder::new(&recording.reply);
-    let mut at = 0;
-    while at < recording.reply.len() {
-        let header = Response::read(&mut from).unwrap();
-        let left = |from: &Decoder<'_>| recording.reply.len() - from.rest().len();
+    for reply in split(&recording.reply).chunks(2) {
+        let header = Response::read(reply[0]).unwrap();
         if header.is_failure() {
             peer.behaviour = Behaviour::Fails(if header.error_type == 3 {
                 CallError::Refused { method: "it" }
             } else {
                 CallError::Failed { message: header.error }
             });
-            from.skip().unwrap();
         } else {
             match recording.method.as_str() {
                 "Cluster.ID" | "Cluster.IDStream" | "Cluster.PeerAdd" => {
-                    peer.info = Wire::read(&mut from).unwrap();
+                    peer.info = Wire::read(reply[1]).unwrap();
                 }
-                "Cluster.Peers" => peer.peers.push(PeerInfo::read(&mut from).unwrap()),
-                "Cluster.RepoGCLocal" => peer.garbage = Wire::read(&mut from).unwrap(),
-                "IPFSConnector.SwarmPeers" => peer.swarm = Wire::read(&mut from).unwrap(),
+                "Cluster.Peers" => peer.peers.push(PeerInfo::read(reply[1]).unwrap()),
+                "Cluster.RepoGCLocal" => peer.garbage = Wire::read(reply[1]).unwrap(),
+                "IPFSConnector.SwarmPeers" => peer.swarm = Wire::read(reply[1]).unwrap(),
                 "PinTracker.Status"
                 | "PinTracker.Recover"
                 | "PinTracker.StatusAll"
                 | "Cluster.RecoverAllLocal" => {
-                    peer.statuses.push(Wire::read(&mut from).unwrap());
+                    peer.statuses.push(Wire::read(reply[1]).unwrap());
                 }
                 other => panic!("{other}"),
             }
         }
-        at = left(&from);
     }
     peer
 }
@@ -181,7 +175,7 @@ async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
     let peer = Arc::new(FakePeer::new());
     for (argument, text) in [
         ("80", "no cid"),
-        ("07", "wanted a map"),
+        ("07", "expected a map"),
         ("81a164dbffffffff", "larger than 8388608 bytes"),
         ("81a164", "unexpected EOF in the middle of an RPC message"),
     ] {
@@ -311,9 +305,9 @@ async fn invalid_calls_get_a_specific_error() {
         ("PinTracker.Status", "a2beef", "invalid cid"),
         ("PinTracker.Status", "da0025<C1>00", "trailing bytes in data buffer"),
         ("PinTracker.Status", "c0", "no cid"),
-        ("PinTracker.Status", "80", "wanted bytes"),
+        ("PinTracker.Status", "80", "expected a borrowed byte array"),
         ("Cluster.PeerAdd", "a0", "no peer ID"),
-        ("PinTracker.StatusAll", "a161", "wanted a number"),
+        ("PinTracker.StatusAll", "a161", "expected a number"),
         ("PinTracker.Status", "c1", "0xc1"),
         ("PinTracker.Status", "da0400", "larger than 1024 bytes"),
         ("Consensus.LogPin", "db00200000", "larger than 1048576 bytes"),

@@ -1,7 +1,7 @@
 //! Calls with one argument and one reply.
 
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Raw, decode},
     encoder::Encoder,
     method::Method,
     wire::Wire,
@@ -12,7 +12,7 @@ use cluster_core::{
 };
 
 /// Reads the argument of a method.
-pub(super) type ReadArgument = fn(&mut Decoder<'_>) -> Result<UnaryCall, DecodeError>;
+pub(super) type ReadArgument = fn(&[u8]) -> Result<UnaryCall, DecodeError>;
 
 /// A call with its argument.
 pub(super) enum UnaryCall {
@@ -38,21 +38,23 @@ impl UnaryCall {
         Some(match method {
             Method::ClusterId => |_| Ok(Self::Id),
             Method::ClusterVersion => |_| Ok(Self::Version),
-            Method::ClusterPeerAdd => |from| Ok(Self::AddPeer(peer(from)?)),
-            Method::ConsensusAddPeer => |from| Ok(Self::AddMember(peer(from)?)),
-            Method::ClusterPeerRemove | Method::ConsensusRmPeer => |from| Ok(Self::RemoveMember(peer(from)?)),
+            Method::ClusterPeerAdd => |value| Ok(Self::AddPeer(peer(value)?)),
+            Method::ConsensusAddPeer => |value| Ok(Self::AddMember(peer(value)?)),
+            Method::ClusterPeerRemove | Method::ConsensusRmPeer => {
+                |value| Ok(Self::RemoveMember(peer(value)?))
+            }
             Method::ClusterRepoGcLocal => |_| Ok(Self::CollectGarbage),
-            Method::TrackerStatus => |from| Ok(Self::Status(cid(from)?)),
-            Method::TrackerConfirm => |from| Ok(Self::Confirm(Wire::read(from)?)),
-            Method::TrackerRecover | Method::ClusterRecoverLocal => |from| Ok(Self::Recover(cid(from)?)),
-            Method::ConsensusLogPin => |from| match Pin::read(from)? {
+            Method::TrackerStatus => |value| Ok(Self::Status(cid(value)?)),
+            Method::TrackerConfirm => |value| Ok(Self::Confirm(Wire::read(value)?)),
+            Method::TrackerRecover | Method::ClusterRecoverLocal => |value| Ok(Self::Recover(cid(value)?)),
+            Method::ConsensusLogPin => |value| match Pin::read(value)? {
                 pin if pin.kind == PinKind::Bad => Err(DecodeError::Missing { what: "pin type" }),
                 pin => Ok(Self::LogPin(Box::new(pin))),
             },
-            Method::ConsensusLogUnpin => |from| Ok(Self::LogUnpin(Pin::read(from)?.cid)),
+            Method::ConsensusLogUnpin => |value| Ok(Self::LogUnpin(Pin::read(value)?.cid)),
             Method::IpfsSwarmPeers => |_| Ok(Self::SwarmPeers),
             Method::IpfsRepoStat => |_| Ok(Self::RepoStat),
-            Method::CrdtExchangeHeads => |from| Ok(Self::ExchangeHeads(Wire::read(from)?)),
+            Method::CrdtExchangeHeads => |value| Ok(Self::ExchangeHeads(Wire::read(value)?)),
             _ => return None,
         })
     }
@@ -82,12 +84,12 @@ impl UnaryCall {
     }
 }
 
-fn cid(from: &mut Decoder<'_>) -> Result<Cid, DecodeError> {
-    from.cid()?.ok_or(DecodeError::Missing { what: "cid" })
+fn cid(value: &[u8]) -> Result<Cid, DecodeError> {
+    decode::<Raw<'_>>(value)?.cid()
 }
 
-fn peer(from: &mut Decoder<'_>) -> Result<PeerId, DecodeError> {
-    from.peer()?.ok_or(DecodeError::Missing { what: "peer ID" })
+fn peer(value: &[u8]) -> Result<PeerId, DecodeError> {
+    decode::<Raw<'_>>(value)?.peer()
 }
 
 fn encoded(reply: impl Wire) -> Vec<u8> {

@@ -2,10 +2,20 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Raw, decode},
     encoder::Encoder,
 };
 use cluster_core::ports::ipfs_connector::ContentBlock;
+use serde::{Deserialize, de::IgnoredAny};
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    d: Raw<'a>,
+    c: Raw<'a>,
+    s: IgnoredAny,
+}
 
 impl Wire for ContentBlock {
     fn write(&self, to: &mut Encoder) {
@@ -18,15 +28,8 @@ impl Wire for ContentBlock {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let (mut cid, mut data) = (None, Vec::new());
-        from.structure(&["d", "c"], |place, from| {
-            match place {
-                0 => data = from.raw()?.to_vec(),
-                _ => cid = from.cid()?,
-            }
-            Ok(())
-        })?;
-        Ok(Self { cid: cid.ok_or(DecodeError::Missing { what: "cid" })?, data: data.into() })
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { d, c, s: IgnoredAny } = decode(value)?;
+        Ok(Self { cid: c.cid()?, data: d.bytes().to_vec().into() })
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, List, Raw, decode},
     encoder::Encoder,
 };
 use cluster_core::{
@@ -12,6 +12,16 @@ use cluster_core::{
         rpc::Confirmation,
     },
 };
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    i: Raw<'a>,
+    r: List<'a>,
+    d: List<'a>,
+}
 
 impl Wire for Confirmation {
     fn write(&self, to: &mut Encoder) {
@@ -24,17 +34,12 @@ impl Wire for Confirmation {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let (mut daemon, mut pins) = (None, Vec::new());
-        from.structure(&["i", "r", "d"], |place, from| {
-            if place == 0 {
-                daemon = from.peer()?;
-            } else {
-                let status = if place == 1 { IpfsPinStatus::Recursive } else { IpfsPinStatus::Direct };
-                pins.extend(Vec::<PinKey>::read(from)?.iter().map(|key| IpfsPin { cid: key.cid(), status }));
-            }
-            Ok(())
-        })?;
-        Ok(Self { daemon: daemon.ok_or(DecodeError::Missing { what: "peer ID" })?, pins })
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { i, r, d } = decode(value)?;
+        let mut pins = Vec::new();
+        for (list, status) in [(r, IpfsPinStatus::Recursive), (d, IpfsPinStatus::Direct)] {
+            pins.extend(list.cids()?.into_iter().map(|cid| IpfsPin { cid, status }));
+        }
+        Ok(Self { daemon: i.peer()?, pins })
     }
 }

@@ -3,13 +3,36 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, List, Raw, decode},
     encoder::Encoder,
 };
 use cluster_core::ports::{cluster_api::PeerInfo, ipfs_connector::IpfsId};
+use serde::{Deserialize, de::IgnoredAny};
 
-/// The field names. `c`, the commit of the build, is not sent.
-const NAMES: [&str; 10] = ["i", "a", "cp", "cpa", "v", "c", "rv", "e", "ip", "pn"];
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    i: Raw<'a>,
+    a: List<'a>,
+    cp: List<'a>,
+    cpa: List<'a>,
+    v: Raw<'a>,
+    c: IgnoredAny,
+    rv: Raw<'a>,
+    e: Raw<'a>,
+    ip: Option<IpfsFields<'a>>,
+    pn: Raw<'a>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct IpfsFields<'a> {
+    #[serde(borrow)]
+    i: Raw<'a>,
+    a: List<'a>,
+    e: Raw<'a>,
+}
 
 impl Wire for PeerInfo {
     fn write(&self, to: &mut Encoder) {
@@ -32,60 +55,22 @@ impl Wire for PeerInfo {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut id = None;
-        let mut addresses = Vec::new();
-        let mut cluster_peers = Vec::new();
-        let mut cluster_peers_addresses = Vec::new();
-        let mut version = String::new();
-        let mut rpc_protocol_version = String::new();
-        let mut error = String::new();
-        let mut ipfs = Err(String::new());
-        let mut peername = String::new();
-        from.structure(&NAMES, |place, from| {
-            match place {
-                0 => id = from.peer()?,
-                1 => addresses = from.addresses()?,
-                2 => cluster_peers = from.peers()?,
-                3 => cluster_peers_addresses = from.addresses()?,
-                4 => version = from.string()?,
-                6 => rpc_protocol_version = from.string()?,
-                7 => error = from.string()?,
-                8 => ipfs = read_ipfs(from)?,
-                9 => peername = from.string()?,
-                _ => from.skip()?,
-            }
-            Ok(())
-        })?;
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { i, a, cp, cpa, v, c: IgnoredAny, rv, e, ip, pn } = decode(value)?;
+        let ip = ip.unwrap_or_default();
         Ok(Self {
-            id: id.ok_or(DecodeError::Missing { what: "peer ID" })?,
-            addresses,
-            cluster_peers,
-            cluster_peers_addresses,
-            version,
-            rpc_protocol_version,
-            peername,
-            ipfs,
-            error: (!error.is_empty()).then_some(error),
+            id: i.peer()?,
+            addresses: a.addresses(),
+            cluster_peers: cp.peers()?,
+            cluster_peers_addresses: cpa.addresses(),
+            version: v.text(),
+            rpc_protocol_version: rv.text(),
+            peername: pn.text(),
+            ipfs: match (ip.i.optional_peer()?, ip.e.text()) {
+                (Some(id), error) if error.is_empty() => Ok(IpfsId { id, addresses: ip.a.addresses() }),
+                (_, error) => Err(error),
+            },
+            error: Some(e.text()).filter(|error| !error.is_empty()),
         })
     }
-}
-
-/// Reads `IPFSID`: the ID of the IPFS daemon, or the error text if there is none.
-fn read_ipfs(from: &mut Decoder<'_>) -> Result<Result<IpfsId, String>, DecodeError> {
-    let mut id = None;
-    let mut addresses = Vec::new();
-    let mut error = String::new();
-    from.structure(&["i", "a", "e"], |place, from| {
-        match place {
-            0 => id = from.peer()?,
-            1 => addresses = from.addresses()?,
-            _ => error = from.string()?,
-        }
-        Ok(())
-    })?;
-    Ok(match id {
-        Some(id) if error.is_empty() => Ok(IpfsId { id, addresses }),
-        _ => Err(error),
-    })
 }

@@ -2,13 +2,33 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, List, Map, Number, Raw, Time, decode},
     encoder::Encoder,
 };
-use cluster_core::{Cid, Pin, PinDepth, PinKind, PinMode, UnixMillis, UnixSeconds};
+use cluster_core::{Pin, PinDepth, PinKind, PinMode, UnixMillis, UnixSeconds};
+use serde::{Deserialize, de::IgnoredAny};
 
-const NAMES: [&str; 16] =
-    ["rn", "rx", "n", "o", "s", "ua", "e", "m", "pu", "g", "c", "t", "a", "d", "r", "i"];
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    rn: Number,
+    rx: Number,
+    #[serde(borrow)]
+    n: Raw<'a>,
+    o: IgnoredAny,
+    s: Number,
+    ua: List<'a>,
+    e: Time,
+    m: Map<'a>,
+    pu: Raw<'a>,
+    g: List<'a>,
+    c: Raw<'a>,
+    t: Number,
+    a: List<'a>,
+    d: Number,
+    r: Raw<'a>,
+    i: Time,
+}
 
 impl Wire for Pin {
     fn write(&self, to: &mut Encoder) {
@@ -36,33 +56,27 @@ impl Wire for Pin {
 
     /// Decodes a pin. The mode field is ignored, because the depth determines the mode. A missing type becomes
     /// [`PinKind::Bad`].
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut pin = Self { kind: PinKind::Bad, depth: PinDepth::DIRECT, ..Self::new(Cid::default()) };
-        let mut cid = None;
-        let seconds = |at: UnixMillis| (at.0 != 0).then(|| at.seconds());
-        from.structure(&NAMES, |place, from| {
-            let options = &mut pin.options;
-            match place {
-                0 => options.replication.min = from.int32()?,
-                1 => options.replication.max = from.int32()?,
-                2 => options.name = from.string()?,
-                4 => options.shard_size = from.uint()?,
-                5 => options.user_allocations = from.peers()?,
-                6 => options.expire_at = seconds(from.time()?),
-                7 => options.metadata = from.texts()?,
-                8 => options.pin_update = from.cid()?,
-                9 => options.origins = from.addresses()?,
-                10 => cid = from.cid()?,
-                11 => pin.kind = kind_of(from.uint()?),
-                12 => pin.allocations = from.peers()?,
-                13 => pin.depth = PinDepth(from.int32()?),
-                14 => pin.reference = from.cid()?,
-                15 => pin.timestamp = seconds(from.time()?),
-                _ => from.skip()?,
-            }
-            Ok(())
-        })?;
-        pin.cid = cid.ok_or(DecodeError::Missing { what: "cid" })?;
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { rn, rx, n, o: IgnoredAny, s, ua, e, m, pu, g, c, t, a, d, r, i } = decode(value)?;
+        let seconds = |Time(at)| (at.0 != 0).then(|| at.seconds());
+        let mut pin = Self {
+            kind: kind_of(t.unsigned()),
+            allocations: a.peers()?,
+            depth: PinDepth(d.clamped()),
+            reference: r.optional_cid()?,
+            timestamp: seconds(i),
+            ..Self::new(c.cid()?)
+        };
+        let options = &mut pin.options;
+        options.replication.min = rn.clamped();
+        options.replication.max = rx.clamped();
+        options.name = n.text();
+        options.shard_size = s.unsigned();
+        options.user_allocations = ua.peers()?;
+        options.expire_at = seconds(e);
+        options.metadata = m.texts();
+        options.pin_update = pu.optional_cid()?;
+        options.origins = g.addresses();
         Ok(pin)
     }
 }

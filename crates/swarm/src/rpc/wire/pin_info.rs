@@ -3,16 +3,36 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, List, Map, Number, Raw, Time, decode},
     encoder::Encoder,
 };
 use cluster_core::{
-    Pin, TrackerStatus, UnixMillis,
+    Pin, TrackerStatus,
     ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
 };
+use serde::Deserialize;
 
-const NAMES: [&str; 16] =
-    ["c", "m", "p", "o", "g", "t", "md", "pn", "i", "ia", "st", "ts", "e", "a", "y", "su"];
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct Fields<'a> {
+    #[serde(borrow)]
+    c: Raw<'a>,
+    m: Raw<'a>,
+    p: Raw<'a>,
+    o: List<'a>,
+    g: List<'a>,
+    t: Time,
+    md: Map<'a>,
+    pn: Raw<'a>,
+    i: Raw<'a>,
+    ia: List<'a>,
+    st: Number,
+    ts: Time,
+    e: Raw<'a>,
+    a: Number,
+    y: Option<bool>,
+    su: Raw<'a>,
+}
 
 impl Wire for LocalPinStatus {
     /// Writes the status along with the pin's name, allocations, origins, time and metadata. A caller that merges
@@ -41,59 +61,27 @@ impl Wire for LocalPinStatus {
     }
 
     /// Reads a status. The type of the pin is not sent, so every pin becomes a data pin.
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut pin = Pin::new(cluster_core::Cid::default());
-        let mut cid = None;
-        let mut created = UnixMillis(0);
-        let mut peer = None;
-        let mut peername = String::new();
-        let mut ipfs_peer_id = None;
-        let mut ipfs_peer_addresses = Vec::new();
-        let mut status = TrackerStatus::Undefined;
-        let mut timestamp = UnixMillis(0);
-        let mut error = String::new();
-        let mut attempt_count = 0;
-        let mut priority_pin = false;
-        let mut surplus = String::new();
-        from.structure(&NAMES, |place, from| {
-            match place {
-                0 => cid = from.cid()?,
-                1 => pin.options.name = from.string()?,
-                2 => peer = from.peer()?,
-                3 => pin.allocations = from.peers()?,
-                4 => pin.options.origins = from.addresses()?,
-                5 => created = from.time()?,
-                6 => pin.options.metadata = from.texts()?,
-                7 => peername = from.string()?,
-                8 => ipfs_peer_id = from.peer()?,
-                9 => ipfs_peer_addresses = from.addresses()?,
-                10 => status = status_of(from.int()?),
-                11 => timestamp = from.time()?,
-                12 => error = from.string()?,
-                13 => attempt_count = u32::try_from(from.int()?.max(0)).unwrap_or(u32::MAX),
-                14 => priority_pin = from.flag()?,
-                _ => surplus = from.string()?,
-            }
-            Ok(())
-        })?;
-        pin.cid = cid.ok_or(DecodeError::Missing { what: "cid" })?;
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let Fields { c, m, p, o, g, t: Time(created), md, pn, i, ia, st, ts, e, a, y, su } = decode(value)?;
+        let mut pin = Pin::new(c.cid()?);
+        pin.allocations = o.peers()?;
         pin.timestamp = (created.0 != 0).then(|| created.seconds());
-        Ok(Self {
-            pin,
-            created,
-            on_peer: PinStatusOnPeer {
-                peer: peer.ok_or(DecodeError::Missing { what: "peer ID" })?,
-                peername: peername.into(),
-                ipfs_peer_id,
-                ipfs_peer_addresses: ipfs_peer_addresses.into(),
-                status,
-                timestamp,
-                error,
-                attempt_count,
-                priority_pin,
-                surplus,
-            },
-        })
+        pin.options.name = m.text();
+        pin.options.origins = g.addresses();
+        pin.options.metadata = md.texts();
+        let on_peer = PinStatusOnPeer {
+            peer: p.peer()?,
+            peername: pn.text().into(),
+            ipfs_peer_id: i.optional_peer()?,
+            ipfs_peer_addresses: ia.addresses().into(),
+            status: status_of(st.0),
+            timestamp: ts.0,
+            error: e.text(),
+            attempt_count: u32::try_from(a.0.max(0)).unwrap_or(u32::MAX),
+            priority_pin: y.unwrap_or_default(),
+            surplus: su.text(),
+        };
+        Ok(Self { pin, created, on_peer })
     }
 }
 

@@ -3,13 +3,21 @@
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Decoder},
+    decoder::{DecodeError, Number, Raw, decode},
     encoder::Encoder,
 };
 use cluster_core::ports::{
     cluster_api::RepoGc,
     ipfs_connector::{GcItem, RepoStat},
 };
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct StatFields {
+    r: Number,
+    s: Number,
+}
 
 impl Wire for RepoStat {
     fn write(&self, to: &mut Encoder) {
@@ -19,17 +27,29 @@ impl Wire for RepoStat {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut stat = Self { repo_size: 0, storage_max: 0 };
-        from.structure(&["r", "s"], |place, from| {
-            match place {
-                0 => stat.repo_size = from.uint()?,
-                _ => stat.storage_max = from.uint()?,
-            }
-            Ok(())
-        })?;
-        Ok(stat)
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let StatFields { r, s } = decode(value)?;
+        Ok(Self { repo_size: r.unsigned(), storage_max: s.unsigned() })
     }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct GcFields<'a> {
+    #[serde(borrow)]
+    p: Raw<'a>,
+    pn: Raw<'a>,
+    k: Option<Vec<Option<ItemFields<'a>>>>,
+    e: Raw<'a>,
+}
+
+/// The CID of a removed block, or an error.
+#[derive(Default, Deserialize)]
+#[serde(default, expecting = "a map")]
+struct ItemFields<'a> {
+    #[serde(borrow)]
+    k: Raw<'a>,
+    e: Raw<'a>,
 }
 
 impl Wire for RepoGc {
@@ -49,37 +69,13 @@ impl Wire for RepoGc {
         });
     }
 
-    fn read(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let mut peer = None;
-        let mut peername = String::new();
+    fn read(value: &[u8]) -> Result<Self, DecodeError> {
+        let GcFields { p, pn, k, e } = decode(value)?;
         let mut keys = Vec::new();
-        let mut error = String::new();
-        from.structure(&["p", "pn", "k", "e"], |place, from| {
-            match place {
-                0 => peer = from.peer()?,
-                1 => peername = from.string()?,
-                2 => from.array(|element| {
-                    keys.extend(read_item(element)?);
-                    Ok(())
-                })?,
-                _ => error = from.string()?,
-            }
-            Ok(())
-        })?;
-        Ok(Self { peer: peer.ok_or(DecodeError::Missing { what: "peer ID" })?, peername, keys, error })
-    }
-}
-
-/// Reads one garbage collection entry: a removed block's CID or an error. Returns `None` if the entry has neither.
-fn read_item(from: &mut Decoder<'_>) -> Result<Option<GcItem>, DecodeError> {
-    let mut cid = None;
-    let mut error = String::new();
-    from.structure(&["k", "e"], |place, from| {
-        match place {
-            0 => cid = from.cid()?,
-            _ => error = from.string()?,
+        for item in k.into_iter().flatten().flatten() {
+            let (cid, error) = (item.k.optional_cid()?, item.e.text());
+            keys.extend(if error.is_empty() { cid.map(GcItem::Removed) } else { Some(GcItem::Error(error)) });
         }
-        Ok(())
-    })?;
-    Ok(if error.is_empty() { cid.map(GcItem::Removed) } else { Some(GcItem::Error(error)) })
+        Ok(Self { peer: p.peer()?, peername: pn.text(), keys, error: e.text() })
+    }
 }

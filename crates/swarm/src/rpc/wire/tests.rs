@@ -13,7 +13,7 @@ use cluster_core::{
 };
 
 fn read<T: Wire>(value: &[u8]) -> Result<T, DecodeError> {
-    T::read(&mut Decoder::new(value))
+    T::read(value)
 }
 
 fn same(value: &[u8], other: &[u8]) {
