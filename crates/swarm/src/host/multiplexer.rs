@@ -1,6 +1,5 @@
 //! Runs many streams on one connection, with yamux (reference/wire-protocol.md#connections).
 
-mod coalescing;
 mod driven_muxer;
 mod frames;
 mod stream_ends;
@@ -8,9 +7,6 @@ mod stream_ends;
 #[cfg(test)]
 mod tests;
 
-pub(super) use stream_ends::make_strict;
-
-use coalescing::Coalescing;
 use driven_muxer::DrivenMuxer;
 use futures_util::{
     future::{Ready, ok},
@@ -23,6 +19,9 @@ use yamux::{Config, Connection, Mode};
 
 /// Limit on the streams of one connection. If a peer opens more, the connection is closed.
 const MAX_STREAMS: usize = 1024;
+
+/// The most data in one frame. Each frame costs a Noise message and a system call, and such a message holds 63 KiB.
+const MAX_FRAME: usize = 62 << 10;
 
 /// The upgrade that starts yamux on a connection.
 #[derive(Clone)]
@@ -59,7 +58,7 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> OutboundConnectionUpgra
 
 fn start(socket: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, mode: Mode) -> DrivenMuxer {
     let mut config = Config::default();
-    config.set_max_num_streams(MAX_STREAMS);
+    config.set_max_num_streams(MAX_STREAMS).set_split_send_size(MAX_FRAME);
     let ends = StreamEnds::default();
-    DrivenMuxer::spawn(Connection::new(ends.watch(Coalescing::new(socket)), config, mode), ends)
+    DrivenMuxer::spawn(Connection::new(ends.watch(socket), config, mode), ends)
 }

@@ -83,9 +83,21 @@ async fn who_is_near(mut stream: BoxedStream, peer: PeerId) -> Vec<u8> {
     let message = [&[4 + key.len() as u8, 0x08, 4, 0x12, key.len() as u8], key.as_slice()].concat();
     stream.write_all(&message).await.unwrap();
     stream.close().await.unwrap();
+    // Like Kademlia itself, read exactly one message: a reset may follow it.
     let mut answer = Vec::new();
-    timeout(LIMIT, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
+    let reading = async {
+        while !is_one_message(&answer) {
+            let mut byte = [0];
+            stream.read_exact(&mut byte).await.unwrap();
+            answer.extend(byte);
+        }
+    };
+    timeout(LIMIT, reading).await.unwrap();
     answer
+}
+
+fn is_one_message(mut bytes: &[u8]) -> bool {
+    prost::decode_length_delimiter(&mut bytes).is_ok_and(|length| length == bytes.len())
 }
 
 fn contains(bytes: &[u8], part: &[u8]) -> bool {

@@ -3,7 +3,13 @@
 //! A streaming call has succeeded if its stream is closed without an error message. The yamux crate blurs that in both
 //! directions: it reports a reset or a lost connection as an ordinary end, and it closes a dropped stream if the other
 //! side has closed its half. So a peer that died while it stored blocks would seem to have stored them. This module
-//! watches the frames to put both right, for the streams that ask for it with [`make_strict`].
+//! watches the frames to put both right: reading a stream fails unless the other side ends it with a close, and
+//! dropping a stream before it is closed resets it. Without that, the test
+//! `a_peer_that_ends_before_it_has_stored_the_blocks_is_no_copy` fails.
+//!
+//! The rule holds for libp2p's protocols too. Its Kademlia drops a stream once the caller has closed its half, so a reset
+//! follows the answer. That does no harm: Go's Kademlia closes only after it has read the answer, and Rust's still reads
+//! what came before a reset.
 
 use super::frames::{Frames, Header};
 use futures_util::{
@@ -19,15 +25,8 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    task::{Context, Poll, Waker, ready},
+    task::{Context, Poll, ready},
 };
-
-/// Makes `stream` *strict*: reading it fails unless the other side ends it with a close, and dropping it before it is
-/// closed resets it. The streams of libp2p's own protocols must not be strict: Kademlia closes one by dropping it.
-pub(in crate::host) fn make_strict(stream: &mut (impl AsyncWrite + Unpin)) {
-    // libp2p wraps a `Stream` in types that hide it. An empty write reaches it, and has no other use.
-    let _ = Pin::new(stream).poll_write(&mut Context::from_waker(Waker::noop()), &[]);
-}
 
 /// Records which streams of one connection were closed. Clones share the record.
 #[derive(Clone, Default)]
@@ -40,7 +39,7 @@ struct Record {
     /// The stream that the other side closed last. The frame that opens a stream may also close it, and that happens
     /// before the stream is in `inputs`.
     closed_last: Option<u32>,
-    /// The strict streams that were dropped without a close, until either side has reset them.
+    /// The streams that were dropped without a close, until either side has reset them.
     abandoned: HashSet<u32>,
 }
 
@@ -68,7 +67,7 @@ impl StreamEnds {
         let is_closed = AtomicBool::new(record.closed_last == Some(id));
         let input = Arc::new(Input { is_closed, reader: AtomicWaker::new() });
         record.inputs.insert(id, input.clone());
-        Stream { inner, ends: self.clone(), input, is_strict: false, is_output_closed: false }
+        Stream { inner, ends: self.clone(), input, is_output_closed: false }
     }
 
     /// Wakes the readers of all streams. Yamux does that when the connection fails, but not when this side closes it.
@@ -99,12 +98,11 @@ impl StreamEnds {
     }
 }
 
-/// A stream of yamux that can be made [strict](make_strict).
+/// A stream of yamux whose end tells a close from a reset.
 pub(in crate::host) struct Stream {
     inner: yamux::Stream,
     ends: StreamEnds,
     input: Arc<Input>,
-    is_strict: bool,
     is_output_closed: bool,
 }
 
@@ -112,7 +110,7 @@ impl Drop for Stream {
     fn drop(&mut self) {
         let (id, mut record) = (self.inner.id().val(), self.ends.0.lock());
         record.inputs.remove(&id);
-        if self.is_strict && !self.is_output_closed && !self.inner.is_closed() {
+        if !self.is_output_closed && !self.inner.is_closed() {
             record.abandoned.insert(id);
         }
     }
@@ -126,7 +124,7 @@ impl AsyncRead for Stream {
     ) -> Poll<io::Result<usize>> {
         self.input.reader.register(cx.waker());
         let count = ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
-        if count == 0 && self.is_strict && !self.input.is_closed.load(Ordering::Acquire) {
+        if count == 0 && !buffer.is_empty() && !self.input.is_closed.load(Ordering::Acquire) {
             let cause = "the other peer reset the stream, or the connection to it was lost";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionReset, cause)));
         }
@@ -136,10 +134,6 @@ impl AsyncRead for Stream {
 
 impl AsyncWrite for Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if bytes.is_empty() {
-            self.is_strict = true;
-            return Poll::Ready(Ok(0));
-        }
         Pin::new(&mut self.inner).poll_write(cx, bytes)
     }
 

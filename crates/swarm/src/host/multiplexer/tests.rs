@@ -20,15 +20,12 @@ fn connected() -> (DrivenMuxer, DrivenMuxer) {
 
 async fn open(end: &mut DrivenMuxer, first_byte: u8) -> Stream {
     let mut stream = poll_fn(|cx| end.poll_outbound_unpin(cx)).await.unwrap();
-    make_strict(&mut stream);
     stream.write_all(&[first_byte]).await.unwrap();
     stream
 }
 
 async fn accept(end: &mut DrivenMuxer) -> Stream {
-    let mut stream = poll_fn(|cx| end.poll_inbound_unpin(cx)).await.unwrap();
-    make_strict(&mut stream);
-    stream
+    poll_fn(|cx| end.poll_inbound_unpin(cx)).await.unwrap()
 }
 
 async fn next_byte(stream: &mut Stream) -> u8 {
@@ -115,16 +112,6 @@ async fn a_stream_that_is_dropped_without_a_close_is_reset() {
     assert_eq!(rest(&mut caller).await, (vec![2], Err(ErrorKind::ConnectionReset)));
     drop(open(&mut near, 3).await);
     assert_eq!(rest(&mut accept(&mut far).await).await, (vec![3], Err(ErrorKind::ConnectionReset)));
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_stream_that_is_not_strict_is_closed_by_dropping_it() {
-    let (mut near, mut far) = connected();
-    let mut caller = open(&mut near, 1).await;
-    caller.close().await.unwrap();
-    settle().await;
-    drop(poll_fn(|cx| far.poll_inbound_unpin(cx)).await.unwrap());
-    assert_eq!(rest(&mut caller).await, (vec![], Ok(())));
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,7 @@ use super::{
     inbound_streams::InboundStreams,
 };
 use crate::{
-    host::{counted_streams::Counted, multiplexer::make_strict},
+    host::counted_streams::Counted,
     open_streams::{BoxedStream, OpenError},
 };
 use cluster_core::PeerId;
@@ -130,7 +130,7 @@ impl ConnectionHandler for Handler {
     }
 }
 
-/// Negotiates one of several protocols; the earlier ones are preferred. The stream is [strict](make_strict).
+/// Negotiates one of several protocols; the earlier ones are preferred.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::host) struct OneOf(&'static [StreamProtocol]);
 
@@ -148,8 +148,7 @@ impl InboundUpgrade<Stream> for OneOf {
     type Error = Infallible;
     type Future = Ready<Result<Self::Output, Infallible>>;
 
-    fn upgrade_inbound(self, mut stream: Stream, protocol: StreamProtocol) -> Self::Future {
-        make_strict(&mut stream);
+    fn upgrade_inbound(self, stream: Stream, protocol: StreamProtocol) -> Self::Future {
         ready(Ok((stream, protocol)))
     }
 }
@@ -159,8 +158,7 @@ impl OutboundUpgrade<Stream> for OneOf {
     type Error = Infallible;
     type Future = Ready<Result<Self::Output, Infallible>>;
 
-    fn upgrade_outbound(self, mut stream: Stream, protocol: StreamProtocol) -> Self::Future {
-        make_strict(&mut stream);
+    fn upgrade_outbound(self, stream: Stream, protocol: StreamProtocol) -> Self::Future {
         ready(Ok((stream, protocol)))
     }
 }
