@@ -1,7 +1,8 @@
 //! Four peers, two of them small, go through seeded ordinary acts. No act may lose content: after a garbage collection,
 //! the bytes of every pinned file are read back from the peers themselves.
 //!
-//! `ORDINARY_ACTS_SEED` repeats the choices of an earlier run. The timing of the peers still differs.
+//! The slices always make the same choices, and the long runs new ones. `ORDINARY_ACTS_SEED` repeats those of an earlier
+//! run. The timing of the peers still differs.
 
 mod ledger;
 mod peers;
@@ -57,16 +58,19 @@ const ROUND: [Act; 16] = {
 /// How many acts a peer misses when it stays away.
 const ACTS_AWAY: usize = 3;
 
+/// The rounds of a short run.
+const SLICE: usize = 2;
+
 const SIZES: [usize; 5] = [100, 40_000, 300_000, 1 << 20, 2 << 20];
 
 #[test]
 fn a_slice_with_the_crdt_and_a_kubo() {
-    run("crdt", Holder::Kubo, 2);
+    run("crdt", Holder::Kubo, SLICE);
 }
 
 #[test]
 fn a_slice_with_raft() {
-    run("raft", Holder::Node, 2);
+    run("raft", Holder::Node, SLICE);
 }
 
 #[test]
@@ -97,6 +101,7 @@ fn hundreds_with_raft_and_a_kubo() {
 fn run(consensus: &'static str, second: Holder, rounds: usize) {
     let seed = match std::env::var("ORDINARY_ACTS_SEED") {
         Ok(seed) => seed.parse().unwrap(),
+        Err(_) if rounds == SLICE => 1,
         Err(_) => u64::from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos()),
     };
     println!("ORDINARY_ACTS_SEED={seed}");

@@ -320,6 +320,27 @@ fn a_listing_settles_no_pins_of_another_depth_and_no_newer_ones() {
 }
 
 #[test]
+fn a_listing_settles_no_pin_that_was_unpinned_while_it_ran() {
+    let mut w = World::new();
+    w.submit([add(0)]);
+    let pin = w.started.pop_front().unwrap();
+    w.finish(&pin, done());
+    w.submit([OperationKind::Unpin(key(0))]);
+    let unpin = w.started.pop_front().unwrap();
+    w.submit((1..1500).map(add));
+    // The pin is added again, but the signal for that is still on its way to the tracker.
+    w.writer.stage(Input::Submit(Box::new(Operation::new(add(0)))), w.now);
+    let late = w.writer.commit(w.now).unwrap().signals;
+    w.pass(Duration::from_secs(1));
+    assert_eq!(w.listings, 1);
+    w.expects_ignored = true;
+    w.finish(&unpin, done());
+    late.into_iter().for_each(|signal| w.handle(TrackerEvent::Signal(signal)));
+    w.list([0, 1499]);
+    assert_eq!([0, 1499].map(|n| w.state(&key(n)).unwrap().wants_pin()), [true, false]);
+}
+
+#[test]
 fn a_pin_that_succeeds_while_it_is_cancelled_is_still_unpinned() {
     let mut w = World::new();
     w.submit([add(1)]);
