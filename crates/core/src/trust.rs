@@ -2,11 +2,8 @@
 //! --forget`, and refused until they are added again.
 
 use libp2p_identity::PeerId;
-use std::{
-    collections::BTreeSet,
-    io,
-    sync::{PoisonError, RwLock},
-};
+use parking_lot::RwLock;
+use std::{collections::BTreeSet, io};
 
 /// The configured set of trusted peers, whose changes to the pinset this peer accepts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,12 +65,12 @@ impl TrustSet {
 
     /// Returns whether `peer` was removed with `peers rm --forget`.
     pub fn is_forgotten(&self, peer: &PeerId) -> bool {
-        self.forgotten.read().unwrap_or_else(PoisonError::into_inner).contains(peer)
+        self.forgotten.read().contains(peer)
     }
 
     /// Lists the peers removed with `peers rm --forget`.
     pub fn forgotten(&self) -> Vec<PeerId> {
-        self.forgotten.read().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
+        self.forgotten.read().iter().copied().collect()
     }
 
     /// Lists the peers that the configuration names as trusted; empty when it trusts everyone.
@@ -90,7 +87,7 @@ impl TrustSet {
     /// # Errors
     /// When the list could not be written; nothing changed.
     pub fn set_forgotten(&self, peer: PeerId, forgotten: bool) -> io::Result<()> {
-        let mut current = self.forgotten.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.forgotten.write();
         let mut next = current.clone();
         let changed = if forgotten { next.insert(peer) } else { next.remove(&peer) };
         if changed {

@@ -1,10 +1,11 @@
 //! An HTTP server that serves a single file.
 
+use parking_lot::Mutex;
 use std::{
     io::{self, BufRead, BufReader, Write},
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     thread::JoinHandle,
@@ -57,7 +58,7 @@ impl FileServer {
         let length = body.len();
         let head =
             format!("HTTP/1.1 {status}\r\n{headers}Content-Length: {length}\r\nConnection: close\r\n\r\n");
-        *lock(&self.shared.answer) = [head.as_bytes(), body].concat();
+        *self.shared.answer.lock() = [head.as_bytes(), body].concat();
     }
 
     /// Counts the requests so far.
@@ -67,7 +68,7 @@ impl FileServer {
 
     /// Returns the first line of the last request.
     pub fn last_request(&self) -> String {
-        lock(&self.shared.last).clone()
+        self.shared.last.lock().clone()
     }
 
     /// Stops the server and closes its port.
@@ -110,12 +111,8 @@ impl Shared {
                 break;
             }
         }
-        *lock(&self.last) = first;
+        *self.last.lock() = first;
         self.requests.fetch_add(1, Ordering::SeqCst);
-        (&stream).write_all(&lock(&self.answer))
+        (&stream).write_all(&self.answer.lock())
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -24,10 +24,8 @@ use cluster_core::{
 };
 use cluster_swarm::{PubsubConfig, SwarmConfig};
 use libp2p::multiaddr::Protocol;
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// The default cluster name.
@@ -148,11 +146,11 @@ impl GossipRecorder {
 
     /// Returns the messages recorded so far, in order.
     fn heard(&self) -> Vec<(PeerId, Heard)> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.heard.lock().clone()
     }
 
     fn note(&self, author: PeerId, what: Heard) -> Verdict {
-        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut heard = self.heard.lock();
         if heard.len() < MAX_HEARD {
             heard.push((author, what));
         }

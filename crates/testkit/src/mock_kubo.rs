@@ -15,11 +15,12 @@ pub use endpoint::Endpoint;
 pub use pins::PinnedAs;
 pub use script::{End, Script, Step};
 
+use parking_lot::Mutex;
 use shared::Shared;
 use std::{
     io,
     net::{Ipv4Addr, SocketAddr},
-    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 use tokio::{net::TcpListener, task::JoinHandle};
@@ -42,7 +43,7 @@ impl MockKubo {
     /// If there is no free port.
     pub async fn start() -> io::Result<Self> {
         let mock = Self::bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
-        mock.shared.state().record = true;
+        mock.shared.state.lock().record = true;
         Ok(mock)
     }
 
@@ -60,12 +61,12 @@ impl MockKubo {
 
     /// Returns the mock's peer ID.
     pub fn id(&self) -> cluster_core::PeerId {
-        self.shared.state().id.0
+        self.shared.state.lock().id.0
     }
 
     /// Waits until the mock is shut down.
     pub async fn serve(&self) {
-        let task = self.task.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let task = self.task.lock().take();
         if let Some(task) = task {
             // `shut` aborts the task, and an aborted task returns an error.
             let _ = task.await;
@@ -74,7 +75,7 @@ impl MockKubo {
 
     /// Closes the port and all connections, as if the daemon had died.
     pub fn shut(&self) {
-        if let Some(task) = self.task.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(task) = self.task.lock().take() {
             task.abort();
         }
     }
@@ -87,7 +88,7 @@ impl MockKubo {
         self.shut();
         let listener = TcpListener::bind(self.address).await?;
         let task = server::spawn(listener, self.shared.clone());
-        *self.task.lock().unwrap_or_else(PoisonError::into_inner) = Some(task);
+        *self.task.lock() = Some(task);
         Ok(())
     }
 
@@ -103,24 +104,24 @@ impl MockKubo {
 
     /// Sets how all calls of an endpoint are answered from now on.
     pub fn script(&self, endpoint: Endpoint, script: Script) {
-        self.shared.state().scripts.insert(endpoint, script);
+        self.shared.state.lock().scripts.insert(endpoint, script);
     }
 
     /// Sets how calls of an endpoint with the argument `arg` are answered. This overrides [`MockKubo::script`].
     pub fn script_for(&self, endpoint: Endpoint, arg: impl ToString, script: Script) {
-        self.shared.state().scripts_of.insert((endpoint, arg.to_string()), script);
+        self.shared.state.lock().scripts_of.insert((endpoint, arg.to_string()), script);
     }
 
     /// Removes all scripts, so that every call is answered as Kubo would.
     pub fn behave(&self) {
-        let mut state = self.shared.state();
+        let mut state = self.shared.state.lock();
         state.scripts.clear();
         state.scripts_of.clear();
     }
 
     /// Marks `cids` as pinned, without going through the RPC API.
     pub fn seed(&self, cids: impl IntoIterator<Item = cid::Cid>, kind: PinnedAs) {
-        let mut state = self.shared.state();
+        let mut state = self.shared.state.lock();
         for cid in cids {
             state.pins.insert(&cid.to_string(), kind);
         }
@@ -128,37 +129,37 @@ impl MockKubo {
 
     /// Returns the pin type of `cid`, or `None` if it is not pinned.
     pub fn pinned(&self, cid: &cid::Cid) -> Option<PinnedAs> {
-        self.shared.state().pins.get(&cid.to_string())
+        self.shared.state.lock().pins.get(&cid.to_string())
     }
 
     /// Says whether a block was imported.
     pub fn has_block(&self, cid: &cid::Cid) -> bool {
-        self.shared.state().blocks.get(cid).is_some()
+        self.shared.state.lock().blocks.get(cid).is_some()
     }
 
     /// Counts the pins of one kind.
     pub fn pin_count(&self, kind: PinnedAs) -> usize {
-        self.shared.state().pins.count(kind)
+        self.shared.state.lock().pins.count(kind)
     }
 
     /// Makes the mock resolve the IPFS path `path` to `target`.
     pub fn resolve_to(&self, path: &str, target: &str) {
-        self.shared.state().paths.insert(path.to_owned(), target.to_owned());
+        self.shared.state.lock().paths.insert(path.to_owned(), target.to_owned());
     }
 
     /// Sets the answer of `config/show`, as JSON text.
     pub fn set_config(&self, json: &str) {
-        self.shared.state().config = Some(json.to_owned());
+        self.shared.state.lock().config = Some(json.to_owned());
     }
 
     /// Sets the answer of `swarm/peers`, as JSON text.
     pub fn set_peers(&self, json: &str) {
-        self.shared.state().peers = Some(json.to_owned());
+        self.shared.state.lock().peers = Some(json.to_owned());
     }
 
     /// Sets the response body of `repo/gc`, as newline-terminated JSON objects.
     pub fn set_garbage(&self, lines: &str) {
-        self.shared.state().garbage = lines.to_owned();
+        self.shared.state.lock().garbage = lines.to_owned();
     }
 
     /// Counts the calls of an endpoint so far.
@@ -170,12 +171,12 @@ impl MockKubo {
     /// enables.
     pub fn calls_for(&self, endpoint: Endpoint, arg: impl ToString) -> usize {
         let arg = arg.to_string();
-        self.shared.state().log.iter().filter(|(e, a)| *e == endpoint && *a == arg).count()
+        self.shared.state.lock().log.iter().filter(|(e, a)| *e == endpoint && *a == arg).count()
     }
 
     /// Returns the endpoint and argument of every call. Requires the call log, which only [`MockKubo::start`] enables.
     pub fn log(&self) -> Vec<(Endpoint, String)> {
-        self.shared.state().log.clone()
+        self.shared.state.lock().log.clone()
     }
 
     /// Counts the calls of an endpoint that are running now.

@@ -2,10 +2,8 @@
 //! catch a peer that keeps using a cached address.
 
 use anyhow::Result;
-use std::{
-    net::Ipv4Addr,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{net::Ipv4Addr, sync::Arc};
 use tokio::{net::UdpSocket, task::JoinHandle};
 
 /// The loopback address on which the server listens. [`NameServer::RESOLV_CONF`] contains it too.
@@ -62,7 +60,7 @@ impl NameServer {
         let task = tokio::spawn(async move {
             let mut packet = [0; 4096];
             while let Ok((length, client)) = socket.recv_from(&mut packet).await {
-                let answer = answer(&packet[..length], &known.lock().unwrap_or_else(PoisonError::into_inner));
+                let answer = answer(&packet[..length], &known.lock());
                 if let Some(answer) = answer {
                     // Ignore errors: a client that gets no answer repeats its query.
                     let _ = socket.send_to(&answer, client).await;
@@ -74,7 +72,7 @@ impl NameServer {
 
     /// Replaces all records of a name.
     pub fn set(&self, name: &str, records: impl IntoIterator<Item = Record>) {
-        let mut known = self.records.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.records.lock();
         known.retain(|(other, _)| other != name);
         known.extend(records.into_iter().map(|record| (name.to_owned(), record)));
     }

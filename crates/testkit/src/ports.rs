@@ -1,10 +1,11 @@
 //! Finds free loopback ports for child processes to listen on.
 
 use anyhow::{Context as _, Result, ensure};
+use parking_lot::Mutex;
 use std::{
     collections::BTreeSet,
     net::{Ipv4Addr, TcpListener},
-    sync::{Mutex, OnceLock, PoisonError},
+    sync::OnceLock,
 };
 
 /// The lowest port that [`free_ports`] hands out.
@@ -32,7 +33,7 @@ pub fn free_ports<const N: usize>() -> Result<[u16; N]> {
     let count = end - LOWEST;
     // Derive the starting port from the process ID, so that concurrent test processes rarely collide.
     let first = (std::process::id().wrapping_mul(97) % u32::from(count)) as u16;
-    let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut given = GIVEN.lock();
     let mut ports = Vec::with_capacity(N);
     for step in 0..count {
         if ports.len() == N {
@@ -77,7 +78,7 @@ mod tests {
     fn a_port_somebody_listens_on_is_not_given() {
         let [port] = free_ports().unwrap();
         let _listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).unwrap();
-        GIVEN.lock().unwrap().remove(&port);
+        GIVEN.lock().remove(&port);
         let [next] = free_ports().unwrap();
         assert_ne!(next, port);
     }

@@ -1,13 +1,11 @@
 //! Runs a simulation with many random seeds, in parallel on all cores.
 
 use anyhow::Result as Anyhow;
+use parking_lot::Mutex;
 use std::{
     ops::{AddAssign, Range},
     panic::{RefUnwindSafe, catch_unwind},
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::atomic::{AtomicU64, Ordering},
     thread,
 };
 
@@ -61,12 +59,12 @@ pub fn run_many<S: AddAssign + Default + Send>(
                     }
                     match try_seed(seed, &play) {
                         Ok(summary) => {
-                            *total.lock().unwrap_or_else(PoisonError::into_inner) += summary;
+                            *total.lock() += summary;
                             progress(done.fetch_add(1, Ordering::Relaxed) + 1);
                         }
                         Err(failure) => {
                             next.store(seeds.end, Ordering::Relaxed);
-                            let mut failed = failed.lock().unwrap_or_else(PoisonError::into_inner);
+                            let mut failed = failed.lock();
                             if failed.as_ref().is_none_or(|other| failure.seed < other.seed) {
                                 *failed = Some(failure);
                             }
@@ -76,8 +74,8 @@ pub fn run_many<S: AddAssign + Default + Send>(
             });
         }
     });
-    match failed.into_inner().unwrap_or_else(PoisonError::into_inner) {
+    match failed.into_inner() {
         Some(failure) => Err(failure),
-        None => Ok(total.into_inner().unwrap_or_else(PoisonError::into_inner)),
+        None => Ok(total.into_inner()),
     }
 }

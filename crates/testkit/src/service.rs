@@ -2,13 +2,14 @@
 
 use crate::ports::{free_ports, loopback};
 use anyhow::{Context, Result, bail, ensure};
+use parking_lot::Mutex;
 use std::{
     ffi::OsStr,
     fs::{self, File},
     io::{BufRead, BufReader, Write as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
     thread::JoinHandle,
     time::{Duration, Instant},
 };
@@ -322,7 +323,7 @@ impl Service {
                         // If this fails, the log is still in memory.
                         let _ = writeln!(copy, "{line}");
                     }
-                    let mut log = log.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut log = log.lock();
                     if log.len() == LOG_LINES {
                         log.remove(0);
                     }
@@ -416,7 +417,7 @@ impl Service {
 
     /// Returns the peer's last log lines, excluding the REST API's access log.
     pub fn log_text(&self) -> String {
-        self.log.lock().unwrap_or_else(PoisonError::into_inner).join("\n")
+        self.log.lock().join("\n")
     }
 
     /// Kills the peer (`kill -9`).

@@ -2,11 +2,12 @@
 //! drops everything on success, error, panic, and on the usual signals.
 
 use anyhow::{Context, Result, bail};
+use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, PipeReader, Read};
 use std::process::{ExitStatus, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tokio::process::{Child, Command};
@@ -134,7 +135,7 @@ impl Process {
         while self.drain.as_ref().is_some_and(|drain| !drain.is_finished()) && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(1));
         }
-        let mut tail = self.tail.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tail = self.tail.lock();
         String::from_utf8_lossy(tail.make_contiguous()).into_owned()
     }
 }
@@ -143,7 +144,7 @@ fn drain(mut reader: PipeReader, kept: &Mutex<VecDeque<u8>>) {
     let mut buffer = vec![0; 64 * 1024];
     // Treat a read error as EOF.
     while let Ok(read @ 1..) = reader.read(&mut buffer) {
-        let mut tail = kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tail = kept.lock();
         tail.extend(&buffer[read.saturating_sub(TAIL)..read]);
         let surplus = tail.len().saturating_sub(TAIL);
         tail.drain(..surplus);

@@ -15,10 +15,11 @@ use anyhow::{Context, Result};
 use clap::Parser;
 use cluster_client::PeerId;
 use delay::DelayLine;
+use parking_lot::Mutex;
 use pins::{Mode, Pins};
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Size of one chunk of a streamed pin list.
@@ -72,12 +73,8 @@ impl Handler for Stub {
 }
 
 impl Stub {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn count(&self, call: &str) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if let Some(count) = state.calls.get_mut(call) {
             *count += 1;
         } else {
@@ -92,7 +89,7 @@ impl Stub {
         };
         match request.path() {
             "/stats" => {
-                let state = self.state();
+                let state = self.state.lock();
                 let report = serde_json::json!({"pins": state.pins.len(), "calls": state.calls});
                 answer.json("200 OK", report.to_string().as_bytes())
             }
@@ -101,7 +98,7 @@ impl Stub {
                 answer.json("200 OK", b"{}")
             }
             "/preload" => {
-                self.state().pins.preload(number("seed")?, number("first")?, number("count")?);
+                self.state.lock().pins.preload(number("seed")?, number("first")?, number("count")?);
                 answer.json("200 OK", b"{}")
             }
             _ => answer.json("404 Not Found", b"{}"),
@@ -123,18 +120,18 @@ impl Stub {
             "pin/add" => {
                 let recursive = request.parameter("recursive").as_deref() != Some("false");
                 let mode = if recursive { Mode::Recursive } else { Mode::Direct };
-                self.state().pins.add(cid, mode);
+                self.state.lock().pins.add(cid, mode);
                 answer.json("200 OK", format!("{{\"Pins\":[\"{cid}\"]}}\n").as_bytes())
             }
             "pin/update" => answer.json("200 OK", format!("{{\"Pins\":[\"{cid}\"]}}\n").as_bytes()),
             "pin/rm" => {
-                if self.state().pins.remove(cid) {
+                if self.state.lock().pins.remove(cid) {
                     answer.json("200 OK", format!("{{\"Pins\":[\"{cid}\"]}}\n").as_bytes())
                 } else {
                     failure(answer, "not pinned or pinned indirectly")
                 }
             }
-            "block/stat" if self.state().pins.get(cid).is_some() => answer.json("200 OK", br#"{"Size":0}"#),
+            "block/stat" if self.state.lock().pins.get(cid).is_some() => answer.json("200 OK", br#"{"Size":0}"#),
             "pin/ls" if cid.is_empty() => self.list(request, answer).await,
             "pin/ls" => self.look_up(request, answer),
             _ => answer.json("404 Not Found", b"404 page not found"),
@@ -146,7 +143,8 @@ impl Stub {
         let mut body = Vec::new();
         for argument in request.parameters("arg") {
             let cid = argument.strip_prefix("/ipfs/").unwrap_or(&argument);
-            let found = self.state().pins.get(cid).filter(|mode| wanted.is_none_or(|wanted| wanted == *mode));
+            let found =
+                self.state.lock().pins.get(cid).filter(|mode| wanted.is_none_or(|wanted| wanted == *mode));
             let Some(mode) = found.map(Mode::name) else {
                 return failure(answer, &format!("path '/ipfs/{cid}' is not pinned"));
             };
@@ -161,7 +159,7 @@ impl Stub {
 
     async fn list(&self, request: &Request, answer: &mut Answer) -> Result<()> {
         let wanted = request.parameter("type").and_then(|name| Mode::parse(&name));
-        let snapshot = self.state().pins.snapshot(wanted);
+        let snapshot = self.state.lock().pins.snapshot(wanted);
         answer.begin_stream();
         let mut chunk = Vec::with_capacity(CHUNK + 256);
         for (cid, mode) in snapshot {

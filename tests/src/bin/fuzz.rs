@@ -2,11 +2,11 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
+use parking_lot::Mutex;
 use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
-    sync::{Mutex, PoisonError},
     thread,
 };
 
@@ -62,8 +62,10 @@ fn main() -> Result<()> {
     }
     names.retain(|name| arguments.only.is_empty() || arguments.only.contains(name));
     let names = Mutex::new(names.into_iter());
+    // In a closure, so that the lock is released before the body of the loop runs.
+    let next = || names.lock().next();
     let work = || -> Result<()> {
-        while let Some(name) = next(&names) {
+        while let Some(name) = next() {
             println!("{}", fuzz(&program, &name, [&target.join("corpus"), &corpus], arguments.seconds)?);
         }
         Ok(())
@@ -75,10 +77,6 @@ fn main() -> Result<()> {
             .into_iter()
             .try_for_each(|worker| worker.join().unwrap_or_else(|_| bail!("a worker panicked")))
     })
-}
-
-fn next(names: &Mutex<impl Iterator<Item = String>>) -> Option<String> {
-    names.lock().unwrap_or_else(PoisonError::into_inner).next()
 }
 
 /// Runs a fuzz target on its corpus folders under `found` and `seeds`, and returns a summary.

@@ -17,13 +17,13 @@ use cluster_testkit::{
     powercut::{Operation, Recording, Running, State, Workload},
     service::Programs,
 };
+use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 use std::{
     fs,
     os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::Mutex,
     time::{Duration, Instant},
 };
 
@@ -72,7 +72,7 @@ impl ClusterWorkload {
     }
 
     fn ports(&self) -> [u16; PEERS] {
-        *self.ports.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+        *self.ports.lock()
     }
 
     /// Builds the command that starts the three peers under `root`, on free ports.
@@ -107,7 +107,7 @@ impl ClusterWorkload {
             fs::write(variables_file(&folder), lines)?;
             command.arg(&folder);
         }
-        *self.ports.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = rest;
+        *self.ports.lock() = rest;
         Ok(command)
     }
 

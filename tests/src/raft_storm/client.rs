@@ -12,12 +12,10 @@ use cluster_testkit::{
     dice::Dice,
     raft_simulator::{History, If, Name, Outcome, Request},
 };
+use parking_lot::Mutex;
 use serde_json::Value;
 use std::{
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicBool, AtomicU64, Ordering},
-    },
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,
 };
 
@@ -60,7 +58,7 @@ impl<'a> Load<'a> {
     }
 
     pub(super) fn count(&self, what: impl FnOnce(&mut Tally)) {
-        what(&mut self.tally.lock().unwrap_or_else(PoisonError::into_inner));
+        what(&mut self.tally.lock());
     }
 
     fn number(&self) -> u64 {

@@ -4,10 +4,8 @@ use cluster_testkit::{
     dice::Dice,
     raft_simulator::{If, Name, Outcome, Request},
 };
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
 
 /// The number of pins that all clients contend for at any one time.
 const SHARED: u64 = 6;
@@ -43,7 +41,7 @@ impl Slots {
     /// Picks the pin for a client's next request. Returns the pin's index and its last known name and ETag.
     pub(super) fn choose(&self, client: usize, dice: &mut Dice) -> (usize, Option<(Name, String)>) {
         let slot = if dice.chance(25) { dice.below(SHARED) } else { SHARED + client as u64 };
-        let mut pins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pins = self.0.lock();
         let current = pins.current.get(&slot).copied();
         let is_used_up = |key: &usize| {
             let used = pins.used.get(key);
@@ -65,7 +63,7 @@ impl Slots {
 
     /// Records the outcome of a request for pin `key`: the pin's latest name and ETag, or that the outcome is unknown.
     pub(super) fn note(&self, key: usize, request: Request, outcome: Outcome, tag: Option<&str>) {
-        let mut pins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pins = self.0.lock();
         let used = pins.used.entry(key).or_default();
         match (request, outcome, tag) {
             (Request::Read, Outcome::Is(Some(name)), Some(tag))
@@ -79,7 +77,7 @@ impl Slots {
 
     /// Returns how many pins were used.
     pub(super) fn count(&self) -> usize {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).next
+        self.0.lock().next
     }
 }
 

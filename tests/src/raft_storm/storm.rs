@@ -10,7 +10,7 @@ use super::{
 };
 use anyhow::{Context as _, Result};
 use std::{
-    sync::{PoisonError, atomic::Ordering},
+    sync::atomic::Ordering,
     time::{Duration, Instant},
 };
 
@@ -60,7 +60,7 @@ fn run(options: &StormOptions, cluster: &mut Cluster, summary: &mut StormSummary
         result
     });
     summary.pins = load.slots.count();
-    summary.take(load.tally.lock().unwrap_or_else(PoisonError::into_inner).clone());
+    summary.take(load.tally.lock().clone());
     result?;
     judge(cluster, &apis, &load, summary)
 }

@@ -13,10 +13,8 @@ use cluster_core::{
     PeerId,
     ports::raft::{RaftCallError, RaftCalls, RaftLane},
 };
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// Sends RPCs to other members. Checks that each answer comes from this cluster, and detects two processes that use the
@@ -39,7 +37,7 @@ pub(super) struct Strangers(Arc<Mutex<Option<(PeerId, String)>>>);
 impl Strangers {
     /// Records that `peer` belongs to another cluster. Logs `complaint` unless it repeats the previous report.
     pub(super) fn note(&self, peer: PeerId, complaint: String) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         if known.as_ref().is_none_or(|known| *known != (peer, complaint.clone())) {
             tracing::error!(target: "raft", %peer, "a peer belongs to a different cluster: {complaint}");
             *known = Some((peer, complaint));
@@ -48,13 +46,13 @@ impl Strangers {
 
     /// Clears any complaint about `peer`, which turned out to belong to this cluster after all.
     pub(super) fn forget(&self, peer: &PeerId) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         known.take_if(|(stranger, _)| stranger == peer);
     }
 
     /// Returns a message for the operator about the peer most recently found to belong to another cluster.
     pub(super) fn complaint(&self) -> Option<String> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         known.as_ref().map(|(peer, complaint)| format!("{peer}: {complaint}"))
     }
 }

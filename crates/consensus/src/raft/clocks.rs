@@ -1,11 +1,8 @@
 //! Tracks the other members' clocks, so that this peer can detect when its own is far ahead.
 
 use cluster_core::{PeerId, UnixMillis};
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 /// How far a member's clock may run ahead of the median. Stored request results expire relative to the latest timestamp
 /// in the log, so a single entry from the far future would expire them early.
@@ -19,7 +16,7 @@ impl Clocks {
     /// Records that `peer`'s clock read `shows` when the local clock read `now`.
     pub(super) fn note(&self, peer: PeerId, shows: UnixMillis, now: UnixMillis) {
         let ahead = i64::try_from(i128::from(shows.0) - i128::from(now.0)).unwrap_or(i64::MAX);
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, ahead);
+        self.0.lock().insert(peer, ahead);
     }
 
     /// Returns the timestamp for a new proposal. This is `now`, unless `now` is more than [`MAX_AHEAD`] ahead of the
@@ -30,7 +27,7 @@ impl Clocks {
         members: impl FnOnce() -> Vec<PeerId>,
         local: PeerId,
     ) -> UnixMillis {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         let is_far_behind = |ahead: &i64| i128::from(*ahead) < -(MAX_AHEAD.as_millis() as i128);
         if !known.values().any(is_far_behind) {
             return now;

@@ -2,7 +2,8 @@
 
 use super::chance;
 use cluster_core::pinset::{RowReader, RowWriter};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
+use std::sync::Arc;
 
 /// Tag byte of the log entry that sets the cluster ID. It cannot be mistaken for the start of a proposal, whose first
 /// byte is a nonzero version number.
@@ -113,21 +114,17 @@ struct Known {
 }
 
 impl Identity {
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn get(&self) -> Option<ClusterId> {
-        let known = self.lock();
+        let known = self.0.lock();
         known.adopted.or(known.founded)
     }
 
     pub(super) fn set_founded(&self, id: Option<ClusterId>) {
-        self.lock().founded = id;
+        self.0.lock().founded = id;
     }
 
     pub(super) fn set_adopted(&self, id: Option<ClusterId>) {
-        self.lock().adopted = id;
+        self.0.lock().adopted = id;
     }
 }
 

@@ -4,7 +4,7 @@
 //! that flush together with the answer saves a wake-up for each entry. A report is only ever delayed, and no longer
 //! than a request lasts.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
 
 type Report = Box<dyn FnOnce() + Send>;
 
@@ -27,19 +27,15 @@ pub(super) struct Awaited<'a> {
 }
 
 impl FlushReports {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Notes a request that brings another voter's log up to the index `last`.
     pub(super) fn await_answer(&self, last: u64) -> Awaited<'_> {
-        self.state().requests += 1;
+        self.0.lock().requests += 1;
         Awaited { reports: self, last }
     }
 
     /// Calls `report` for the flushed entries from the index `first` on, now or with the next answer.
     pub(super) fn on_flushed(&self, first: u64, report: impl FnOnce() + Send + 'static) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         if state.requests > 0 && state.answered < first {
             state.held.push(Box::new(report));
         } else {

@@ -21,11 +21,12 @@ use openraft::{
     OptionalSend, RaftLogReader,
     storage::{IOFlushed, LogState, RaftLogStorage},
 };
+use parking_lot::Mutex;
 use std::{
     fmt::Debug,
     io,
     ops::{Bound, Range, RangeBounds},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -58,7 +59,7 @@ struct Shared {
 impl Shared {
     fn on_appended(&self, append: u64, result: &Result<(), io::Error>) {
         if result.is_ok() {
-            let mut memory = self.memory.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut memory = self.memory.lock();
             memory.tail.flushed(append);
         }
         self.flushed.send_modify(|flushed| *flushed = flushed.and(result.is_ok().then_some(append)));
@@ -127,12 +128,12 @@ impl RaftLogStore {
 
     /// Returns the position of the last purged entry, which directly precedes the first entry in the log.
     pub(super) fn purged(&self) -> Option<LogPosition> {
-        self.memory().tail.purged()
+        self.shared.memory.lock().tail.purged()
     }
 
     /// Returns the position of the last entry, or of the last purged one when the log is empty.
     pub fn last(&self) -> Option<LogPosition> {
-        self.memory().tail.last()
+        self.shared.memory.lock().tail.last()
     }
 
     /// Waits until the local log is flushed to disk up to and including `index`.
@@ -144,7 +145,7 @@ impl RaftLogStore {
     /// # Errors
     /// When a write to the log has failed.
     pub(super) async fn wait_until_flushed(&self, index: u64) -> Result<(), io::Error> {
-        let Some(append) = self.memory().tail.unflushed(index) else { return Ok(()) };
+        let Some(append) = self.shared.memory.lock().tail.unflushed(index) else { return Ok(()) };
         let mut flushed = self.shared.flushed.subscribe();
         let done = flushed.wait_for(|flushed| flushed.is_none_or(|flushed| flushed >= append)).await;
         match done.map(|flushed| *flushed) {
@@ -155,10 +156,6 @@ impl RaftLogStore {
 
     pub(super) fn flush_reports(&self) -> &FlushReports {
         &self.shared.reports
-    }
-
-    fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.shared.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn send(&self, command: LogCommand) -> Result<(), io::Error> {
@@ -190,12 +187,12 @@ impl RaftLogStore {
     /// entry.
     async fn read(&self, range: Range<u64>, bytes: usize) -> Result<Vec<Entry>, io::Error> {
         let (found, wanted, mut entries) = loop {
-            let found = self.memory().tail.find(range.clone());
+            let found = self.shared.memory.lock().tail.find(range.clone());
             let wanted = found.stored.end - found.stored.start;
             match self.read_stored(found.stored.clone(), bytes).await {
                 Ok(entries) => break (found, wanted, entries),
                 // The log was purged or truncated during the read. Try again.
-                Err(_) if self.memory().tail.find(range.clone()).stored != found.stored => {}
+                Err(_) if self.shared.memory.lock().tail.find(range.clone()).stored != found.stored => {}
                 Err(error) => return Err(error),
             }
         };
@@ -268,7 +265,7 @@ impl RaftLogReader<TypeConfig> for RaftLogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
-        Ok(self.memory().vote)
+        Ok(self.shared.memory.lock().vote)
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
@@ -284,7 +281,7 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
-        let memory = self.memory();
+        let memory = self.shared.memory.lock();
         Ok(LogState {
             last_purged_log_id: memory.tail.purged().map(codec::log_id),
             last_log_id: memory.tail.last().map(codec::log_id),
@@ -298,19 +295,19 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let row = codec::write_vote(vote);
         self.run(|done| LogCommand::Vote(row, done)).await?;
-        self.memory().vote = Some(*vote);
+        self.shared.memory.lock().vote = Some(*vote);
         Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         let committed = committed.as_ref().map(position);
-        self.memory().committed = committed;
+        self.shared.memory.lock().committed = committed;
         self.shared.unwritten.note(committed);
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
-        let memory = self.memory();
+        let memory = self.shared.memory.lock();
         // Ignore a commit index beyond the end of the log. That can happen when a power cut loses unflushed entries.
         let last = memory.tail.last();
         Ok(memory.committed.filter(|committed| Some(*committed) <= last).map(codec::log_id))
@@ -328,7 +325,7 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
             items.push((position(&entry.log_id), entry, row.len()));
             rows.push((items.last().map_or(0, |(at, _, _)| at.index), row));
         }
-        let append = self.memory().tail.append(items);
+        let append = self.shared.memory.lock().tail.append(items);
         let (shared, first) = (Arc::downgrade(&self.shared), rows.first().map_or(0, |(index, _)| *index));
         let done: Done = Box::new(move |result| {
             let shared = shared.upgrade().inspect(|shared| shared.on_appended(append, &result));
@@ -342,13 +339,13 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         let keep = last.as_ref().map(position);
-        let range = self.memory().tail.truncate_after(keep);
+        let range = self.shared.memory.lock().tail.truncate_after(keep);
         self.run(|done| LogCommand::Truncate(range, done)).await
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
         let upto = position(&upto);
-        let Some(range) = self.memory().tail.purge(upto) else { return Ok(()) };
+        let Some(range) = self.shared.memory.lock().tail.purge(upto) else { return Ok(()) };
         self.run(|done| LogCommand::Purge(upto, range, done)).await
     }
 }

@@ -9,12 +9,8 @@ use cluster_core::{
     mutate::{Defect, active},
     ports::datastore::{Batch, Datastore, Durability, StoreError, Tree},
 };
-use std::{
-    collections::VecDeque,
-    io,
-    ops::Range,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{collections::VecDeque, io, ops::Range, sync::Arc};
 use tokio::sync::mpsc;
 
 /// Number of commands taken from the queue at a time.
@@ -55,12 +51,12 @@ pub(super) struct UnwrittenCommit(Arc<Mutex<Option<LogPosition>>>);
 
 impl UnwrittenCommit {
     pub(super) fn note(&self, committed: Option<LogPosition>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = committed;
+        *self.0.lock() = committed;
     }
 
     /// Takes the commit index, unless it lies beyond the end of the log.
     fn take(&self, end: u64) -> Option<LogPosition> {
-        let mut committed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut committed = self.0.lock();
         committed.take_if(|committed| committed.index < end)
     }
 }

@@ -48,10 +48,11 @@ use openraft::{
     errors::{Fatal, InitializeError, RaftError},
     impls::EmptyNode,
 };
+use parking_lot::Mutex;
 use rounds::Rounds;
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 use tokio::{
@@ -206,7 +207,7 @@ impl RaftNode {
     /// releases Raft's handle to the pinset's writer, so that the writer can exit.
     pub async fn stop(&self) {
         self.stop.cancel();
-        let tasks = std::mem::take(&mut *self.tasks.lock().unwrap_or_else(PoisonError::into_inner));
+        let tasks = std::mem::take(&mut *self.tasks.lock());
         for task in tasks {
             // Ignore the error: it means that the task panicked, which has already been logged.
             let _ = task.await;

@@ -239,7 +239,8 @@ mod tests {
     use openraft::{
         EntryPayload, RaftNetworkFactory as _, Vote, impls::EmptyNode, storage::RaftLogStorage as _,
     };
-    use std::sync::{Arc, Mutex};
+    use parking_lot::Mutex;
+    use std::sync::Arc;
     use tokio::sync::mpsc;
 
     /// A request recorded by [`Taker`]: its stream, its number of entries and its commit index.
@@ -258,7 +259,7 @@ mod tests {
             let request = Trailer::split(&request).and_then(|(request, _)| Request::decode(request));
             if let Some(Request::Append(request)) = request {
                 let committed = request.leader_commit.map_or(0, |id| id.index);
-                self.1.lock().unwrap().push((lane, request.entries.len(), committed));
+                self.1.lock().push((lane, request.entries.len(), committed));
             }
             let mut answer = Answer::Append(AppendEntriesResponse::Success).encode();
             answer.extend(self.0.to_bytes());
@@ -309,7 +310,7 @@ mod tests {
             }
         };
         tokio::join!(feed, take);
-        let arrived = std::mem::take(&mut *taker.1.lock().unwrap());
+        let arrived = std::mem::take(&mut *taker.1.lock());
         (arrived, matched)
     }
 
@@ -383,7 +384,7 @@ mod tests {
         let mut pipeline = Pipeline::new(&client, input, Duration::from_secs(1));
         assert!(matches!(pipeline.next().await, Some((Ok(Ok(_)), true))));
         assert!(matches!(pipeline.next().await, Some((Err(RPCError::Network(_)), false))));
-        assert_eq!(taker.1.lock().unwrap().iter().filter(|(_, _, committed)| *committed == 3).count(), 0);
+        assert_eq!(taker.1.lock().iter().filter(|(_, _, committed)| *committed == 3).count(), 0);
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Whether this peer may answer reads of the pinset.
 
 use cluster_core::mutate::{Defect, active};
-use std::sync::{Arc, Mutex, PoisonError};
+use parking_lot::Mutex;
+use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Tracks whether this peer may serve reads. It may not while a snapshot is being installed, or until it has caught up
@@ -38,7 +39,7 @@ impl Readiness {
     }
 
     fn change(&self, change: impl FnOnce(&mut Known)) {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         change(&mut known);
         // Publish while holding the lock, so that concurrent updates cannot be reordered.
         let is_ready = known.is_recent && known.is_whole;

@@ -11,9 +11,10 @@
 
 use super::chance;
 use cluster_core::PeerId;
+use parking_lot::Mutex;
 use std::{
     collections::{HashMap, VecDeque},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 use tokio::{sync::watch, time::Instant};
@@ -194,17 +195,13 @@ impl Default for Runs {
 }
 
 impl Runs {
-    fn lock(&self) -> MutexGuard<'_, HashMap<PeerId, Heard>> {
-        self.0.heard.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn own(&self) -> RunId {
         self.0.own
     }
 
     /// Records a message from process `run` of `peer`, and returns whether to accept it.
     pub(super) fn hear(&self, peer: PeerId, run: RunId, now: Instant) -> Speaker {
-        let mut all = self.lock();
+        let mut all = self.0.heard.lock();
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));
         let before = heard.twin;
         heard.note(run, now);
@@ -229,14 +226,14 @@ impl Runs {
 
     /// Returns both run IDs if two processes are using the ID `peer`.
     pub(super) fn twins_of(&self, peer: &PeerId) -> Option<(RunId, RunId)> {
-        let all = self.lock();
+        let all = self.0.heard.lock();
         let heard = all.get(peer)?;
         heard.twin.map(|twin| (heard.current, twin))
     }
 
     /// Returns the peer IDs that are in use by two processes.
     pub(super) fn doubled(&self) -> Vec<PeerId> {
-        let all = self.lock();
+        let all = self.0.heard.lock();
         let doubled = all.iter().filter(|(_, heard)| heard.twin.is_some());
         let mut doubled: Vec<PeerId> = doubled.map(|(peer, _)| *peer).collect();
         doubled.sort_unstable();
@@ -278,7 +275,7 @@ impl Runs {
 
     /// Returns a message for the operator if any peer ID is in use by two processes.
     pub(super) fn complaint(&self) -> Option<String> {
-        let all = self.lock();
+        let all = self.0.heard.lock();
         let (peer, heard) =
             all.iter().filter(|(_, heard)| heard.twin.is_some()).min_by_key(|(peer, _)| **peer)?;
         Some(format!(

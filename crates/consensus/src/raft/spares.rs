@@ -6,7 +6,8 @@
 
 use super::position::LogPosition;
 use cluster_core::PeerId;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
+use std::sync::Arc;
 use tokio::time::Instant;
 
 /// How far the other voters are. Cheap to clone.
@@ -22,17 +23,13 @@ struct Voter {
 }
 
 impl Spares {
-    fn voters(&self) -> MutexGuard<'_, Vec<Voter>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Sets the voters other than this peer. Without any, nobody rests.
     pub(super) fn set_voters(&self, others: impl Iterator<Item = PeerId>) {
-        *self.voters() = others.map(|peer| Voter { peer, stored: None, rests_until: None }).collect();
+        *self.0.lock() = others.map(|peer| Voter { peer, stored: None, rests_until: None }).collect();
     }
 
     pub(super) fn is_voter(&self, peer: PeerId) -> bool {
-        self.voters().iter().any(|voter| voter.peer == peer)
+        self.0.lock().iter().any(|voter| voter.peer == peer)
     }
 
     /// Records that `peer` has acknowledged the entries up to `stored`. If it can be spared, it rests until `until`,
@@ -44,7 +41,7 @@ impl Spares {
         until: Option<Instant>,
         now: Instant,
     ) -> Option<Instant> {
-        let mut voters = self.voters();
+        let mut voters = self.0.lock();
         // The leader is part of every majority.
         let needed = voters.len().div_ceil(2);
         let suffices = |voter: &&Voter| {

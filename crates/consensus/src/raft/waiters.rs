@@ -6,10 +6,8 @@
 //! effect.
 
 use cluster_core::ports::consensus::{Applied, SubmitError};
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc};
 use tokio::sync::oneshot;
 
 /// The result of a proposal, or `None` if the proposal was not applied and never will be.
@@ -35,15 +33,11 @@ struct Waits {
 pub struct Waiters(Mutex<Waits>);
 
 impl Waiters {
-    fn lock(&self) -> MutexGuard<'_, Waits> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Registers a waiter for the proposal with `nonce`, which is valid through `last_term`. Call this before
     /// proposing. Dropping the [`Waiter`] unregisters it.
     pub(crate) fn register(self: &Arc<Self>, nonce: u64, last_term: u64) -> Waiter {
         let (sender, answer) = oneshot::channel();
-        let mut waits = self.lock();
+        let mut waits = self.0.lock();
         if last_term < waits.term {
             let _ = sender.send(None);
         } else {
@@ -56,7 +50,7 @@ impl Waiters {
 
     /// Sends `outcome` to the caller waiting for the proposal with `nonce`, if there is one.
     pub(super) fn answer(&self, nonce: u64, outcome: Result<Applied, SubmitError>) {
-        if let Some(waiting) = self.lock().by_nonce.remove(&nonce) {
+        if let Some(waiting) = self.0.lock().by_nonce.remove(&nonce) {
             // Ignore the error: the caller may have stopped waiting.
             let _ = waiting.answer.send(Some(outcome));
         }
@@ -65,7 +59,7 @@ impl Waiters {
     /// Records that an entry of `term` was applied and the results of all earlier entries were delivered. Proposals
     /// with an earlier `last_term` can no longer take effect, so their waiters receive `None`.
     pub(super) fn reach(&self, term: u64) {
-        let mut waits = self.lock();
+        let mut waits = self.0.lock();
         if term > waits.term {
             waits.term = term;
             let is_over = |_: &u64, waiting: &mut Waiting| waiting.last_term.is_some_and(|last| last < term);
@@ -78,13 +72,13 @@ impl Waiters {
     /// Records that entries may have been applied without notifying their waiters. The current waiters can then no
     /// longer be told that their proposal was definitely not applied.
     pub(super) fn doubt(&self) {
-        self.lock().by_nonce.values_mut().for_each(|waiting| waiting.last_term = None);
+        self.0.lock().by_nonce.values_mut().for_each(|waiting| waiting.last_term = None);
     }
 
     /// Fails all waiting callers with [`SubmitError::Unknown`]. Used when this peer can no longer find out whether
     /// their proposals were applied.
     pub(super) fn give_up(&self, cause: &str) {
-        let waiting = std::mem::take(&mut self.lock().by_nonce);
+        let waiting = std::mem::take(&mut self.0.lock().by_nonce);
         for waiting in waiting.into_values() {
             let _ = waiting.answer.send(Some(Err(SubmitError::Unknown { cause: cause.to_owned() })));
         }
@@ -92,7 +86,7 @@ impl Waiters {
 
     #[cfg(test)]
     pub(super) fn len(&self) -> usize {
-        self.lock().by_nonce.len()
+        self.0.lock().by_nonce.len()
     }
 }
 

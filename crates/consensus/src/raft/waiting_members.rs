@@ -2,11 +2,8 @@
 //! the request until it learns the new commit index, so the leader sends it that index without delay.
 
 use cluster_core::PeerId;
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::{sync::Notify, time::Instant};
 
 /// After a member requests a change or read, it is assumed to be waiting for the result for this long.
@@ -21,7 +18,7 @@ pub(super) struct WaitingMembers {
 
 impl WaitingMembers {
     pub(super) fn note(&self, peer: PeerId, now: Instant) {
-        self.requested.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, now);
+        self.requested.lock().insert(peer, now);
         self.noted.notify_waiters();
     }
 
@@ -37,7 +34,7 @@ impl WaitingMembers {
     }
 
     pub(super) fn may_wait(&self, peer: &PeerId, now: Instant) -> bool {
-        let requested = self.requested.lock().unwrap_or_else(PoisonError::into_inner).get(peer).copied();
+        let requested = self.requested.lock().get(peer).copied();
         requested.is_some_and(|requested| now.saturating_duration_since(requested) < WAITING)
     }
 }

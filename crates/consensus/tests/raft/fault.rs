@@ -2,9 +2,10 @@
 
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError};
 use cluster_datastore::MemoryStore;
+use parking_lot::Mutex;
 use std::{
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 
 /// How the disk behaves.
@@ -37,21 +38,17 @@ impl Default for Fault {
 }
 
 impl Fault {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn set(&self, mode: Mode) {
-        self.lock().mode = mode;
+        self.0.lock().mode = mode;
     }
 
     /// Returns how often the store was recovered after a failure.
     pub(crate) fn recovered(&self) -> u32 {
-        self.lock().recovered
+        self.0.lock().recovered
     }
 
     fn write(&self) -> Result<(), StoreError> {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         let current = std::thread::current();
         let is_this = |thread: &&str| current.name() == Some(*thread);
         if let Mode::Busy(threads) = state.mode
@@ -106,7 +103,7 @@ impl Datastore for Faulty {
         }
     }
     fn recover(&self) -> Result<(), StoreError> {
-        let mut state = self.fault.lock();
+        let mut state = self.fault.0.lock();
         match state.mode {
             Mode::Busy(_) => return Err(StoreError::Busy),
             Mode::Fails => {

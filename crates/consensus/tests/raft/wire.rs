@@ -8,9 +8,10 @@ use cluster_core::{
         raft::{RaftCallError, RaftLane},
     },
 };
+use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{Arc, Weak},
     task::Poll,
 };
 use tokio::sync::Semaphore;
@@ -62,46 +63,42 @@ impl Held {
 pub(crate) struct Wires(Arc<Mutex<Shared>>);
 
 impl Wires {
-    fn lock(&self) -> MutexGuard<'_, Shared> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn connect(&self, peer: PeerId, node: &Arc<RaftNode>) {
-        self.lock().nodes.insert(peer, Arc::downgrade(node));
+        self.0.lock().nodes.insert(peer, Arc::downgrade(node));
     }
 
     pub(crate) fn cut_off(&self, peer: PeerId) {
-        self.lock().cut_off.insert(peer);
+        self.0.lock().cut_off.insert(peer);
     }
 
     pub(crate) fn reconnect(&self, peer: PeerId) {
-        self.lock().cut_off.remove(&peer);
+        self.0.lock().cut_off.remove(&peer);
     }
 
     /// Sets what happens to the next proposal that `peer` sends to its leader.
     pub(crate) fn on_next_proposal(&self, peer: PeerId, next: NextCall) {
-        self.lock().next.insert(peer, next);
+        self.0.lock().next.insert(peer, next);
     }
 
     /// Lets a peer receive this many chunks of snapshots, and then cuts it off.
     pub(crate) fn cut_off_after_parts(&self, peer: PeerId, parts: usize) {
-        self.lock().parts_left.insert(peer, parts);
+        self.0.lock().parts_left.insert(peer, parts);
     }
 
     pub(crate) fn is_cut_off(&self, peer: PeerId) -> bool {
-        self.lock().cut_off.contains(&peer)
+        self.0.lock().cut_off.contains(&peer)
     }
 
     /// Returns the start positions of the snapshot chunks that `peer` received.
     pub(crate) fn parts(&self, peer: PeerId) -> Vec<Vec<u8>> {
-        self.lock().parts.get(&peer).cloned().unwrap_or_default()
+        self.0.lock().parts.get(&peer).cloned().unwrap_or_default()
     }
 
     fn note_part(&self, peer: PeerId, request: &[u8]) {
         // Skip three header bytes (two versions and the request type) to reach the chunk's section and start key.
         let Some([section, len, rest @ ..]) = request.get(3..) else { return };
         let place = [&[*section], rest.get(..usize::from(*len)).unwrap_or_default()].concat();
-        let mut shared = self.lock();
+        let mut shared = self.0.lock();
         shared.parts.entry(peer).or_default().push(place);
         let left = shared.parts_left.get_mut(&peer);
         let is_last = left.is_some_and(|left| {
@@ -116,13 +113,13 @@ impl Wires {
 
     /// Returns the number of read-index requests sent so far.
     pub(crate) fn read_indexes(&self) -> u64 {
-        self.lock().read_indexes
+        self.0.lock().read_indexes
     }
 
     /// Holds back the answers when `peer` asks for the read index.
     pub(crate) fn hold_answers(&self, peer: PeerId) -> Held {
         let held = Held { answered: Arc::new(Semaphore::new(0)), go: Arc::new(Semaphore::new(0)) };
-        self.lock().held.insert(peer, held.clone());
+        self.0.lock().held.insert(peer, held.clone());
         held
     }
 
@@ -131,7 +128,7 @@ impl Wires {
     }
 
     fn is_cut(&self, one: PeerId, other: PeerId) -> bool {
-        let shared = self.lock();
+        let shared = self.0.lock();
         shared.cut_off.contains(&one) || shared.cut_off.contains(&other)
     }
 }
@@ -160,14 +157,14 @@ impl RaftCalls for Wire {
                 return Err(unreachable("the line is cut"));
             }
             let is_proposal = request.get(1) == Some(&PROPOSE);
-            let next = is_proposal.then(|| self.wires.lock().next.remove(&self.local)).flatten();
+            let next = is_proposal.then(|| self.wires.0.lock().next.remove(&self.local)).flatten();
             if next == Some(NextCall::LostWithPeer) {
                 self.wires.cut_off(peer);
             }
             if matches!(next, Some(NextCall::Lost | NextCall::LostWithPeer)) {
                 return Err(lost("the request was lost"));
             }
-            let node = self.wires.lock().nodes.get(&peer).and_then(Weak::upgrade);
+            let node = self.wires.0.lock().nodes.get(&peer).and_then(Weak::upgrade);
             let Some(node) = node else { return Err(unreachable("nobody is there")) };
             let from = self.local;
             let is_part = request.get(1) == Some(&CHUNK);
@@ -176,8 +173,8 @@ impl RaftCalls for Wire {
                 self.wires.cut_off(from);
             }
             let is_read = request.get(1) == Some(&READ_INDEX);
-            self.wires.lock().read_indexes += u64::from(is_read);
-            let held = is_read.then(|| self.wires.lock().held.get(&self.local).cloned()).flatten();
+            self.wires.0.lock().read_indexes += u64::from(is_read);
+            let held = is_read.then(|| self.wires.0.lock().held.get(&self.local).cloned()).flatten();
             let mut work = Box::pin(async move { node.answer(from, &request).await });
             let answer = match futures_util::poll!(work.as_mut()) {
                 Poll::Ready(answer) => answer,

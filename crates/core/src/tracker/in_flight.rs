@@ -3,10 +3,8 @@
 
 use super::Action;
 use crate::{PinKey, TrackerStatus, UnixMillis, pinset::TrackerRow, ports::ipfs_connector::PinProgress};
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, PoisonError, RwLock},
-};
+use parking_lot::RwLock;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// An in-flight pin or unpin request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,12 +48,12 @@ pub struct InFlight(Arc<RwLock<BTreeMap<PinKey, InFlightPin>>>);
 impl InFlight {
     /// Registers an in-flight request for `key`, replacing any existing entry. Also used to update progress.
     pub fn start(&self, key: PinKey, request: InFlightPin) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).insert(key, request);
+        self.0.write().insert(key, request);
     }
 
     /// Removes the in-flight request for `key`, unless it was started for a revision other than `revision`.
     pub fn end(&self, key: &PinKey, revision: u64) {
-        let mut requests = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut requests = self.0.write();
         if requests.get(key).is_some_and(|request| request.revision == revision) {
             requests.remove(key);
         }
@@ -63,11 +61,11 @@ impl InFlight {
 
     /// Returns the running request of a pin.
     pub fn get(&self, key: &PinKey) -> Option<InFlightPin> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).get(key).cloned()
+        self.0.read().get(key).cloned()
     }
 
     /// Returns all running requests, in key order.
     pub fn all(&self) -> BTreeMap<PinKey, InFlightPin> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.read().clone()
     }
 }

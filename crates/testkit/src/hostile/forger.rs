@@ -6,11 +6,8 @@ use cluster_consensus::crdt::{Block, BlockId, Broadcast, Delta, Element, Tombsto
 use cluster_core::{Cid, Metric, PeerId, Pin, PinKey, metric::UnixNanos, ports::BlockSource};
 use cluster_runtime::now;
 use cluster_swarm::{Swarm, SwarmParts};
-use std::{
-    collections::HashMap,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 /// How long the forger's metrics are valid.
 const METRIC_TTL: Duration = Duration::from_secs(600);
@@ -129,7 +126,7 @@ impl Forger {
 
     /// Returns how many requests for blocks the forger got so far.
     pub fn block_requests(&self) -> usize {
-        self.blocks.state.lock().unwrap_or_else(PoisonError::into_inner).requests
+        self.blocks.state.lock().requests
     }
 }
 
@@ -155,14 +152,14 @@ struct State {
 impl Blocks {
     fn add(&self, bytes: Vec<u8>) -> BlockId {
         let id = BlockId::of(&bytes);
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).blocks.insert(id.cid(), bytes);
+        self.state.lock().blocks.insert(id.cid(), bytes);
         id
     }
 }
 
 impl BlockSource for Blocks {
     fn block(&self, cid: &Cid) -> Option<Vec<u8>> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         state.requests += 1;
         state.blocks.get(cid).cloned()
     }

@@ -18,9 +18,10 @@ use cluster_swarm::{
 use data_encoding::HEXLOWER;
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::StreamProtocol;
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
@@ -117,7 +118,7 @@ impl Player {
 
     /// Returns a tally of the requests received so far.
     pub fn requests(&self) -> Requests {
-        self.script.requests.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.script.requests.lock().clone()
     }
 }
 
@@ -136,7 +137,7 @@ impl Script {
     }
 
     fn count(&self, change: impl FnOnce(&mut Requests)) {
-        change(&mut self.requests.lock().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.requests.lock());
     }
 
     /// Answers one RPC call with its recorded reply, or resets the stream if no reply was recorded.

@@ -10,11 +10,8 @@ use cluster_swarm::{
 };
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::StreamProtocol;
-use std::{
-    io,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{io, sync::Arc, time::Duration};
 
 const GO_RPC: &[StreamProtocol] = &[RPC_PROTOCOL];
 const OWN_RPC: &[StreamProtocol] = &[OWN_RPC_PROTOCOL];
@@ -223,6 +220,6 @@ struct Keeper(Mutex<Vec<BoxedStream>>);
 
 impl InboundStreams for Keeper {
     fn on_stream(&self, _: PeerId, _: StreamProtocol, stream: BoxedStream) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(stream);
+        self.0.lock().push(stream);
     }
 }

@@ -82,8 +82,8 @@ impl Flow {
             return self.close().await;
         }
         let said = match &after {
-            Some(after) => Ok(list(&self.call, Some(after), &self.shared.state())),
-            None => perform(&self.call, &mut self.shared.state()),
+            Some(after) => Ok(list(&self.call, Some(after), &self.shared.state.lock())),
+            None => perform(&self.call, &mut self.shared.state.lock()),
         };
         match said {
             Ok(Piece { bytes: said, next: Some(next) }) if says_all => {

@@ -59,7 +59,7 @@ async fn handle(request: Request<Incoming>, shared: Arc<Shared>) -> Result<Respo
         return Ok(plain(StatusCode::NOT_FOUND, "404 page not found\n"));
     };
     let (script, open) = shared.begin(call.endpoint, &call.arg);
-    begin(&call, &mut shared.state());
+    begin(&call, &mut shared.state.lock());
     if !script.delay.is_zero() {
         tokio::time::sleep(script.delay).await;
     }
@@ -75,7 +75,7 @@ async fn answer(call: Call, script: Script, open: OpenCall, shared: Arc<Shared>)
     if progress.is_empty() {
         match end {
             End::Proper if call.endpoint != Endpoint::PinLsAll => {
-                return match perform(&call, &mut shared.state()) {
+                return match perform(&call, &mut shared.state.lock()) {
                     Ok(piece) => plain(StatusCode::OK, piece.bytes),
                     Err(message) => refuse(&message),
                 };

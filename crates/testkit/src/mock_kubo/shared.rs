@@ -2,10 +2,11 @@
 
 use super::{Endpoint, Script, blocks::Blocks, pins::Pins};
 use cluster_core::PeerId;
+use parking_lot::Mutex;
 use std::{
     collections::HashMap,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -14,7 +15,7 @@ use tokio::sync::Notify;
 /// The state of the mock, and how many calls it got. `changed` is notified when a call begins or ends.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
-    state: Mutex<State>,
+    pub(super) state: Mutex<State>,
     counts: [Count; Endpoint::COUNT],
     pub(super) changed: Notify,
 }
@@ -54,10 +55,6 @@ impl Default for Id {
 }
 
 impl Shared {
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn count(&self, endpoint: Endpoint) -> &Count {
         &self.counts[endpoint as usize]
     }
@@ -66,7 +63,7 @@ impl Shared {
     /// the returned [`OpenCall`] is dropped.
     pub(crate) fn begin(self: &Arc<Self>, endpoint: Endpoint, arg: &str) -> (Script, OpenCall) {
         let script = {
-            let mut state = self.state();
+            let mut state = self.state.lock();
             if state.record {
                 state.log.push((endpoint, arg.to_owned()));
             }

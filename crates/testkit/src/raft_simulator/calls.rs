@@ -73,17 +73,17 @@ impl RaftCalls for Calls {
 impl World {
     /// Returns a random one-way network latency.
     fn way(&self) -> Duration {
-        let slow = self.network.lock().slow;
+        let slow = self.network.lines.lock().slow;
         if self.permille(slow) { self.millis(200..3_000) } else { self.millis(0..self.faults.way + 1) }
     }
 
     fn is_lost(&self, line: Line) -> bool {
         let (lost, is_broken) = {
-            let lines = self.network.lock();
+            let lines = self.network.lines.lock();
             (lines.lost, lines.broken.contains(&line))
         };
         let is_lost = is_broken || self.permille(lost);
-        self.summary().lost_messages += u64::from(is_lost);
+        self.summary.lock().lost_messages += u64::from(is_lost);
         is_lost
     }
 
@@ -107,7 +107,7 @@ impl World {
         let (reply, answer) = oneshot::channel();
         let way = self.way();
         let at = {
-            let mut lines = self.network.lock();
+            let mut lines = self.network.lines.lock();
             lines.on_their_way.entry((line, lane)).or_default().push_back(Arrived { from, request, reply });
             let earliest = Instant::now() + way;
             let at = lines.last.get(&(line, lane)).map_or(earliest, |last| earliest.max(*last));
@@ -124,14 +124,15 @@ impl World {
 
     /// Delivers the oldest in-flight request on the given connection and lane.
     fn arrive(&self, line: Line, lane: RaftLane) {
-        let first = self.network.lock().on_their_way.get_mut(&(line, lane)).and_then(VecDeque::pop_front);
+        let first =
+            self.network.lines.lock().on_their_way.get_mut(&(line, lane)).and_then(VecDeque::pop_front);
         let Some(arrived) = first else { return };
         if self.network.is_broken(line) {
-            self.summary().lost_messages += 1;
+            self.summary.lock().lost_messages += 1;
             return;
         }
         if let Some((_, _, serving)) = self.peers[line.1].serving() {
-            self.summary().messages += 1;
+            self.summary.lock().messages += 1;
             // This fails if the peer has stopped, or if its inbox is full after a long pause. The request is then lost.
             let _ = serving.inbox.try_send(arrived);
         }

@@ -32,7 +32,7 @@ pub(super) async fn play(world: Arc<World>, client: usize) {
         let wait = world.millis(0..gap * 2);
         world.sleep_during_faults(wait).await;
         let key = world.index(world.faults.keys);
-        let dice = world.chance().within(0..100);
+        let dice = world.chance.lock().within(0..100);
         if dice < 35 {
             let peer = world.index(world.peers.len());
             read(&world, client, peer, key, &mut known).await;
@@ -58,7 +58,7 @@ pub(super) async fn read(
     let name = pin.map(|(name, _)| name);
     world.history.end(number, Outcome::Is(name));
     world.say(|| format!("client {client} reads {name:?} of pin {key} from peer {peer}"));
-    world.summary().strong_reads += 1;
+    world.summary.lock().strong_reads += 1;
     known[key] = pin;
     true
 }
@@ -90,7 +90,7 @@ pub(super) fn local_read(world: &World, peer: usize) {
         Err(error) => return world.require(Err(error)),
     };
     if serving.node.is_ready() {
-        world.summary().local_reads += 1;
+        world.summary.lock().local_reads += 1;
         world.require(world.shown.show(peer, &seen));
     } else {
         world.require(world.shown.compare(peer, &seen));
@@ -98,7 +98,7 @@ pub(super) fn local_read(world: &World, peer: usize) {
 }
 
 async fn change(world: &Arc<World>, client: usize, key: usize, dice: u64, known: Known) {
-    let condition = match (world.chance().within(0..10), known) {
+    let condition = match (world.chance.lock().within(0..10), known) {
         (0..3, Some((name, _))) => If::Is(name),
         (3..5, _) => If::Absent,
         _ => If::Always,
@@ -175,7 +175,7 @@ async fn submit(
     };
     world.history.end(number, outcome);
     world.say(|| format!("client {client} at peer {peer}, pin {key}: {request:?} -> {outcome:?}"));
-    let mut summary = world.summary();
+    let mut summary = world.summary.lock();
     match outcome {
         Outcome::Done { repeated, .. } => {
             summary.acknowledged += 1;

@@ -18,7 +18,7 @@ pub(super) async fn play(seed: u64, trace: Trace) -> Result<RaftSummary> {
     };
     world.faults_ended.cancel();
     done.with_context(|| format!("seed {seed}, last events:{}", world.journal.last()))?;
-    let mut summary = *world.summary();
+    let mut summary = *world.summary.lock();
     summary.millis = u64::try_from(world.journal.elapsed().as_millis()).unwrap_or(u64::MAX);
     summary.course = world.journal.course();
     Ok(summary)

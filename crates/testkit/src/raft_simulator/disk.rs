@@ -4,10 +4,10 @@ use super::shown::INSTALLING;
 use crate::simulator::Chance;
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree, Write};
 use cluster_datastore::{FailMode, MemoryStore};
+use parking_lot::Mutex;
 use std::{
     io,
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -56,30 +56,26 @@ impl Disk {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Lets `writes` more writes complete, then cuts the power during the following write. The interrupted write is
     /// applied only if `is_last_made` is true.
     pub(super) fn cut_after(&self, writes: u64, is_last_made: bool) {
-        self.lock().cut = Some((writes, is_last_made));
+        self.state.lock().cut = Some((writes, is_last_made));
     }
 
     /// Like [`Self::cut_after`], but starts counting writes once the next snapshot has been installed. The interrupted
     /// write is not applied.
     pub(super) fn cut_after_install(&self, writes: u64) {
-        self.lock().cut_after_install = Some(writes);
+        self.state.lock().cut_after_install = Some(writes);
     }
 
     pub(super) fn fail_next(&self, mode: FailMode) {
-        self.lock().fails = true;
+        self.state.lock().fails = true;
         self.inner.fail_next_commit(mode);
     }
 
     /// Cancels planned power failures.
     pub(super) fn cancel_faults(&self) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.cut = None;
         state.cut_after_install = None;
     }
@@ -91,12 +87,12 @@ impl Disk {
 
     /// Takes the data that survived the power failure. If the power is still on, returns the data that would survive.
     pub(super) fn left(&self) -> MemoryStore {
-        self.lock().survivor.take().unwrap_or_else(|| self.inner.power_cut())
+        self.state.lock().survivor.take().unwrap_or_else(|| self.inner.power_cut())
     }
 
     /// Returns the data that would survive if the power failed now.
     pub(super) fn would_be_left(&self) -> MemoryStore {
-        self.lock().survivor.clone().unwrap_or_else(|| self.inner.power_cut())
+        self.state.lock().survivor.clone().unwrap_or_else(|| self.inner.power_cut())
     }
 
     pub(super) fn store(&self) -> &MemoryStore {
@@ -113,7 +109,7 @@ impl Disk {
         if self.dead.is_cancelled() {
             return Err(Self::off());
         }
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let is_last_made = match state.cut.take() {
             Some((0, is_last_made)) => is_last_made,
             cut => {
@@ -153,7 +149,7 @@ impl Datastore for Disk {
         if begins_install == Some(true) {
             (self.on_install)();
         }
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if begins_install == Some(false)
             && let Some(writes) = state.cut_after_install.take()
         {

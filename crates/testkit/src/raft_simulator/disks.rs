@@ -64,7 +64,7 @@ impl World {
 
     /// Returns whether a peer lost its disk and has not yet become a voter again. Durability checks skip such a peer.
     fn is_emptied(&self, number: usize) -> bool {
-        let mut emptied = self.emptied();
+        let mut emptied = self.emptied.lock();
         if emptied.contains(&number) && self.has_vote(number) {
             emptied.remove(&number);
         }
@@ -118,7 +118,7 @@ impl World {
     /// # Errors
     /// If another peer leads in the same term, or too few voters have persisted the term.
     pub(super) fn check_leader(&self, number: usize, term: u64) -> Result<()> {
-        let other = *self.leaders().entry(term).or_insert(number);
+        let other = *self.leaders.lock().entry(term).or_insert(number);
         ensure!(other == number, "peers {other} and {number} both lead in term {term}");
         let Some((_, _, serving)) = self.peers[number].serving() else { return Ok(()) };
         let roles = serving.node.roles();

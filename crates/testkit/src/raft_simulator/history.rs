@@ -1,6 +1,6 @@
 //! Records the clients' requests and their outcomes, in order.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
 
 /// The name of a pin. Every pin request sets a new, unique name.
 pub type Name = u64;
@@ -79,13 +79,9 @@ struct Calls {
 }
 
 impl History {
-    fn lock(&self) -> MutexGuard<'_, Calls> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Records that a request starts now, and returns its number.
     pub fn begin(&self, client: usize, peer: usize, key: usize, request: Request) -> usize {
-        let mut calls = self.lock();
+        let mut calls = self.0.lock();
         calls.events += 1;
         let began = calls.events;
         calls.calls.push(Call { client, peer, key, request, began, ended: None, outcome: Outcome::Nothing });
@@ -95,7 +91,7 @@ impl History {
     /// Records the outcome of a request. A request with an unknown outcome gets no end time, because it may still take
     /// effect later.
     pub fn end(&self, number: usize, outcome: Outcome) {
-        let mut calls = self.lock();
+        let mut calls = self.0.lock();
         calls.events += 1;
         let now = calls.events;
         let call = &mut calls.calls[number];
@@ -105,11 +101,11 @@ impl History {
 
     /// Returns the requests for one pin.
     pub fn of(&self, key: usize) -> Vec<Call> {
-        self.lock().calls.iter().filter(|call| call.key == key).cloned().collect()
+        self.0.lock().calls.iter().filter(|call| call.key == key).cloned().collect()
     }
 
     /// Returns all requests in order.
     pub fn all(&self) -> Vec<Call> {
-        self.lock().calls.clone()
+        self.0.lock().calls.clone()
     }
 }

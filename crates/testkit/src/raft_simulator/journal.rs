@@ -1,11 +1,8 @@
 //! The event log of a simulation run. Keeps the most recent events as text, and a hash of all events.
 
 use crate::simulation::Trace;
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{collections::VecDeque, time::Duration};
 use tokio::time::Instant;
 
 /// How many events are kept for the report of a failure.
@@ -40,7 +37,7 @@ impl Journal {
         if self.trace == Trace::On {
             eprintln!("{line}");
         }
-        let mut lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lines = self.lines.lock();
         lines.fold(line.as_bytes());
         if lines.last.len() == KEPT {
             lines.last.pop_front();
@@ -55,17 +52,17 @@ impl Journal {
             let millis = self.elapsed().as_millis();
             eprintln!("{:>4}.{:03}   {what} {parts:?}", millis / 1000, millis % 1000);
         }
-        let mut lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lines = self.lines.lock();
         lines.fold(&self.elapsed().as_nanos().to_be_bytes());
         parts.iter().for_each(|part| lines.fold(&part.to_be_bytes()));
     }
 
     pub(super) fn course(&self) -> u64 {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).course
+        self.lines.lock().course
     }
 
     pub(super) fn last(&self) -> String {
-        let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        let lines = self.lines.lock();
         lines.last.iter().fold(String::new(), |text, line| text + "\n" + line)
     }
 }

@@ -23,10 +23,8 @@ use cluster_runtime::{
     simulation::{self, Host, spawn_on},
     start_pinset,
 };
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::mpsc;
 
 /// How many requests a paused peer can queue; later ones are lost.
@@ -41,8 +39,8 @@ const SUBMIT_WAIT: Duration = Duration::from_secs(3);
 /// Starts a peer, unless it runs already.
 pub(super) fn start(world: &Arc<World>, number: usize) {
     let peer = &world.peers[number];
-    let chance = Chance::new(world.chance().any());
-    let mut state = peer.lock();
+    let chance = Chance::new(world.chance.lock().any());
+    let mut state = peer.state.lock();
     if state.life.is_some() {
         return;
     }
@@ -116,7 +114,7 @@ async fn boot(world: Arc<World>, number: usize, host: Host, disk: Arc<Disk>) -> 
         inbox,
         writer: Arc::new(Mutex::new(Some(writer))),
     };
-    if let Some(life) = peer.lock().life.as_mut().filter(|life| life.host == host) {
+    if let Some(life) = peer.state.lock().life.as_mut().filter(|life| life.host == host) {
         life.serving = Some(serving);
     }
     drop(cluster_runtime::spawn(accept(world.clone(), number, node.clone(), arriving)));
@@ -131,12 +129,12 @@ async fn boot(world: Arc<World>, number: usize, host: Host, disk: Arc<Disk>) -> 
 /// restarted on a new `Host`, this does nothing.
 pub(super) fn crash(world: &Arc<World>, number: usize, host: Host) {
     let peer = &world.peers[number];
-    let mut state = peer.lock();
+    let mut state = peer.state.lock();
     let Some(life) = state.life.take_if(|life| life.host == host) else { return };
     state.store = life.disk.left();
     world.require(world.check_disk(number, &state.store));
     drop(state);
-    world.summary().crashes += 1;
+    world.summary.lock().crashes += 1;
     world.say(|| format!("peer {number} loses power"));
     drop(life);
     simulation::kill(host);
@@ -146,17 +144,17 @@ pub(super) fn crash(world: &Arc<World>, number: usize, host: Host) {
 /// Simulates the loss of a peer's disk. The peer restarts later with an empty one.
 pub(super) fn lose_disk(world: &Arc<World>, number: usize) {
     let peer = &world.peers[number];
-    let mut state = peer.lock();
+    let mut state = peer.state.lock();
     let Some(life) = state.life.take() else { return };
     state.store = MemoryStore::new();
     drop(state);
     let host = life.host;
     drop(life);
     simulation::kill(host);
-    world.summary().lost_disks += 1;
+    world.summary.lock().lost_disks += 1;
     world.say(|| format!("peer {number} loses its disk"));
     world.shown.forget(number);
-    world.emptied().insert(number);
+    world.emptied.lock().insert(number);
     start_later(world, number);
 }
 
@@ -181,7 +179,7 @@ pub(super) async fn stop(world: &Arc<World>, number: usize, is_emptied: bool) {
         let Serving { node, consensus, inbox, writer } = serving;
         node.stop().await;
         drop((node, consensus, inbox));
-        writer.lock().unwrap_or_else(PoisonError::into_inner).take()
+        writer.lock().take()
     });
     let writer = match stopped.await {
         Ok(writer) => writer,
@@ -189,7 +187,7 @@ pub(super) async fn stop(world: &Arc<World>, number: usize, is_emptied: bool) {
         Err(_) => return,
     };
     {
-        let mut state = peer.lock();
+        let mut state = peer.state.lock();
         let Some(life) = state.life.as_mut().filter(|life| life.host == host) else { return };
         // From now on, the peer gets no requests.
         life.serving = None;
@@ -201,14 +199,14 @@ pub(super) async fn stop(world: &Arc<World>, number: usize, is_emptied: bool) {
         }
     }
     let closed = disk.close();
-    let mut state = peer.lock();
+    let mut state = peer.state.lock();
     if state.life.take_if(|life| life.host == host).is_none() {
         return;
     }
     state.store = if is_emptied { MemoryStore::new() } else { disk.left() };
     drop(state);
     simulation::kill(host);
-    world.summary().restarts += 1;
+    world.summary.lock().restarts += 1;
     world.say(|| format!("peer {number} stopped: {closed:?}, emptied: {is_emptied}"));
     if is_emptied {
         world.shown.forget(number);

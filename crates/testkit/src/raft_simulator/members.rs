@@ -57,7 +57,7 @@ async fn change_one(world: &Arc<World>) {
     if done.is_err() {
         return;
     }
-    world.summary().member_changes += 1;
+    world.summary.lock().member_changes += 1;
     if what.starts_with("removes") && world.permille(700) {
         // Stop the removed peer. It may rejoin later with an empty disk.
         life::stop(world, about, true).await;

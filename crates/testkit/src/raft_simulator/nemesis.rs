@@ -31,12 +31,12 @@ pub(super) async fn rage(world: Arc<World>) {
         let number = target(&world);
         let Some(life) = world.peers[number].life() else { return };
         if world.faults.has_snapshots() && world.permille(300) {
-            let writes = world.chance().within(0..3);
+            let writes = world.chance.lock().within(0..3);
             world.say(|| format!("the power of peer {number} fails {writes} writes after an installation"));
             life.disk.cut_after_install(writes);
         } else if world.permille(500) {
             let most = if world.permille(500) { 4 } else { 60 };
-            let writes = world.chance().within(0..most);
+            let writes = world.chance.lock().within(0..most);
             let is_last_made = world.permille(500);
             world.say(|| format!("the power of peer {number} fails after {writes} writes"));
             life.disk.cut_after(writes, is_last_made);
@@ -84,13 +84,13 @@ pub(super) async fn rage(world: Arc<World>) {
             _ => FailMode::Unknown { survives: false },
         };
         world.say(|| format!("the next write of peer {number} fails: {mode:?}"));
-        world.summary().failed_writes += 1;
+        world.summary.lock().failed_writes += 1;
         life.disk.fail_next(mode);
     });
     many(&world, faults.clock_jumps, |world| async move {
         let number = target(&world);
         let clock = {
-            let mut chance = world.chance();
+            let mut chance = world.chance.lock();
             let most: u64 = [500, 100_000, 40_000_000][chance.index(3)];
             let ahead = chance.within(0..2 * most).cast_signed() - most.cast_signed();
             let slow = if chance.permille(500) { 0 } else { chance.within(0..600) as i32 - 300 };
@@ -262,7 +262,7 @@ async fn follow_leader(world: Arc<World>) {
                     world.require(world.check_leader(number, term));
                 }
                 world.say(|| format!("peer {number} is {state:?} in term {term}, ready: {is_ready}"));
-                world.summary().leaders +=
+                world.summary.lock().leaders +=
                     u64::from(leads && known[number].is_none_or(|(before, _)| before != state));
                 known[number] = now;
             }

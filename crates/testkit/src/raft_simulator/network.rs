@@ -1,10 +1,8 @@
 //! The simulated connections between peers, and the requests that are on their way.
 
 use cluster_core::ports::raft::{RaftCallError, RaftLane};
-use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tokio::{sync::oneshot, time::Instant};
 
 /// The reply to a request, or why there is none.
@@ -31,35 +29,33 @@ pub(super) struct Lines {
     pub(super) slow: u32,
 }
 
-pub(super) struct Network(Mutex<Lines>);
+pub(super) struct Network {
+    pub(super) lines: Mutex<Lines>,
+}
 
 impl Network {
     pub(super) fn new(lost: u32, slow: u32) -> Self {
-        Self(Mutex::new(Lines { lost, slow, ..Lines::default() }))
-    }
-
-    pub(super) fn lock(&self) -> MutexGuard<'_, Lines> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        Self { lines: Mutex::new(Lines { lost, slow, ..Lines::default() }) }
     }
 
     /// Cuts the given one-way links.
     pub(super) fn break_lines(&self, lines: impl IntoIterator<Item = Line>) {
-        self.lock().broken.extend(lines);
+        self.lines.lock().broken.extend(lines);
     }
 
     /// Restores all connections.
     pub(super) fn restore_lines(&self) {
-        self.lock().broken.clear();
+        self.lines.lock().broken.clear();
     }
 
     pub(super) fn end_faults(&self) {
-        let mut lines = self.lock();
+        let mut lines = self.lines.lock();
         lines.broken.clear();
         lines.lost = 0;
         lines.slow = 0;
     }
 
     pub(super) fn is_broken(&self, line: Line) -> bool {
-        self.lock().broken.contains(&line)
+        self.lines.lock().broken.contains(&line)
     }
 }

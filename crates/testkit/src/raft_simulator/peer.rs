@@ -8,13 +8,14 @@ use cluster_runtime::{
     WorkerThread,
     simulation::{self, Host, HostClock},
 };
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
+use std::sync::Arc;
 use tokio::sync::mpsc;
 
 pub(super) struct Peer {
     pub(super) id: PeerId,
     pub(super) is_founder: bool,
-    state: Mutex<State>,
+    pub(super) state: Mutex<State>,
 }
 
 /// A simulated peer's mutable state: its store, its clock, and its process if it is running.
@@ -47,12 +48,8 @@ impl Peer {
         Self { id, is_founder, state: Mutex::new(state) }
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn life(&self) -> Option<Life> {
-        self.lock().life.clone()
+        self.state.lock().life.clone()
     }
 
     /// Returns the peer's host, disk and running components, or `None` unless the peer is fully started.
@@ -63,18 +60,18 @@ impl Peer {
 
     /// Returns the store, including writes that a power failure would lose.
     pub(super) fn store(&self) -> MemoryStore {
-        let state = self.lock();
+        let state = self.state.lock();
         state.life.as_ref().map_or_else(|| state.store.clone(), |life| life.disk.store().clone())
     }
 
     /// Returns the data that would survive if the peer lost power now.
     pub(super) fn left(&self) -> MemoryStore {
-        let state = self.lock();
+        let state = self.state.lock();
         state.life.as_ref().map_or_else(|| state.store.clone(), |life| life.disk.would_be_left())
     }
 
     pub(super) fn set_clock(&self, clock: HostClock) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.clock = clock;
         if let Some(life) = &state.life {
             simulation::set_clock(life.host, clock);

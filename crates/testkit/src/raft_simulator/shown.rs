@@ -12,11 +12,11 @@ use cluster_core::{
         datastore::{Cursor, Datastore, Row, Snapshot, Tree},
     },
 };
+use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 /// The state of a peer's store at one point in time.
@@ -126,17 +126,13 @@ struct Known {
 pub(super) struct Shown(Mutex<Known>);
 
 impl Shown {
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Checks and records the result of a local read on a peer that is ready to serve reads.
     ///
     /// # Errors
     /// If an earlier read on this peer saw a newer state, or another peer had a different pinset at the same log index.
     pub(super) fn show(&self, peer: usize, seen: &Seen) -> Result<()> {
         ensure!(!seen.is_installing, "peer {peer} shows a pinset while a snapshot is being installed");
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         for (key, pin) in seen.pins.iter().enumerate() {
             let name = pin.as_ref().map(|(name, _)| *name);
             let shown = known.pins.entry((peer, key)).or_default().show(name);
@@ -154,12 +150,12 @@ impl Shown {
     /// # Errors
     /// If another peer had a different pinset at the same log index.
     pub(super) fn compare(&self, peer: usize, seen: &Seen) -> Result<()> {
-        self.lock().compare(peer, seen)
+        self.0.lock().compare(peer, seen)
     }
 
     /// Returns the name that pin `key` had in the last local read on `peer`.
     pub(super) fn last(&self, peer: usize, key: usize) -> Option<Name> {
-        self.lock().pins.get(&(peer, key)).and_then(|pin| pin.last)
+        self.0.lock().pins.get(&(peer, key)).and_then(|pin| pin.last)
     }
 
     /// Records that `peer` acknowledged a change to a client. Later reads on that peer must return neither `gone` (the
@@ -168,7 +164,7 @@ impl Shown {
     /// # Errors
     /// As [`Shown::compare`].
     pub(super) fn acknowledge(&self, peer: usize, key: usize, gone: Option<Name>, seen: &Seen) -> Result<()> {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         let pin = known.pins.entry((peer, key)).or_default();
         pin.gone.extend(gone);
         pin.last = pin.last.filter(|last| Some(*last) != gone);
@@ -181,7 +177,7 @@ impl Shown {
 
     /// Discards the read history of a peer whose disk was wiped.
     pub(super) fn forget(&self, peer: usize) {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         known.pins.retain(|(number, _), _| *number != peer);
         known.places.remove(&peer);
     }

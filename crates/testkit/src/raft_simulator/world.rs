@@ -16,11 +16,11 @@ use crate::{
 use anyhow::{Result, anyhow};
 use cluster_core::{PeerId, PinKey, ports::Datastore};
 use cluster_runtime::simulation::{Host, spawn_on};
+use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet},
     future::Future,
     ops::Range,
-    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio_util::sync::CancellationToken;
@@ -36,19 +36,15 @@ pub(super) struct World {
     pub(super) faults_ended: CancellationToken,
     /// Cancelled when a check has failed.
     pub(super) failed: CancellationToken,
-    chance: Mutex<Chance>,
-    summary: Mutex<RaftSummary>,
+    pub(super) chance: Mutex<Chance>,
+    pub(super) summary: Mutex<RaftSummary>,
     failure: Mutex<Option<anyhow::Error>>,
     keys: Vec<PinKey>,
     names: Mutex<u64>,
     /// The leader of each term.
-    leaders: Mutex<BTreeMap<u64, usize>>,
+    pub(super) leaders: Mutex<BTreeMap<u64, usize>>,
     /// Peers that lost their disks and may not have caught up yet.
-    emptied: Mutex<BTreeSet<usize>>,
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) emptied: Mutex<BTreeSet<usize>>,
 }
 
 impl World {
@@ -82,32 +78,16 @@ impl World {
         self.journal.say(&text());
     }
 
-    pub(super) fn summary(&self) -> MutexGuard<'_, RaftSummary> {
-        locked(&self.summary)
-    }
-
-    pub(super) fn chance(&self) -> MutexGuard<'_, Chance> {
-        locked(&self.chance)
-    }
-
-    pub(super) fn leaders(&self) -> MutexGuard<'_, BTreeMap<u64, usize>> {
-        locked(&self.leaders)
-    }
-
-    pub(super) fn emptied(&self) -> MutexGuard<'_, BTreeSet<usize>> {
-        locked(&self.emptied)
-    }
-
     pub(super) fn permille(&self, permille: u32) -> bool {
-        self.chance().permille(permille)
+        self.chance.lock().permille(permille)
     }
 
     pub(super) fn millis(&self, range: Range<u64>) -> Duration {
-        Duration::from_millis(self.chance().within(range))
+        Duration::from_millis(self.chance.lock().within(range))
     }
 
     pub(super) fn index(&self, len: usize) -> usize {
-        self.chance().index(len)
+        self.chance.lock().index(len)
     }
 
     pub(super) fn keys(&self) -> &[PinKey] {
@@ -116,7 +96,7 @@ impl World {
 
     /// Returns a unique number, to use as a pin name or request ID.
     pub(super) fn number(&self) -> u64 {
-        let mut names = locked(&self.names);
+        let mut names = self.names.lock();
         *names += 1;
         *names
     }
@@ -138,14 +118,14 @@ impl World {
     /// Fails the simulation run if `done`, the result of a check, is an error.
     pub(super) fn require(&self, done: Result<()>) {
         if let Err(error) = done {
-            locked(&self.failure).get_or_insert(error);
+            self.failure.lock().get_or_insert(error);
             self.failed.cancel();
         }
     }
 
     /// Returns the error of the check that has failed.
     pub(super) fn failure(&self) -> anyhow::Error {
-        locked(&self.failure).take().unwrap_or_else(|| anyhow!("a failure without a cause"))
+        self.failure.lock().take().unwrap_or_else(|| anyhow!("a failure without a cause"))
     }
 
     pub(super) fn look(&self, store: &dyn Datastore) -> Result<Seen> {

@@ -9,7 +9,8 @@ use super::{
 };
 use cluster_core::ports::{BoxFuture, Datastore, RaftCalls, consensus::RaftState};
 use cluster_runtime::{Pinset, spawn};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use parking_lot::Mutex;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -71,7 +72,7 @@ impl RaftNode {
                 spawn(twins::notify(node.clone())),
                 spawn(entering::enter(node.clone())),
             ];
-            *node.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
+            *node.tasks.lock() = tasks;
             Ok(node)
         })
     }

@@ -10,10 +10,8 @@ use super::{
     chunk_source::own_chunk,
 };
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree};
-use std::{
-    ops::Bound,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{ops::Bound, sync::Arc};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Number of rows deleted in one batch.
@@ -61,7 +59,7 @@ impl Spool {
     }
 
     fn latest(&self) -> Option<LogPosition> {
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.latest.lock()
     }
 
     /// Returns whether the spool holds only obsolete chunks, because `applied` has reached their newest snapshot's
@@ -100,7 +98,7 @@ impl HeldSpool {
         let mut batch = Batch::new();
         batch.put(Tree::RaftLog, SPOOLED, position_row(last));
         self.spool.store.commit(batch, Durability::Lazy)?;
-        *self.spool.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
+        *self.spool.latest.lock() = Some(last);
         Ok(())
     }
 
@@ -162,7 +160,7 @@ impl HeldSpool {
             rows.into_iter().for_each(|(key, _)| batch.delete(Tree::RaftLog, key));
             store.commit(batch, Durability::Lazy)?;
         }
-        *self.spool.latest.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.spool.latest.lock() = None;
         Ok(())
     }
 }

@@ -21,13 +21,10 @@ use openraft::{
     RaftLogReader as _,
     storage::{IOFlushed, RaftLogStorage as _, RaftLogStorageExt as _},
 };
+use parking_lot::{Condvar, Mutex};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Condvar, Mutex},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 const START: UnixMillis = UnixMillis(1_700_000_000_000);
 
@@ -201,7 +198,7 @@ struct Slow {
 
 impl Slow {
     fn hold(&self, held: bool) {
-        *self.held.lock().unwrap() = held;
+        *self.held.lock() = held;
         self.changed.notify_all();
     }
 }
@@ -212,7 +209,7 @@ impl Disk for Slow {
     }
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), StoreError> {
         if batch.writes().iter().any(|write| write.tree == Tree::RaftLog) {
-            drop(self.changed.wait_while(self.held.lock().unwrap(), |held| *held).unwrap());
+            self.changed.wait_while(&mut self.held.lock(), |held| *held);
         }
         self.inner.commit(batch, durability)
     }
