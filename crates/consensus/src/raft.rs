@@ -74,7 +74,7 @@ pub use recovery::{RecoverError, Recovered, recover_from_lost_majority};
 pub use rows::{AppliedRow, MembershipRow};
 pub use snapshot::{Chunk, ChunkError, ChunkName, Digest, MAX_CHUNK, Place, Section, SnapshotBody, Sum};
 pub use state_machine::{MachineParts, RaftStateMachine, SnapshotBuilder, StateMachineError};
-pub use type_config::{CarriedOut, ProposalBytes, TypeConfig};
+pub use type_config::{EntryApplied, ProposalBytes, TypeConfig};
 pub use unapplied_changes::unapplied_changes;
 pub use waiters::Waiters;
 

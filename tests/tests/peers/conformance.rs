@@ -9,7 +9,7 @@ use cluster_tests::one_peer::{OnePeer, made_up_cid, port_in};
 use std::collections::BTreeMap;
 
 /// The endpoints of reference/rest-api.md#endpoints.
-const REST: [&str; 24] = [
+const REST_ENDPOINTS: [&str; 24] = [
     "1 GET /id",
     "2 GET /version",
     "3 GET /peers",
@@ -205,7 +205,7 @@ async fn requests_and_commands_of_ctl() {
     let names = names.map(|(name, value)| (name.to_owned(), value)).into();
     let peer = Some(Player { service: &mut one.peer, mock: None });
     let mut stage = Stage { names, peer, ..Stage::default() };
-    let mut cases = cases("rest.toml", &REST);
+    let mut cases = cases("rest.toml", &REST_ENDPOINTS);
     cases.extend(case::cases("ctl.toml", &CTL));
     cases.extend(case::cases("proxy.toml", &PROXY));
     // Collect garbage last: it removes content that other cases pin.

@@ -11,7 +11,7 @@ const BLOCKS: usize = 16;
 const HEADS: usize = 1024;
 
 /// Number of trailing characters of a block's CID shown in its label.
-const SHORT: usize = 4;
+const LABEL_CHARS: usize = 4;
 
 /// Renders the heads and all stored blocks, streaming the output to `print`. Blocks appear in key order, because
 /// traversing from the heads would require keeping a set of all visited blocks.
@@ -46,7 +46,7 @@ pub fn draw<E: From<StoreError>>(
 /// Returns the DOT statements for a block and its links.
 fn node(id: &BlockId, bytes: &[u8]) -> String {
     let name = id.to_string();
-    let short = name.get(name.len().saturating_sub(SHORT)..).unwrap_or_default();
+    let short = name.get(name.len().saturating_sub(LABEL_CHARS)..).unwrap_or_default();
     let Ok(Block { links, delta }) = Block::decode(bytes) else {
         return format!("{name} [label=\"{short}: damaged\"]\n");
     };

@@ -26,15 +26,15 @@ pub(super) struct Caller {
     pub(super) spares: Spares,
     pub(super) removed: Removed,
     pub(super) identity: Identity,
-    pub(super) strangers: Strangers,
+    pub(super) foreign_peer: ForeignPeer,
     pub(super) runs: Runs,
 }
 
 /// The peer most recently found to belong to another cluster, with an explanation for the operator.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Strangers(Arc<Mutex<Option<(PeerId, String)>>>);
+pub(super) struct ForeignPeer(Arc<Mutex<Option<(PeerId, String)>>>);
 
-impl Strangers {
+impl ForeignPeer {
     /// Records that `peer` belongs to another cluster. Logs `complaint` unless it repeats the previous report.
     pub(super) fn note(&self, peer: PeerId, complaint: String) {
         let mut known = self.0.lock();
@@ -65,7 +65,7 @@ impl Caller {
             spares: Spares::default(),
             removed: Removed::default(),
             identity: Identity::default(),
-            strangers: Strangers::default(),
+            foreign_peer: ForeignPeer::default(),
             runs: Runs::default(),
         }
     }
@@ -119,10 +119,10 @@ impl Caller {
             Answer::NotMember(Some(since)) => self.removed.note(*since),
             Answer::Stranger { caller, callee } => {
                 if let Some(complaint) = complaint(*caller, *callee) {
-                    self.strangers.note(peer, complaint);
+                    self.foreign_peer.note(peer, complaint);
                 }
             }
-            _ => self.strangers.forget(&peer),
+            _ => self.foreign_peer.forget(&peer),
         }
         Ok(answer)
     }

@@ -85,7 +85,7 @@ impl ClusterId {
     }
 
     /// Returns whether both IDs identify the same original cluster, ignoring any recoveries from a lost majority.
-    pub(super) fn is_of_one_foundation(self, other: Self) -> bool {
+    pub(super) fn has_same_origin(self, other: Self) -> bool {
         self.id == other.id
     }
 }

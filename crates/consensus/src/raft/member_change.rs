@@ -44,12 +44,12 @@ pub(super) enum Decision {
     /// Transfer leadership first, because the change would demote or remove the leader itself.
     HandOver,
     /// Write this change to the log.
-    Write(Members, VotersThatGo),
+    Write(Members, FormerVoters),
 }
 
 /// Whether a peer removed from the set of voters stays in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum VotersThatGo {
+pub(super) enum FormerVoters {
     /// The voter stays a member, as a learner.
     BecomeLearners,
     /// The voter stops being a member.
@@ -99,7 +99,7 @@ impl MemberChange {
             Self::AddLearner(_) if is_member => Decision::Nothing,
             Self::AddLearner(_) => {
                 let nodes = BTreeMap::from([(node, EmptyNode::default())]);
-                Decision::Write(ChangeMembers::AddNodes(nodes), VotersThatGo::BecomeLearners)
+                Decision::Write(ChangeMembers::AddNodes(nodes), FormerVoters::BecomeLearners)
             }
             Self::Promote(_) if is_voter => Decision::Nothing,
             Self::Demote(_) if is_member && !is_voter => Decision::Nothing,
@@ -108,17 +108,17 @@ impl MemberChange {
                 Decision::Refuse(ChangeRefused::NotMember(peer))
             }
             Self::Promote(_) => {
-                Decision::Write(ChangeMembers::AddVoterIds(one()), VotersThatGo::BecomeLearners)
+                Decision::Write(ChangeMembers::AddVoterIds(one()), FormerVoters::BecomeLearners)
             }
             Self::Demote(_) | Self::Remove(_) if is_last => Decision::Refuse(ChangeRefused::LastVoter(peer)),
             Self::Demote(_) | Self::Remove(_) if peer == leader => Decision::HandOver,
             Self::Demote(_) => {
-                Decision::Write(ChangeMembers::RemoveVoters(one()), VotersThatGo::BecomeLearners)
+                Decision::Write(ChangeMembers::RemoveVoters(one()), FormerVoters::BecomeLearners)
             }
             Self::Remove(_) if is_voter => {
-                Decision::Write(ChangeMembers::RemoveVoters(one()), VotersThatGo::Leave)
+                Decision::Write(ChangeMembers::RemoveVoters(one()), FormerVoters::Leave)
             }
-            Self::Remove(_) => Decision::Write(ChangeMembers::RemoveNodes(one()), VotersThatGo::Leave),
+            Self::Remove(_) => Decision::Write(ChangeMembers::RemoveNodes(one()), FormerVoters::Leave),
         }
     }
 }
@@ -181,9 +181,9 @@ mod tests {
             assert!(matches!(alone, Decision::Refuse(ChangeRefused::LastVoter(_))), "{change:?}");
         }
         for (change, going) in [
-            (MemberChange::Demote(two), VotersThatGo::BecomeLearners),
-            (MemberChange::Remove(two), VotersThatGo::Leave),
-            (MemberChange::Remove(learner), VotersThatGo::Leave),
+            (MemberChange::Demote(two), FormerVoters::BecomeLearners),
+            (MemberChange::Remove(two), FormerVoters::Leave),
+            (MemberChange::Remove(learner), FormerVoters::Leave),
         ] {
             let Decision::Write(_, then) = decide(change) else { panic!("{change:?}") };
             assert_eq!(then, going, "{change:?}");

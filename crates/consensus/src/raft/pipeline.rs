@@ -34,27 +34,27 @@ pub(super) type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeC
 const WINDOW: usize = 4;
 
 /// How long to delay sending a new commit index, in the hope of piggybacking it on the next entries.
-const HOLD: Duration = Duration::from_millis(4);
+const COMMIT_DELAY: Duration = Duration::from_millis(4);
 
 /// Under load, a member is sent a new commit index at most this often, so that it applies entries in larger, more
 /// efficient batches. A member that the leader can spare rests for as long. The interval grows while the load lasts.
 const INTERVAL: Duration = Duration::from_millis(10);
 
 /// If a commit index covers this many new entries, the interval gets shorter.
-const ENOUGH: usize = 128;
+const LARGE_COMMIT: usize = 128;
 
 /// A new commit index is held back for the next entries only while entries arrive less than this far apart.
-const PACE: Duration = Duration::from_millis(5);
+const MAX_ENTRY_GAP: Duration = Duration::from_millis(5);
 
 /// A member that lacks more entries than this does not rest.
 const MAX_RESTING_LAG: u64 = 32;
 
-/// Tracks whether entries are arriving in quick succession (less than [`PACE`] apart).
+/// Tracks whether entries are arriving in quick succession (less than [`MAX_ENTRY_GAP`] apart).
 #[derive(Default)]
 struct Pace {
     /// When openraft last passed entries to the pipeline.
     last: Option<Instant>,
-    /// Whether the last two entries arrived less than [`PACE`] apart, or together.
+    /// Whether the last two entries arrived less than [`MAX_ENTRY_GAP`] apart, or together.
     is_brisk: bool,
 }
 
@@ -65,11 +65,11 @@ impl Pace {
     }
 
     fn is_recent(&self, now: Instant) -> bool {
-        self.last.is_some_and(|last| now.saturating_duration_since(last) < PACE)
+        self.last.is_some_and(|last| now.saturating_duration_since(last) < MAX_ENTRY_GAP)
     }
 
     /// Returns whether more entries are likely to come soon.
-    fn goes_on(&self, now: Instant) -> bool {
+    fn expects_more(&self, now: Instant) -> bool {
         self.is_brisk && self.is_recent(now)
     }
 }
@@ -100,7 +100,7 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
             pace: Pace::default(),
             // `limit` is three heartbeats. A member that takes over as leader waits little longer than one for the last
             // entries.
-            gathering: Gathering::new(INTERVAL, MAX_PAUSE.min(limit / 3), ENOUGH),
+            gathering: Gathering::new(INTERVAL, MAX_PAUSE.min(limit / 3), LARGE_COMMIT),
             held: None,
             rests_until: None,
             sent_commit: None,
@@ -160,9 +160,9 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
             }
             None => {}
         }
-        if self.pace.goes_on(now) && !self.client.is_peer_waiting(now) {
+        if self.pace.expects_more(now) && !self.client.is_peer_waiting(now) {
             let Some(last) = request.entries.last() else {
-                self.held = Some((request, now + HOLD));
+                self.held = Some((request, now + COMMIT_DELAY));
                 return;
             };
             // Soon after the last update, resend the old commit index. The member will get a newer one
@@ -318,18 +318,24 @@ mod tests {
     async fn the_commit_index_travels_with_the_next_entries() {
         let entries = |committed: [u64; 3]| committed.map(|committed| (RaftLane::Log, 1, committed)).to_vec();
         let word = [(RaftLane::Control, 0, 3), (RaftLane::Log, 1, 3)];
-        let (held, _) = sent(false, 3, HOLD / 2).await;
+        let (held, _) = sent(false, 3, COMMIT_DELAY / 2).await;
         assert_eq!(held, [entries([0; 3]), entries([0; 3])[..1].to_vec()].concat());
-        // No further entries arrive within `HOLD`, so the commit index is sent in a separate request.
+        // No further entries arrive within `COMMIT_DELAY`, so the commit index is sent in a separate request.
         let matched = vec![1, 2, 3, 3, 4];
-        assert_eq!(sent(false, 3, HOLD * 2).await, ([&entries([0; 3])[..], &word].concat(), matched.clone()));
+        assert_eq!(
+            sent(false, 3, COMMIT_DELAY * 2).await,
+            ([&entries([0; 3])[..], &word].concat(), matched.clone())
+        );
         // With `is_peer_waiting` set, the commit index is never delayed.
-        assert_eq!(sent(true, 3, HOLD / 2).await, ([&entries([0, 1, 2])[..], &word].concat(), matched));
+        assert_eq!(
+            sent(true, 3, COMMIT_DELAY / 2).await,
+            ([&entries([0, 1, 2])[..], &word].concat(), matched)
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn while_entries_come_fast_the_commit_index_is_sent_less_often() {
-        let (arrived, matched) = sent(false, 32, HOLD / 2).await;
+        let (arrived, matched) = sent(false, 32, COMMIT_DELAY / 2).await;
         let committed: Vec<u64> = arrived.iter().map(|(_, _, committed)| *committed).collect();
         assert_eq!(committed, [[0; 10].as_slice(), &[10; 20], &[30; 3]].concat());
         assert_eq!(matched, (1..=33).collect::<Vec<u64>>());
@@ -390,14 +396,14 @@ mod tests {
     #[test]
     fn more_entries_are_expected_only_while_they_come_fast() {
         let (mut pace, start) = (Pace::default(), Instant::now());
-        assert!(!pace.goes_on(start));
+        assert!(!pace.expects_more(start));
         pace.note(1, start);
-        assert!(!pace.goes_on(start), "one alone");
-        pace.note(1, start + PACE / 2);
-        assert!(pace.goes_on(start + PACE) && !pace.goes_on(start + PACE * 2));
-        pace.note(1, start + PACE * 3);
-        assert!(!pace.goes_on(start + PACE * 3));
-        pace.note(2, start + PACE * 5);
-        assert!(pace.goes_on(start + PACE * 5), "several at once");
+        assert!(!pace.expects_more(start), "one alone");
+        pace.note(1, start + MAX_ENTRY_GAP / 2);
+        assert!(pace.expects_more(start + MAX_ENTRY_GAP) && !pace.expects_more(start + MAX_ENTRY_GAP * 2));
+        pace.note(1, start + MAX_ENTRY_GAP * 3);
+        assert!(!pace.expects_more(start + MAX_ENTRY_GAP * 3));
+        pace.note(2, start + MAX_ENTRY_GAP * 5);
+        assert!(pace.expects_more(start + MAX_ENTRY_GAP * 5), "several at once");
     }
 }

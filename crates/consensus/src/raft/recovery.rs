@@ -71,7 +71,7 @@ struct Found {
 /// # Errors
 /// See [`RecoverError`]. The store is then unchanged.
 pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Result<Recovered, RecoverError> {
-    let Found { cluster, last, vote, members } = look(&*store.snapshot()?)?;
+    let Found { cluster, last, vote, members } = read_state(&*store.snapshot()?)?;
     if members.is_empty() {
         return Err(RecoverError::NoCluster);
     }
@@ -95,7 +95,7 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
 }
 
 /// Reads the cluster ID, last log position, vote and members from the store.
-fn look(view: &dyn Snapshot) -> Result<Found, RecoverError> {
+fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     let row = |key| view.get(Tree::RaftState, key);
     if row(INSTALLING)?.is_some() {
         return Err(RecoverError::Installing);

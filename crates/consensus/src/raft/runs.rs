@@ -6,7 +6,7 @@
 //!
 //! Each process generates a random *run ID* at startup and sends it with every message. A new run ID usually just means
 //! a restart, and a single message with the old run ID may merely have been delayed. Both processes are considered
-//! alive only if the old run ID keeps appearing ([`PROOFS`] times, at least [`APART`] apart), interleaved with the new
+//! alive only if the old run ID keeps appearing ([`PROOFS`] times, at least [`MIN_PROOF_GAP`] apart), interleaved with the new
 //! one.
 
 use super::chance;
@@ -20,18 +20,18 @@ use std::{
 use tokio::{sync::watch, time::Instant};
 
 /// Grace period after a peer restarts, during which messages from its previous process may still be in transit.
-const LATE: Duration = Duration::from_secs(5);
+const RESTART_GRACE: Duration = Duration::from_secs(5);
 
 /// Minimum gap for two messages from an old process to count separately towards [`PROOFS`]. A burst of buffered
 /// messages thus counts only once.
-const APART: Duration = Duration::from_secs(1);
+const MIN_PROOF_GAP: Duration = Duration::from_secs(1);
 
 /// Number of messages from a peer's old process, interleaved with messages from its current process, needed to conclude
 /// that both are running.
 const PROOFS: u32 = 3;
 
 /// Maximum number of previous run IDs remembered per peer.
-const EARLIER: usize = 16;
+const MAX_EARLIER_RUNS: usize = 16;
 
 /// A random ID generated at startup, which distinguishes processes that use the same peer ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -124,7 +124,7 @@ impl Heard {
     }
 
     fn replace(&mut self, run: RunId, now: Instant) {
-        if self.earlier.len() == EARLIER {
+        if self.earlier.len() == MAX_EARLIER_RUNS {
             self.earlier.pop_front();
         }
         self.earlier.push_back(std::mem::replace(&mut self.current, run));
@@ -137,11 +137,11 @@ impl Heard {
         if self.twin.is_some() {
             return;
         }
-        let is_apart = |last| now.saturating_duration_since(last) >= APART;
+        let is_apart = |last| now.saturating_duration_since(last) >= MIN_PROOF_GAP;
         let proofs = self.late.map_or(0, |(_, proofs)| proofs);
         // Count this message as evidence of two live processes only if `current` has also sent a message since the last
         // one counted.
-        if now.saturating_duration_since(self.since) >= LATE
+        if now.saturating_duration_since(self.since) >= RESTART_GRACE
             && self.late.is_none_or(|(last, _)| is_apart(last) && self.spoke >= last)
         {
             self.late = Some((now, proofs + 1));
@@ -170,7 +170,7 @@ struct Shared {
     /// The peer ID most recently found to be in use by two processes.
     twins: watch::Sender<Option<PeerId>>,
     /// The run ID of another process that is using this peer's ID, if a member has reported one.
-    beside: watch::Sender<Option<RunId>>,
+    own_twin: watch::Sender<Option<RunId>>,
 }
 
 /// Tracks the run IDs seen from each peer, to detect two processes sharing a peer ID. Cheap to clone.
@@ -189,7 +189,7 @@ impl Default for Runs {
             own: RunId::random(),
             heard: Mutex::default(),
             twins: watch::Sender::new(None),
-            beside: watch::Sender::new(None),
+            own_twin: watch::Sender::new(None),
         }))
     }
 }
@@ -248,25 +248,25 @@ impl Runs {
     /// Records another member's report that the processes `one` and `other` share a peer ID. Ignored unless this
     /// process is one of them.
     pub(super) fn note_twins(&self, one: RunId, other: RunId) {
-        let beside = match self.0.own {
+        let own_twin = match self.0.own {
             own if own == one => other,
             own if own == other => one,
             _ => return,
         };
-        self.0.beside.send_if_modified(|known| known.replace(beside) != Some(beside));
+        self.0.own_twin.send_if_modified(|known| known.replace(own_twin) != Some(own_twin));
     }
 
     /// Subscribes to reports that another process is using this peer's own ID. The value is that process's run ID, if
     /// any.
-    pub(super) fn beside(&self) -> watch::Receiver<Option<RunId>> {
-        self.0.beside.subscribe()
+    pub(super) fn own_twin(&self) -> watch::Receiver<Option<RunId>> {
+        self.0.own_twin.subscribe()
     }
 
     /// Returns an error message if this process is excluded from Raft because another process is using its peer ID.
     pub(super) fn out_of_service(&self) -> Option<String> {
-        let beside = (*self.0.beside.borrow())?;
+        let own_twin = (*self.0.own_twin.borrow())?;
         Some(format!(
-            "another process (run {beside}) runs with the identity of this peer (run {own}), so this process has stopped taking part in Raft. \
+            "another process (run {own_twin}) runs with the identity of this peer (run {own}), so this process has stopped taking part in Raft. \
              Find out which of the two has the original data folder. End the other one, the copy, and give its folder a new identity \
              (`init`) before you start it again. Then restart the one with the original folder",
             own = self.0.own
@@ -299,13 +299,13 @@ mod tests {
         let [one, two, _] = runs();
         assert_eq!(known.hear(peer, one, start), Speaker::Peer);
         assert_eq!(known.hear(peer, two, start), Speaker::Peer);
-        assert_eq!(known.hear(peer, one, start + APART), Speaker::Replaced);
+        assert_eq!(known.hear(peer, one, start + MIN_PROOF_GAP), Speaker::Replaced);
         for rounds in 1..20 {
-            let at = start + APART * rounds;
+            let at = start + MIN_PROOF_GAP * rounds;
             assert_eq!(known.hear(peer, two, at), Speaker::Peer);
             // Simulate a burst of delayed messages from the old process.
             for _ in 0..if rounds == 10 { 10 } else { 0 } {
-                assert_eq!(known.hear(peer, one, at + APART / 2), Speaker::Replaced);
+                assert_eq!(known.hear(peer, one, at + MIN_PROOF_GAP / 2), Speaker::Replaced);
             }
         }
         assert_eq!(known.complaint(), None);
@@ -316,17 +316,17 @@ mod tests {
         let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [gone, living, _] = runs();
         known.hear(peer, living, start);
-        let mut at = start + LATE;
+        let mut at = start + RESTART_GRACE;
         // `gone` has not been seen before, so its first delayed message is mistaken for a restart.
         for late in 0..3 {
             let taken = known.hear(peer, gone, at);
             assert_eq!(taken, if late == 0 { Speaker::Peer } else { Speaker::Replaced });
             let first = at;
             while known.hear(peer, living, at) != Speaker::Peer {
-                at += APART / 10;
-                assert!(at <= first + APART, "{late}");
+                at += MIN_PROOF_GAP / 10;
+                assert!(at <= first + MIN_PROOF_GAP, "{late}");
             }
-            at += LATE / 4;
+            at += RESTART_GRACE / 4;
         }
         assert_eq!(known.complaint(), None);
     }
@@ -337,7 +337,7 @@ mod tests {
         let [one, two, _] = runs();
         let turns = (0..20).flat_map(|turn| (0..30).map(move |word| (turn, word)));
         let found = turns.into_iter().find(|(turn, word)| {
-            let at = start + APART * 3 * *turn + APART / 10 * *word;
+            let at = start + MIN_PROOF_GAP * 3 * *turn + MIN_PROOF_GAP / 10 * *word;
             matches!(known.hear(peer, [one, two][*turn as usize % 2], at), Speaker::OneOfTwo(..))
         });
         assert!(found.is_some_and(|(turn, _)| turn <= 6), "{found:?}");
@@ -351,7 +351,7 @@ mod tests {
                     return Some(at);
                 }
             }
-            at += APART / 2;
+            at += MIN_PROOF_GAP / 2;
         }
         None
     }
@@ -363,7 +363,7 @@ mod tests {
         known.hear(peer, one, start);
         known.hear(peer, two, start);
         let at = both_speak(&known, peer, [one, two], start).unwrap();
-        assert!(at <= start + LATE + APART * PROOFS, "{:?}", at - start);
+        assert!(at <= start + RESTART_GRACE + MIN_PROOF_GAP * PROOFS, "{:?}", at - start);
         assert_eq!(known.hear(peer, one, at), Speaker::OneOfTwo(two, one));
         assert_eq!(known.hear(peer, two, at), Speaker::OneOfTwo(two, one));
         assert_eq!(*known.twins().borrow(), Some(peer));

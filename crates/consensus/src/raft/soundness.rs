@@ -129,7 +129,7 @@ pub(super) fn of_snapshot(
         return Err("its members are from a later log entry than its pins");
     }
     if let (Some(theirs), Some(ours)) = (applied.cluster, cluster)
-        && !theirs.is_of_one_foundation(ours)
+        && !theirs.has_same_origin(ours)
     {
         return Err("it belongs to another cluster");
     }

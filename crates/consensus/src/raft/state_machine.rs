@@ -18,7 +18,7 @@ use super::{
     readiness::Readiness,
     rows::{APPLIED, AppliedRow, CLUSTER, INSTALLING, damaged, read_cluster, read_row},
     snapshot::{ChunkSource, Chunks, HeldSpool, SnapshotBody, Spool},
-    type_config::{CarriedOut, Entry, LogId, TypeConfig},
+    type_config::{Entry, EntryApplied, LogId, TypeConfig},
     waiters::Waiters,
 };
 use cluster_core::{
@@ -33,7 +33,7 @@ use openraft::{
     OptionalSend,
     storage::{EntryResponder, RaftStateMachine as StateMachine},
 };
-use snapshot_builder::{Built, Snapshot, SnapshotMeta};
+use snapshot_builder::{Snapshot, SnapshotBuilt, SnapshotMeta};
 use std::{io, sync::Arc, time::Duration};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -44,7 +44,7 @@ pub struct RaftStateMachine {
     shared: Arc<Shared>,
     applied: AppliedRow,
     /// Whether openraft has built or installed a snapshot since the start.
-    built: Arc<Built>,
+    built: Arc<SnapshotBuilt>,
 }
 
 /// The parts needed to open a [`RaftStateMachine`].
@@ -108,7 +108,7 @@ impl RaftStateMachine {
         let (adopted, applied, installing, spool) = read.await?;
         // The previous openraft instance may have applied entries without notifying their waiters, so the current
         // waiters must never be told that their proposal was not applied.
-        waiters.doubt();
+        waiters.mark_uncertain();
         let (progress, _) = watch::channel(applied.last);
         let shared = Arc::new(Shared {
             store: store.clone(),
@@ -261,7 +261,7 @@ impl StateMachine<TypeConfig> for RaftStateMachine {
                 self.shared.log.wait_until_flushed(last.index).await?;
             }
             self.apply_group(group, &applied).await?;
-            responders.into_iter().for_each(|responder| responder.send(CarriedOut));
+            responders.into_iter().for_each(|responder| responder.send(EntryApplied));
         }
         Ok(())
     }

@@ -22,9 +22,9 @@ impl std::fmt::Display for ProposalBytes {
 /// The state machine's response to an applied entry. It is empty, because submitters get their results through
 /// [`Waiters`](super::Waiters) on their own peer rather than through openraft.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct CarriedOut;
+pub struct EntryApplied;
 
-impl std::fmt::Display for CarriedOut {
+impl std::fmt::Display for EntryApplied {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("carried out")
     }
@@ -42,7 +42,7 @@ openraft::declare_raft_types!(
     /// term but no leader ID.
     pub TypeConfig:
         D = ProposalBytes,
-        R = CarriedOut,
+        R = EntryApplied,
         NodeId = NodeId,
         Node = openraft::impls::EmptyNode,
         Term = u64,

@@ -71,7 +71,7 @@ impl Waiters {
 
     /// Records that entries may have been applied without notifying their waiters. The current waiters can then no
     /// longer be told that their proposal was definitely not applied.
-    pub(super) fn doubt(&self) {
+    pub(super) fn mark_uncertain(&self) {
         self.0.lock().by_nonce.values_mut().for_each(|waiting| waiting.last_term = None);
     }
 
@@ -139,7 +139,7 @@ mod tests {
     async fn an_entry_is_given_up_when_a_later_term_has_passed_it() {
         let waiters = Arc::new(Waiters::default());
         let mut unseen = waiters.register(1, 1);
-        waiters.doubt();
+        waiters.mark_uncertain();
         let (mut passed, mut next) = (waiters.register(2, 1), waiters.register(3, 2));
         waiters.reach(1);
         assert_eq!(waiters.len(), 3);

@@ -76,7 +76,7 @@ fn balanced(peers: Vec<PeerId>, levels: &[Level<'_>]) -> Vec<PeerId> {
         })
         .collect();
     partitions.sort_by(|a, b| a.key.cmp(&b.key));
-    in_turns(partitions)
+    round_robin(partitions)
 }
 
 fn weight(peers: &[PeerId], level: &Level<'_>) -> i128 {
@@ -84,7 +84,7 @@ fn weight(peers: &[PeerId], level: &Level<'_>) -> i128 {
 }
 
 /// Interleaves the peers of all partitions, round-robin.
-fn in_turns(partitions: Vec<Partition>) -> Vec<PeerId> {
+fn round_robin(partitions: Vec<Partition>) -> Vec<PeerId> {
     let mut left: Vec<_> = partitions.into_iter().map(|partition| partition.peers.into_iter()).collect();
     let mut ordered = Vec::new();
     while !left.is_empty() {

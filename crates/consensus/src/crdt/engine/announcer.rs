@@ -10,7 +10,7 @@ use cluster_core::{
 use std::time::Duration;
 
 /// An announcement of this many blocks shortens the interval, so that the blocks of the next one can all go with it.
-const ENOUGH: usize = 96;
+const LARGE_ANNOUNCEMENT: usize = 96;
 
 #[derive(Debug)]
 pub(super) struct Announcer {
@@ -23,7 +23,7 @@ pub(super) struct Announcer {
 
 impl Announcer {
     pub(super) fn new(interval: Duration) -> Self {
-        let gathering = Gathering::new(interval, MAX_PAUSE, ENOUGH);
+        let gathering = Gathering::new(interval, MAX_PAUSE, LARGE_ANNOUNCEMENT);
         Self { gathering, waiting: None, blocks: 0, not_before: UnixMillis(0) }
     }
 

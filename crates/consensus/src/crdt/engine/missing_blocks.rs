@@ -19,7 +19,7 @@ const TURN_BYTES: usize = 2 * 1024 * 1024;
 const PAGE: usize = 16;
 
 /// Pause between two steps of a scan.
-const TURN: Duration = Duration::from_millis(100);
+const STEP_PAUSE: Duration = Duration::from_millis(100);
 
 /// Interval between scans while the DAG is marked [`Mark::Dirty`]. Scanning repeats until no blocks are missing.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
@@ -51,9 +51,9 @@ impl MissingBlocksScan {
         let mark = Mark::read(view)?;
         self.is_dirty = mark == Some(Mark::Dirty);
         let wait = match mark {
-            Some(Mark::Dirty) => Some(TURN),
+            Some(Mark::Dirty) => Some(STEP_PAUSE),
             Some(Mark::Clean) => self.interval,
-            None => self.interval.map(|interval| interval.min(TURN)),
+            None => self.interval.map(|interval| interval.min(STEP_PAUSE)),
         };
         self.next = wait.map(|wait| now.plus(wait));
         Ok((mark == Some(Mark::Clean)).then_some(CrdtInput::ClearMark))
@@ -72,7 +72,7 @@ impl MissingBlocksScan {
         if self.next.is_none_or(|at| at > now) {
             return Ok(Vec::new());
         }
-        self.next = Some(now.plus(self.interval.map_or(TURN, |interval| interval.min(TURN))));
+        self.next = Some(now.plus(self.interval.map_or(STEP_PAUSE, |interval| interval.min(STEP_PAUSE))));
         let pass = self.pass.get_or_insert_with(|| Cursor::all(Tree::Merged));
         let (mut lost, mut holes) = (Vec::new(), Vec::new());
         let (mut blocks, mut bytes) = (0, 0);

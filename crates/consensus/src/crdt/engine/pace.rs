@@ -7,7 +7,7 @@ use cluster_core::{PeerId, UnixMillis};
 use std::{collections::BTreeMap, time::Duration};
 
 /// How long a peer counts as an active writer after announcing a new head.
-const WRITER_COUNTS: Duration = Duration::from_secs(10);
+const WRITER_ACTIVE_FOR: Duration = Duration::from_secs(10);
 
 /// Maximum number of writing peers to track. With this many, each peer's share of the write rate is already so small
 /// that counting more would hardly matter.
@@ -34,7 +34,7 @@ impl Pace {
     /// Records that `author` announced a new head, and therefore counts as a writer that shares the rate limit.
     pub(super) fn on_writer(&mut self, author: PeerId, now: UnixMillis) {
         if self.writers.len() >= MAX_WRITERS {
-            self.writers.retain(|_, heard| now.since(*heard) < WRITER_COUNTS);
+            self.writers.retain(|_, heard| now.since(*heard) < WRITER_ACTIVE_FOR);
         }
         if self.writers.len() < MAX_WRITERS {
             self.writers.insert(author, now);
@@ -43,7 +43,7 @@ impl Pace {
 
     /// Returns the minimum time between two deltas of this peer; `None` when no slow peer is connected.
     pub(super) fn interval(&self, now: UnixMillis) -> Option<Duration> {
-        let others = self.writers.values().filter(|heard| now.since(**heard) < WRITER_COUNTS).count();
+        let others = self.writers.values().filter(|heard| now.since(**heard) < WRITER_ACTIVE_FOR).count();
         let writers = u32::try_from(others + 1).unwrap_or(u32::MAX);
         self.slow_peers.then(|| self.per_delta.saturating_mul(writers))
     }

@@ -75,7 +75,7 @@ impl RaftNode {
         if let (Some(callee), Some(caller)) = (self.caller.identity.get(), trailer.cluster)
             && let Some(complaint) = complaint(callee, caller)
         {
-            self.caller.strangers.note(from, complaint);
+            self.caller.foreign_peer.note(from, complaint);
             return Answer::Stranger { caller, callee };
         }
         self.clocks.note(from, trailer.at, cluster_runtime::now());
@@ -168,7 +168,7 @@ impl RaftNode {
                 }
                 instance.install(vote, applied, chunks, digest).await
             }
-            Request::Propose(bytes) => match check_proposal(bytes, self.fair_now(&instance)) {
+            Request::Propose(bytes) => match check_proposal(bytes, self.proposal_time(&instance)) {
                 Ok(bytes) => {
                     self.caller.waiting_members.note(from, Instant::now());
                     instance.proposer.propose(ProposalBytes(bytes.into())).await

@@ -4,7 +4,7 @@ use super::{
     super::{
         cluster_id::ClusterId,
         codec::{RaftMembership, position},
-        member_change::{ChangeRefused, Decision, MemberChange, VotersThatGo},
+        member_change::{ChangeRefused, Decision, FormerVoters, MemberChange},
         type_config::TypeConfig,
     },
     Answer, Instance, NodeId, ProposalBytes, RaftNode, Request,
@@ -75,7 +75,7 @@ impl RaftNode {
                 }
                 tokio::time::sleep(BUSY_PAUSE).await;
             }
-            match instance.raft.change_membership(members, then == VotersThatGo::BecomeLearners).await {
+            match instance.raft.change_membership(members, then == FormerVoters::BecomeLearners).await {
                 Ok(written) => {
                     if let MemberChange::Remove(peer) = change {
                         // Notify the removed peer directly, because the entry that removes it is not replicated to it.

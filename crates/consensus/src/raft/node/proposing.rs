@@ -26,16 +26,16 @@ use tokio::{
 const QUEUE: usize = 4096;
 
 /// Proposals wait for each other only while at least this many are made at once.
-const MANY: usize = 8;
+const MIN_CONCURRENT: usize = 8;
 
 /// A group of this size gains little by being larger.
-const ENOUGH: usize = 64;
+const LARGE_GROUP: usize = 64;
 
 /// How long a group waits at most for the results of the group before it.
-const RESULTS: Duration = Duration::from_millis(5);
+const RESULTS_WAIT: Duration = Duration::from_millis(5);
 
 /// How long a group waits at most for the next proposals of the clients that have just got their results.
-const RETURN: Duration = Duration::from_millis(2);
+const NEXT_PROPOSAL_WAIT: Duration = Duration::from_millis(2);
 
 type Reply = oneshot::Sender<Answer>;
 type Results =
@@ -113,20 +113,20 @@ impl Crowd {
     /// Returns until when a group of so many proposals waits; `None` if it is empty or leaves now.
     fn wait_until(&mut self, size: usize, now: Instant) -> Option<Instant> {
         self.clients = self.clients.max(self.under_way + size);
-        let is_short = self.clients >= MANY && (1..self.clients.min(ENOUGH)).contains(&size);
+        let is_short = self.clients >= MIN_CONCURRENT && (1..self.clients.min(LARGE_GROUP)).contains(&size);
         self.latest.filter(|latest| is_short && now < *latest)
     }
 
     fn on_sent(&mut self, size: usize, now: Instant) {
         self.under_way += size;
         self.clients = self.under_way;
-        self.latest = Some(now + RESULTS);
+        self.latest = Some(now + RESULTS_WAIT);
     }
 
     fn on_answered(&mut self, size: usize, now: Instant) {
         self.under_way -= size;
         if self.under_way == 0 {
-            self.latest = Some(now + RETURN);
+            self.latest = Some(now + NEXT_PROPOSAL_WAIT);
         }
     }
 }
@@ -138,29 +138,38 @@ mod tests {
     #[test]
     fn a_few_clients_never_wait() {
         let (mut crowd, now) = (Crowd::default(), Instant::now());
-        for _ in 1..MANY {
+        for _ in 1..MIN_CONCURRENT {
             assert_eq!(crowd.wait_until(1, now), None);
             crowd.on_sent(1, now);
         }
-        assert_eq!(crowd.wait_until(1, now), Some(now + RESULTS));
+        assert_eq!(crowd.wait_until(1, now), Some(now + RESULTS_WAIT));
     }
 
     #[test]
     fn a_group_waits_until_all_clients_are_in_it_but_not_for_long() {
         let (mut crowd, now) = (Crowd::default(), Instant::now());
         crowd.on_sent(10, now);
-        assert_eq!([now, now + RESULTS].map(|now| crowd.wait_until(6, now)), [Some(now + RESULTS), None]);
+        assert_eq!(
+            [now, now + RESULTS_WAIT].map(|now| crowd.wait_until(6, now)),
+            [Some(now + RESULTS_WAIT), None]
+        );
         crowd.on_answered(10, now);
-        assert_eq!([0, 15, 16].map(|size| crowd.wait_until(size, now)), [None, Some(now + RETURN), None]);
-        assert_eq!(crowd.wait_until(1, now + RETURN), None, "the others have gone");
-        crowd.on_sent(1, now + RETURN);
-        assert_eq!(crowd.wait_until(1, now + RETURN), None, "and are not waited for again");
+        assert_eq!(
+            [0, 15, 16].map(|size| crowd.wait_until(size, now)),
+            [None, Some(now + NEXT_PROPOSAL_WAIT), None]
+        );
+        assert_eq!(crowd.wait_until(1, now + NEXT_PROPOSAL_WAIT), None, "the others have gone");
+        crowd.on_sent(1, now + NEXT_PROPOSAL_WAIT);
+        assert_eq!(crowd.wait_until(1, now + NEXT_PROPOSAL_WAIT), None, "and are not waited for again");
     }
 
     #[test]
     fn a_large_group_does_not_wait() {
         let (mut crowd, now) = (Crowd::default(), Instant::now());
         crowd.on_sent(1000, now);
-        assert_eq!([ENOUGH - 1, ENOUGH].map(|size| crowd.wait_until(size, now)), [Some(now + RESULTS), None]);
+        assert_eq!(
+            [LARGE_GROUP - 1, LARGE_GROUP].map(|size| crowd.wait_until(size, now)),
+            [Some(now + RESULTS_WAIT), None]
+        );
     }
 }

@@ -37,7 +37,7 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Back-off for getting the first read index after startup. This peer serves no reads until it has that
 /// index.
-const UNREADY: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
+const FIRST_READ_BACKOFF: Backoff = Backoff { first: SHORT_PAUSE, max: Duration::from_millis(500) };
 
 /// Serves queued reads in a loop. Each iteration gets the read index from the leader once, and sends it to all reads
 /// that were queued before the iteration began.
@@ -129,7 +129,7 @@ impl RaftNode {
 
     /// Waits until this peer has found a leader and applied everything that was committed by then.
     pub(super) async fn first_barrier(&self, instance: &Instance) {
-        let mut pause = UNREADY.first;
+        let mut pause = FIRST_READ_BACKOFF.first;
         loop {
             if let Some(Ok(index)) = self.rounds.next().await
                 && instance.wait_until_applied(index).await
@@ -138,7 +138,7 @@ impl RaftNode {
             }
             // Back off, because a peer that is not a member (not yet added, or removed) retries indefinitely.
             tokio::time::sleep(pause).await;
-            pause = UNREADY.longer(pause);
+            pause = FIRST_READ_BACKOFF.longer(pause);
         }
     }
 

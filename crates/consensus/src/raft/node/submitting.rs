@@ -22,7 +22,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
 
 /// How long a submission waits for a permit when too many others are in flight.
-const PLACE_WAIT: Duration = Duration::from_secs(5);
+const PERMIT_WAIT: Duration = Duration::from_secs(5);
 
 /// The result of one attempt to send a proposal to the leader.
 enum Attempt {
@@ -42,13 +42,13 @@ impl RaftNode {
         let busy = |cause: &str| SubmitError::Busy { cause: cause.to_owned() };
         let _place = match self.places.clone().try_acquire_owned() {
             Ok(place) => place,
-            Err(_) => match tokio::time::timeout(PLACE_WAIT, self.places.clone().acquire_owned()).await {
+            Err(_) => match tokio::time::timeout(PERMIT_WAIT, self.places.clone().acquire_owned()).await {
                 Ok(Ok(place)) => place,
                 _ => return Err(busy("too many changes are under way: try again later")),
             },
         };
         let ordered = Ordered { operation, replication: self.config.replication };
-        let at = self.instance().map_or_else(cluster_runtime::now, |instance| self.fair_now(&instance));
+        let at = self.instance().map_or_else(cluster_runtime::now, |instance| self.proposal_time(&instance));
         let mut proposal = Proposal { ordered, at, nonce: 0, last_term: 0 };
         let until = Instant::now() + self.config.submit_wait;
         loop {
@@ -140,7 +140,7 @@ impl RaftNode {
 
     /// Returns the timestamp for a new proposal: the local time, corrected if it is far ahead of the other members'
     /// clocks.
-    pub(super) fn fair_now(&self, instance: &Instance) -> UnixMillis {
+    pub(super) fn proposal_time(&self, instance: &Instance) -> UnixMillis {
         let members = || instance.roles().into_iter().map(|(peer, _)| peer).collect();
         self.clocks.fair(cluster_runtime::now(), members, self.config.local)
     }

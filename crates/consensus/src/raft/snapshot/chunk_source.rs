@@ -18,7 +18,7 @@ const CHUNK_BYTES: usize = 256 * 1024;
 const CHUNK_ROWS: usize = 1024;
 
 /// Average number of rows in a chunk.
-const USUAL_ROWS: u64 = 256;
+const AVERAGE_ROWS: u64 = 256;
 
 /// Returns whether `key` is a chunk boundary. Most boundaries are chosen this way rather than by size (content-defined
 /// chunking), so adding or removing a pin changes only the chunk that contains it.
@@ -27,7 +27,7 @@ fn ends_chunk(key: &[u8]) -> bool {
     // Rust versions, but that only means that fewer chunks match and more are transferred.
     let mut hasher = DefaultHasher::new();
     key.hash(&mut hasher);
-    hasher.finish().is_multiple_of(USUAL_ROWS)
+    hasher.finish().is_multiple_of(AVERAGE_ROWS)
 }
 
 /// Number of rows read at a time. Kept small because a single row can be half a megabyte.

@@ -21,7 +21,7 @@ const PAGE: usize = 256;
 pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -> Result<(), StoreError> {
     let mut wanted: BTreeMap<&[u8], &[u8]> =
         chunk.rows.iter().map(|(key, row)| (key.as_slice(), row.as_slice())).collect();
-    let mut start = behind(&chunk.place.after);
+    let mut start = key_after(&chunk.place.after);
     loop {
         let page = mutation.staged.range_from(chunk.place.section.tree(), &[], &start, PAGE)?;
         let is_last = page.len() < PAGE;
@@ -29,7 +29,7 @@ pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -
             if chunk.upto.as_ref().is_some_and(|upto| key > *upto) {
                 return add(mutation, chunk.place.section, wanted);
             }
-            start = behind(&key);
+            start = key_after(&key);
             match wanted.remove(key.as_slice()) {
                 Some(same) if same == row => {}
                 Some(other) => replace(mutation, chunk.place.section, (key, row), Some(other))?,
@@ -44,7 +44,7 @@ pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -
 }
 
 /// Returns the smallest key greater than `key`. An empty `key` means "from the start" and is returned unchanged.
-fn behind(key: &[u8]) -> Vec<u8> {
+fn key_after(key: &[u8]) -> Vec<u8> {
     if key.is_empty() { Vec::new() } else { [key, &[0]].concat() }
 }
 

@@ -29,9 +29,9 @@ pub(super) type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
 /// Whether openraft has built or installed a snapshot since startup. Until it has, the state machine must report that
 /// there is no current snapshot.
 #[derive(Debug, Default)]
-pub(super) struct Built(AtomicBool);
+pub(super) struct SnapshotBuilt(AtomicBool);
 
-impl Built {
+impl SnapshotBuilt {
     pub(super) fn note(&self) {
         self.0.store(true, Ordering::Release);
     }
@@ -44,7 +44,7 @@ impl Built {
 /// Builds snapshots. The cost does not depend on the size of the pinset.
 pub struct SnapshotBuilder {
     store: Arc<dyn Datastore>,
-    built: Arc<Built>,
+    built: Arc<SnapshotBuilt>,
 }
 
 impl std::fmt::Debug for SnapshotBuilder {
@@ -54,7 +54,7 @@ impl std::fmt::Debug for SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    pub(super) fn new(store: Arc<dyn Datastore>, built: Arc<Built>) -> Self {
+    pub(super) fn new(store: Arc<dyn Datastore>, built: Arc<SnapshotBuilt>) -> Self {
         Self { store, built }
     }
 }
