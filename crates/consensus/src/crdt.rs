@@ -17,7 +17,6 @@ mod mark;
 mod merge;
 mod pack;
 mod pending;
-pub mod register;
 pub mod rows;
 mod walks;
 

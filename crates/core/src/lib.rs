@@ -17,7 +17,6 @@ pub mod gathering;
 pub mod go_duration;
 pub mod metric;
 pub mod monitor;
-pub mod mutate;
 pub mod named;
 pub mod pasted;
 pub mod pin;

@@ -3,6 +3,7 @@
 
 pub mod connector_conformance;
 pub mod content;
+pub mod defects;
 pub mod dice;
 #[cfg(target_os = "linux")]
 pub mod failing_disk;
@@ -13,7 +14,6 @@ pub mod kubo;
 #[cfg(feature = "many-peers")]
 pub mod many_peers;
 pub mod mock_kubo;
-pub mod mutants;
 pub mod name_server;
 #[cfg(target_os = "linux")]
 pub mod own_network;

@@ -34,7 +34,6 @@ pub use summary::RaftSummary;
 
 use crate::simulation::{Simulation, Trace};
 use anyhow::{Context, Result};
-use cluster_core::mutate::Defect;
 
 /// Runs a complete simulation with the given random seed.
 ///
@@ -51,6 +50,5 @@ pub const SIMULATION: Simulation<RaftSummary> = Simulation {
     about: "Simulates Raft clusters of 3 to 7 peers in virtual time, with message loss, partitions, pauses, power failures, failing disks, \
             wrong clocks and changes of the members, and checks that what clients are told is linearizable",
     seeds: 2000,
-    defects: Defect::RAFT,
     play: run,
 };

@@ -1,12 +1,9 @@
 //! Code shared by the CRDT and Raft simulators: the command-line interface, and helpers for short runs in tests.
 
-use crate::{
-    mutants::Hunt,
-    seeds::{FailedSeed, run_many},
-};
+use crate::seeds::{FailedSeed, run_many};
 use anyhow::Result;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
-use cluster_core::{PeerId, mutate::Defect};
+use cluster_core::PeerId;
 use sha2::{Digest as _, Sha256};
 use std::{fmt::Display, io, ops::AddAssign, process::ExitCode, time::Instant};
 
@@ -28,40 +25,28 @@ pub struct Simulation<S> {
     pub about: &'static str,
     /// The default number of runs, each with its own seed.
     pub seeds: u64,
-    /// The bugs that mutation tests inject into the production code. The simulation must detect each of them.
-    pub defects: &'static [Defect],
     /// Runs the simulation with one random seed. The same seed gives the same result.
     pub play: fn(u64, Trace) -> Result<S>,
 }
 
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// How many seeds to run. With --mutations: how many seeds to try for each defect before it counts as not caught
+    /// How many seeds to run
     #[arg(long)]
     seeds: Option<u64>,
     /// The first seed
     #[arg(long, default_value_t = 0)]
     first: u64,
     /// Run only this seed, and print what happens
-    #[arg(long, conflicts_with_all = ["seeds", "mutations"])]
+    #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Test the simulation itself: switch on one deliberate defect of the production code after the other, and run
-    /// seeds until one fails. Programs for users are built without these defects
-    #[arg(long)]
-    mutations: bool,
-    /// Comma-separated names of defects; try only these
-    #[arg(long, value_delimiter = ',', requires = "mutations")]
-    only: Vec<String>,
 }
-
-/// How many seeds are tried for each defect, unless `--seeds` says otherwise.
-const MUTATION_SEEDS: u64 = 500;
 
 impl<S: AddAssign + Default + Display + Send> Simulation<S> {
     /// Parses the command line and runs the simulation.
     ///
     /// # Errors
-    /// If the seed given by `--seed` fails, or a defect is not caught.
+    /// If the seed given by `--seed` fails.
     pub fn main(&self) -> Result<ExitCode> {
         let command = Arguments::command().name(self.command).about(self.about);
         let arguments =
@@ -72,15 +57,6 @@ impl<S: AddAssign + Default + Display + Send> Simulation<S> {
             log.without_time().with_ansi(false).init();
             println!("seed {seed}: {}", (self.play)(seed, Trace::On)?);
             return Ok(ExitCode::SUCCESS);
-        }
-        if arguments.mutations {
-            let hunt = Hunt {
-                all: self.defects,
-                only: &arguments.only,
-                first: arguments.first,
-                seeds: arguments.seeds.unwrap_or(MUTATION_SEEDS),
-            };
-            return hunt.run(|seeds| run_many(seeds, |seed| (self.play)(seed, Trace::Off), |_| ()));
         }
         let (first, seeds) = (arguments.first, arguments.seeds.unwrap_or(self.seeds));
         let begin = Instant::now();
@@ -123,6 +99,13 @@ impl<S: AddAssign + Default + Display + Send> Simulation<S> {
     fn describe(&self, failed: &FailedSeed) -> String {
         format!("{}\nrun it again: cargo {} --seed {}", failed.reason, self.command, failed.seed)
     }
+}
+
+/// Reads the failure from what a simulator's program has printed; the reverse of `Simulation::describe`.
+pub fn failed_seed(printed: &str) -> Option<FailedSeed> {
+    let (reason, command) = printed.trim_end().rsplit_once('\n')?;
+    let (_, seed) = command.rsplit_once(" --seed ")?;
+    Some(FailedSeed { seed: seed.parse().ok()?, reason: reason.to_owned() })
 }
 
 /// Derives a fake peer ID by hashing `number`. The ID has no matching keypair.

@@ -24,7 +24,6 @@ pub(crate) use chance::Chance;
 
 use crate::simulation::{Simulation, Trace};
 use anyhow::Result;
-use cluster_core::mutate::Defect;
 use world::World;
 
 /// Runs a complete simulation with the given random seed.
@@ -42,6 +41,5 @@ pub const SIMULATION: Simulation<Summary> = Simulation {
     about: "Simulates a cluster of 5 to 7 replicas in virtual time, with message loss, partitions, power failures and failing disks, and \
             compares what every replica holds with an independent oracle",
     seeds: 10_000,
-    defects: Defect::ALL,
     play: run,
 };

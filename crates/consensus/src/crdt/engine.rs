@@ -32,7 +32,6 @@ use super::{
 use announcer::Announcer;
 use cluster_core::{
     PeerId, UnixMillis,
-    mutate::{Defect, active},
     ports::datastore::{Snapshot, StoreError, Tree},
 };
 use heard_heads::HeardHeads;
@@ -257,9 +256,6 @@ impl CrdtEngine {
         view: &dyn Snapshot,
     ) -> Result<(), StoreError> {
         heads.truncate(MAX_HEADS);
-        if active(Defect::SkipHead) && heads.len() == 1 {
-            heads.clear();
-        }
         self.rebroadcast.on_heard(&heads);
         for head in heads {
             if view.get(Tree::Merged, &head.0)?.is_some() {
@@ -288,20 +284,19 @@ impl CrdtEngine {
             return Ok(());
         }
         let is_genuine = bytes.len() <= MAX_BLOCK && BlockId::of(&bytes) == id;
-        let block = Block::decode(&bytes).ok().filter(|_| is_genuine);
-        if block.is_none() && !active(Defect::TrustBytes) {
+        let Some(block) = Block::decode(&bytes).ok().filter(|_| is_genuine) else {
             // Count this as a failed request: another peer may have the genuine block.
             self.heard.on_failed(&id);
             self.wants.on_failed(id, &self.config, now);
             return Ok(());
-        }
+        };
         let author = self.heard.take(&id);
         let from = self.wants.on_arrived(id, author);
         self.arrived_bytes += bytes.len();
         self.arrived.push_back((id, bytes));
         // Prefetch the linked blocks before this block is committed. Otherwise, fetching a chain would wait for one
         // commit per block.
-        for link in block.map(|block| block.links).unwrap_or_default() {
+        for link in block.links {
             if self.may_fill()
                 && !self.heard.contains(&link)
                 && view.get(Tree::Merged, &link.0)?.is_none()

@@ -3,12 +3,10 @@
 use super::{
     Block, BlockId, CrdtBackend, CrdtOutput, Delta,
     pending::elements,
-    register::Register,
     rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow},
 };
 use cluster_core::{
     Pin, PinKey, UnixMillis,
-    mutate::{Defect, active},
     pinset::{
         Staged,
         counters::Counter,
@@ -104,9 +102,6 @@ impl CrdtBackend {
     ) -> Result<(), StoreError> {
         match waiting {
             Some(PendingRow::Remove { observed, heads, .. }) if self.finds_below(walk, heads) => {
-                if active(Defect::LeaveFound) {
-                    return Ok(());
-                }
                 observed.push(id);
             }
             None if self.open_removals => {
@@ -169,8 +164,7 @@ impl CrdtBackend {
             }
         }
         if let Some(value) = change.element
-            && (!mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &id))?
-                || active(Defect::MergeTombstoned))
+            && !mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &id))?
             // Avoid adding the element twice: a block that was lost and refetched is merged a second time.
             && !live.iter().any(|(block, _)| *block == id)
         {
@@ -181,17 +175,18 @@ impl CrdtBackend {
         }
 
         let hidden: &[BlockId] = match &waiting {
-            Some(PendingRow::Remove { observed, .. }) if !active(Defect::IgnoreObserved) => observed,
-            Some(PendingRow::Remove { .. }) => &[],
+            Some(PendingRow::Remove { observed, .. }) => observed,
             Some(PendingRow::Add { .. }) | None => &[],
         };
-        let pending_add =
-            matches!(waiting, Some(PendingRow::Add { .. })) && !active(Defect::OverwritePendingAdd);
-        let mut register = Register::default();
-        for (block, row) in live.iter().filter(|(block, _)| !pending_add && !hidden.contains(block)) {
-            register.offer(row.priority, row.value.as_deref().unwrap_or_default(), *block);
-        }
-        let best = register.winner().map(|(value, block)| (value.to_vec(), block));
+        let pending_add = matches!(waiting, Some(PendingRow::Add { .. }));
+        // The greatest priority wins, and on a tie the bytewise greatest value (reference/wire-protocol.md#merging).
+        // The block decides between equal values, so the order in which elements arrive never matters.
+        let best = live
+            .iter()
+            .filter(|(block, _)| !pending_add && !hidden.contains(block))
+            .map(|(block, row)| (row.priority, row.value.as_deref().unwrap_or_default(), *block))
+            .max()
+            .map(|(_, value, block)| (value.to_vec(), block));
 
         // Store each value only once: the winning element's in `Tree::Pins`, the others in `Tree::Elements`.
         let best_block = best.as_ref().map(|(_, block)| *block);

@@ -6,7 +6,6 @@ use super::{
 };
 use cluster_core::{
     PinKey,
-    mutate::{Defect, active},
     pinset::{counters::Counter, mutation::Mutation, stored_pin},
     ports::datastore::{StoreError, Tree},
 };
@@ -82,10 +81,8 @@ impl CrdtBackend {
                 if !draft.is_empty() && !draft.fits(MAX_DELTA / 2) {
                     break;
                 }
-                if !active(Defect::KeepPending) {
-                    mutation.staged.delete(Tree::Pending, key.clone());
-                    self.count_pending(mutation, -1);
-                }
+                mutation.staged.delete(Tree::Pending, key.clone());
+                self.count_pending(mutation, -1);
                 if let (Ok(key), Some(row)) = (PinKey::from_bytes(&key), PendingRow::decode(&row)) {
                     draft = self.draft_one(mutation, draft, &key, &row)?;
                 }
@@ -131,9 +128,7 @@ impl CrdtBackend {
                 draft.add(key, value);
             }
             PendingRow::Remove { observed, heads, .. } => {
-                if self.walks.keys().any(|walk| self.finds_below(*walk, heads))
-                    && !active(Defect::CloseRemoval)
-                {
+                if self.walks.keys().any(|walk| self.finds_below(*walk, heads)) {
                     let row = OpenRemovalRow { heads: heads.clone() };
                     mutation.staged.put(Tree::Frontier, OpenRemovalRow::key(key), row.encode());
                     self.open_removals = true;
@@ -157,12 +152,8 @@ impl CrdtBackend {
             return;
         }
         self.packed = true;
-        let mut delta = draft.delta;
-        delta.priority = self.max_priority.saturating_add(1);
-        if active(Defect::RepeatPriority) {
-            delta.priority = self.max_priority.max(1);
-        }
-        let priority = delta.priority;
+        let priority = self.max_priority.saturating_add(1);
+        let delta = Delta { priority, ..draft.delta };
         let mut links = self.heads();
         links.extend(draft.links);
         links.sort_unstable();
@@ -179,9 +170,7 @@ impl CrdtBackend {
         for (key, block) in &draft.removed {
             let row_key = ElementRow::key(key, block);
             mutation.staged.delete(Tree::Elements, row_key.clone());
-            if !active(Defect::DropTombstone) {
-                mutation.staged.put(Tree::Tombstones, row_key, Vec::new());
-            }
+            mutation.staged.put(Tree::Tombstones, row_key, Vec::new());
             mutation.fingerprint.remove_element(key, &block.0);
             mutation.fingerprint.add_tombstone(key, &block.0);
         }
@@ -189,16 +178,12 @@ impl CrdtBackend {
         mutation.counters.add(Counter::Tombstones, draft.removed.len() as u64);
         mutation.counters.add(Counter::Merged, 1);
         mutation.staged.put(Tree::Merged, id.0.to_vec(), MergedRow { priority, walk: 0 }.encode());
-        if !active(Defect::ForgetBlock) {
-            mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
-        }
+        mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
         for head in std::mem::take(&mut self.head_heights).into_keys() {
             mutation.staged.delete(Tree::Heads, head.0.to_vec());
         }
         self.head_heights.insert(id, priority);
-        if !active(Defect::ForgetHead) {
-            mutation.staged.put(Tree::Heads, id.0.to_vec(), encode_height(priority));
-        }
+        mutation.staged.put(Tree::Heads, id.0.to_vec(), encode_height(priority));
         self.outputs.push(CrdtOutput::Announce(id));
     }
 }

@@ -7,7 +7,6 @@ use super::{
 };
 use cluster_core::{
     PinKey,
-    mutate::{Defect, active},
     pinset::{Staged, backend::Accepted, counters::Counter, mutation::Mutation},
     ports::datastore::{StoreError, Tree},
 };
@@ -26,9 +25,7 @@ pub(super) fn park_value(
     elements: &mut [(BlockId, ElementRow)],
     value: &[u8],
 ) {
-    if let Some((block, row)) = elements.iter_mut().find(|(_, row)| row.value.is_none())
-        && !active(Defect::LoseParkedValue)
-    {
+    if let Some((block, row)) = elements.iter_mut().find(|(_, row)| row.value.is_none()) {
         row.value = Some(value.to_vec());
         staged.put(Tree::Elements, ElementRow::key(key, block), row.encode());
     }
@@ -118,10 +115,7 @@ impl CrdtBackend {
         {
             park_value(mutation.staged, key, &mut elements, previous);
         }
-        let mut observed: Vec<BlockId> = elements.into_iter().map(|(block, _)| block).collect();
-        if active(Defect::ObserveTooLittle) {
-            observed.pop();
-        }
+        let observed: Vec<BlockId> = elements.into_iter().map(|(block, _)| block).collect();
         let row = (!observed.is_empty()).then(|| {
             // Include the heads whose ancestors are still being fetched. These heads were announced before the removal,
             // so the removal must also apply to any version of the pin that turns up in their ancestors.

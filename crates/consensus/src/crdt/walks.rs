@@ -19,7 +19,6 @@ use super::{
     rows::{MergedRow, OpenRemovalRow, WalkRow, encode_height},
 };
 use cluster_core::{
-    mutate::{Defect, active},
     pinset::{Staged, counters::Counter, mutation::Mutation},
     ports::datastore::{StoreError, Tree},
 };
@@ -116,9 +115,7 @@ impl CrdtBackend {
             match self.owner(staged, &link_key)? {
                 Some(other) => self.wait_for(&mut row, walk, other),
                 None => {
-                    if !active(Defect::SkipFrontierRow) {
-                        staged.put_transient(Tree::Frontier, link_key, WalkRow::encode_owner(walk));
-                    }
+                    staged.put_transient(Tree::Frontier, link_key, WalkRow::encode_owner(walk));
                     row.missing += 1;
                     fetch.push(*link);
                 }
@@ -158,13 +155,9 @@ impl CrdtBackend {
     /// that have no missing blocks, and repeatedly remove any walk that waits for one outside the set. The remaining
     /// walks finish together.
     pub(super) fn end_walks(&mut self, staged: &mut Staged) -> Result<(), StoreError> {
-        let mut ending: BTreeSet<u64> = self
-            .walks
-            .iter()
-            .filter(|(_, row)| row.missing == 0 || ends_early(row))
-            .map(|(walk, _)| *walk)
-            .collect();
-        while !active(Defect::IgnoreOtherWalks) {
+        let mut ending: BTreeSet<u64> =
+            self.walks.iter().filter(|(_, row)| row.missing == 0).map(|(walk, _)| *walk).collect();
+        loop {
             let open: BTreeSet<u64> =
                 self.walks.keys().filter(|walk| !ending.contains(walk)).copied().collect();
             let before = ending.len();
@@ -213,9 +206,4 @@ impl CrdtBackend {
         let root = self.walks.get(&walk).filter(|walk| walk.first).and_then(|walk| walk.root);
         root.is_some_and(|root| heads.contains(&root))
     }
-}
-
-/// A deliberate bug that tests can enable: treats a walk as finished while one block is still missing.
-fn ends_early(row: &WalkRow) -> bool {
-    active(Defect::EndWalkEarly) && row.missing < 2
 }

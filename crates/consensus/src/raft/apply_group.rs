@@ -9,11 +9,7 @@ use super::{
     rows::AppliedRow,
     type_config::{Entry, ProposalBytes},
 };
-use cluster_core::{
-    UnixMillis,
-    mutate::{Defect, active},
-    pinset::Input,
-};
+use cluster_core::{UnixMillis, pinset::Input};
 use cluster_runtime::Group;
 use openraft::EntryPayload;
 
@@ -82,7 +78,7 @@ impl ApplyGroup {
             EntryPayload::Normal(ProposalBytes(bytes)) => {
                 self.bytes += bytes.len();
                 let proposal = Proposal::decode(bytes)?;
-                if entry.log_id.leader_id.term <= proposal.last_term || active(Defect::CarryOutLate) {
+                if entry.log_id.leader_id.term <= proposal.last_term {
                     self.add_proposal(proposal);
                 }
             }
@@ -106,7 +102,6 @@ impl ApplyGroup {
         self.proposals.push((self.inputs.len(), nonce));
         // Timestamp the pin with the proposal's time rather than `applied.clock`, which one peer with a wrong clock may
         // have pushed far into the future.
-        let at = if active(Defect::DateWhereApplied) { cluster_runtime::now() } else { at };
         self.inputs.push((Input::Ordered(Box::new(ordered)), at));
     }
 

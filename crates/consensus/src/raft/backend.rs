@@ -6,7 +6,6 @@ use super::{
     snapshot::{Chunk, make_equal},
 };
 use cluster_core::{
-    mutate::{Defect, active},
     pinset::{
         Backend, Staged,
         backend::Accepted,
@@ -48,10 +47,7 @@ pub struct RaftBackend {
 
 impl RaftBackend {
     fn set_applied(&mut self, staged: &mut Staged, applied: AppliedRow) {
-        let is_noted = applied.last.is_none_or(|last| last.index.is_multiple_of(8));
-        if is_noted || !active(Defect::ForgetPlace) {
-            staged.put(Tree::RaftState, APPLIED.to_vec(), applied.encode());
-        }
+        staged.put(Tree::RaftState, APPLIED.to_vec(), applied.encode());
         self.applied = applied;
     }
 }

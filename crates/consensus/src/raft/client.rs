@@ -8,10 +8,7 @@ use super::{
     messages::{Answer, Request},
     type_config::{LogId, TypeConfig},
 };
-use cluster_core::{
-    mutate::{Defect, active},
-    ports::raft::{RaftCallError, RaftLane},
-};
+use cluster_core::ports::raft::{RaftCallError, RaftLane};
 use openraft::{
     errors::{NetworkError, RPCError, Unreachable},
     raft::{AppendEntriesRequest, AppendEntriesResponse},
@@ -57,11 +54,7 @@ impl Client {
             .filter(|_| self.caller.spares.is_voter(self.target.peer()))
             .map(|last| self.log.flush_reports().await_answer(last.index));
         let request = Request::Append(request);
-        let answer = match self.caller.call_on(self.target.peer(), lane, &request, limit).await {
-            Err(_) if active(Defect::CountUnanswered) => return Ok(AppendEntriesResponse::Success),
-            answer => answer.map_err(call_error)?,
-        };
-        match answer {
+        match self.caller.call_on(self.target.peer(), lane, &request, limit).await.map_err(call_error)? {
             Answer::Append(answer) => Ok(answer),
             answer => Err(refused(answer)),
         }

@@ -47,7 +47,7 @@ impl FlushReports {
 
 impl Drop for Awaited<'_> {
     fn drop(&mut self) {
-        let mut state = self.reports.state();
+        let mut state = self.reports.0.lock();
         state.requests -= 1;
         state.answered = state.answered.max(self.last);
         let held = std::mem::take(&mut state.held);

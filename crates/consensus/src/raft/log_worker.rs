@@ -5,10 +5,7 @@ use super::{
     position::LogPosition,
     rows::{COMMITTED, END, PURGED, VOTE, end_row, entry_key, position_row},
 };
-use cluster_core::{
-    mutate::{Defect, active},
-    ports::datastore::{Batch, Datastore, Durability, StoreError, Tree},
-};
+use cluster_core::ports::datastore::{Batch, Datastore, Durability, StoreError, Tree};
 use parking_lot::Mutex;
 use std::{collections::VecDeque, io, ops::Range, sync::Arc};
 use tokio::sync::mpsc;
@@ -170,18 +167,16 @@ impl LogWorker {
                     forming.bytes += row.len();
                     forming.batch.put(Tree::RaftLog, entry_key(index), row);
                 }
-                forming.flushed |= !active(Defect::SkipEntriesFlush);
+                forming.flushed = true;
                 forming.done.push(done);
             }
             LogCommand::Vote(row, done) => {
                 forming.batch.put(Tree::RaftState, VOTE, row);
-                forming.flushed |= !active(Defect::SkipVoteFlush);
+                forming.flushed = true;
                 forming.done.push(done);
             }
             LogCommand::Truncate(range, done) => {
-                if !active(Defect::KeepTruncated) {
-                    self.truncate(range, forming);
-                }
+                self.truncate(range, forming);
                 forming.done.push(done);
             }
             LogCommand::Purge(upto, range, done) => {

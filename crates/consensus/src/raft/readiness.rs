@@ -1,6 +1,5 @@
 //! Whether this peer may answer reads of the pinset.
 
-use cluster_core::mutate::{Defect, active};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -35,7 +34,7 @@ impl Readiness {
 
     /// Sets whether the pinset is consistent. Pass `false` while a snapshot is being installed.
     pub(super) fn set_whole(&self, is_whole: bool) {
-        self.change(|known| known.is_whole = is_whole || active(Defect::ShowHalfInstalled));
+        self.change(|known| known.is_whole = is_whole);
     }
 
     fn change(&self, change: impl FnOnce(&mut Known)) {

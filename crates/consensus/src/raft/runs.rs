@@ -6,8 +6,8 @@
 //!
 //! Each process generates a random *run ID* at startup and sends it with every message. A new run ID usually just means
 //! a restart, and a single message with the old run ID may merely have been delayed. Both processes are considered
-//! alive only if the old run ID keeps appearing ([`PROOFS`] times, at least [`MIN_PROOF_GAP`] apart), interleaved with the new
-//! one.
+//! alive only if the old run ID keeps appearing ([`PROOFS`] times, at least [`MIN_PROOF_GAP`] apart), interleaved
+//! with the new one.
 
 use super::chance;
 use cluster_core::PeerId;

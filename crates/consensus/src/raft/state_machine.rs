@@ -22,7 +22,6 @@ use super::{
     waiters::Waiters,
 };
 use cluster_core::{
-    mutate::{Defect, active},
     pinset::Outcome,
     ports::datastore::{Datastore, Tree},
 };
@@ -167,10 +166,7 @@ impl RaftStateMachine {
         };
         self.set_applied(applied);
         let mut outcomes: Vec<Option<Outcome>> = outcomes.into_iter().map(Some).collect();
-        let turn = usize::from(active(Defect::MixUpOutcomes) && proposals.len() > 1);
-        let nonces: Vec<u64> =
-            proposals.iter().map(|(_, nonce)| *nonce).cycle().skip(turn).take(proposals.len()).collect();
-        for ((place, _), nonce) in proposals.into_iter().zip(nonces) {
+        for (place, nonce) in proposals {
             if let Some(Outcome::Submit(answer)) = outcomes.get_mut(place).and_then(Option::take) {
                 self.shared.waiters.answer(nonce, answer.map(|applied| *applied));
             }
@@ -257,7 +253,7 @@ impl StateMachine<TypeConfig> for RaftStateMachine {
                 // Add the entries that are available now, without waiting for more.
                 next = if group.is_full() { None } else { entries.next().now_or_never().flatten() };
             }
-            if let Some(last) = group.last().filter(|_| !active(Defect::ApplyBeforeFlush)) {
+            if let Some(last) = group.last() {
                 self.shared.log.wait_until_flushed(last.index).await?;
             }
             self.apply_group(group, &applied).await?;

@@ -111,7 +111,7 @@ impl Waiter {
 
 impl Drop for Waiter {
     fn drop(&mut self) {
-        self.waiters.lock().by_nonce.remove(&self.nonce);
+        self.waiters.0.lock().by_nonce.remove(&self.nonce);
     }
 }
 

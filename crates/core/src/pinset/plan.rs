@@ -5,7 +5,6 @@ use super::stored_pin;
 use crate::{
     Pin, PinDepth, PinKey, PinKind, PinMode, ReplicationFactors, UnixMillis,
     allocation::allocate,
-    mutate::{Defect, active},
     ports::{
         consensus::{Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
@@ -48,7 +47,6 @@ pub fn plan(
     match (&operation.precondition, current_row) {
         (Precondition::None, _) | (Precondition::IfAbsent, None) => {}
         (Precondition::IfMatch(tag), Some(row)) if *tag == stored_pin::etag(row) => {}
-        (Precondition::IfMatch(_) | Precondition::IfAbsent, _) if active(Defect::IgnorePrecondition) => {}
         (Precondition::IfMatch(_) | Precondition::IfAbsent, _) => {
             return Ok(Err(Rejection::PreconditionFailed));
         }

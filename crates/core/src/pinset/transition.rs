@@ -4,11 +4,7 @@ use super::{
     mutation::{Before, Mutation},
     tracker_row::{TrackedState, TrackerRow},
 };
-use crate::{
-    PinKey, UnixMillis,
-    mutate::{Defect, active},
-    ports::datastore::StoreError,
-};
+use crate::{PinKey, UnixMillis, ports::datastore::StoreError};
 
 /// An event that updates a pin's tracker row: the result of an IPFS request, or a user's request to retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,9 +110,7 @@ impl Mutation<'_> {
         let now = self.now;
         let (key, wanted) = (input.key().clone(), input.revision());
         let Some(old) = self.tracker_row(&key)? else { return Ok(TrackerOutcome::Ignored) };
-        let skips_check =
-            active(Defect::ReleaseAfterChange) && matches!(input, TrackerInput::Released { .. });
-        if wanted.is_some_and(|revision| revision != old.revision) && !skips_check {
+        if wanted.is_some_and(|revision| revision != old.revision) {
             return Ok(TrackerOutcome::Ignored);
         }
         let mut row = TrackerRow { since: now, next_attempt: None, error: String::new(), ..old.clone() };

@@ -2,7 +2,6 @@
 
 use crate::{
     PeerId, Pin, PinKey,
-    mutate::{Defect, active},
     pinset::{TrackedState, read},
     ports::{
         datastore::{Snapshot, StoreError},
@@ -19,10 +18,9 @@ use std::collections::{BTreeSet, HashMap};
 /// # Errors
 /// When the store fails.
 pub fn confirmable(view: &dyn Snapshot, keys: Vec<PinKey>) -> Result<Vec<IpfsPin>, StoreError> {
-    let counts = |state| {
-        state == TrackedState::Pinned || (state == TrackedState::Surplus && active(Defect::AnyHolderConfirms))
-    };
-    let pinned = read::tracked_pins(view, keys)?.into_iter().filter(|tracked| counts(tracked.row.state));
+    let pinned = read::tracked_pins(view, keys)?
+        .into_iter()
+        .filter(|tracked| tracked.row.state == TrackedState::Pinned);
     let as_on_daemon = |pin: Pin| IpfsPin { cid: pin.cid, status: IpfsPinStatus::of(pin.depth) };
     Ok(pinned.filter_map(|tracked| tracked.pin).map(as_on_daemon).collect())
 }

@@ -7,7 +7,6 @@
 use super::Confirmations;
 use crate::{
     Backoff, PeerId, Pin, PinKey, UnixMillis,
-    mutate::{Defect, active},
     pinset::{TrackedState, TrackerInput, read, successors},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
@@ -113,8 +112,7 @@ impl Releases {
     /// Returns the releases of the copies that were asked about and are no longer needed.
     pub(super) fn on_answers(&mut self, answers: Option<&Confirmations>) -> Vec<TrackerInput> {
         let is_met = |(pin, copies): &(Pin, usize)| {
-            active(Defect::ReleaseUnasked)
-                || answers.is_some_and(|answers| answers.copies(pin) >= *copies && !answers.is_shared(pin))
+            answers.is_some_and(|answers| answers.copies(pin) >= *copies && !answers.is_shared(pin))
         };
         let mut released = Vec::new();
         for Kept { key, revision, needs } in self.asked.take().unwrap_or_default() {

@@ -1,5 +1,4 @@
-//! Runs the Raft cluster simulation with one or many random seeds. Can also inject deliberate defects into the
-//! production code, to check that the simulation catches them.
+//! Runs the Raft cluster simulation with one or many random seeds.
 
 use std::process::ExitCode;
 

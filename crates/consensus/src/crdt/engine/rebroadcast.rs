@@ -1,10 +1,7 @@
 //! The periodic broadcast of heads (reference/wire-protocol.md#announcing-again).
 
 use crate::crdt::BlockId;
-use cluster_core::{
-    UnixMillis,
-    mutate::{Defect, active},
-};
+use cluster_core::UnixMillis;
 use std::{collections::BTreeSet, time::Duration};
 
 /// Maximum size of `heard`. Overflowing is harmless: this peer may just repeat heads that others already announced.
@@ -59,8 +56,7 @@ impl Rebroadcast {
     pub(super) fn turn(&mut self, heads: Vec<BlockId>, now: UnixMillis, random: u64) -> Vec<Vec<BlockId>> {
         self.next = now.plus(spread(self.interval, random));
         let heard = std::mem::take(&mut self.heard);
-        let silent = active(Defect::NeverRebroadcast);
-        let own = heads.into_iter().filter(|head| !silent && !heard.contains(head));
+        let own = heads.into_iter().filter(|head| !heard.contains(head));
         let mut own: Vec<BlockId> = own.collect::<BTreeSet<_>>().into_iter().collect();
         let room = MESSAGES * MESSAGE_HEADS;
         if let Some(last) = self.announced_up_to.take() {

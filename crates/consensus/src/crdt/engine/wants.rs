@@ -8,7 +8,6 @@ use super::EngineConfig;
 use crate::crdt::{BlockId, rows::WalkRow};
 use cluster_core::{
     PeerId, UnixMillis,
-    mutate::{Defect, active},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
 use std::{
@@ -150,10 +149,6 @@ impl Wants {
     pub(super) fn on_failed(&mut self, id: BlockId, config: &EngineConfig, now: UnixMillis) {
         let Some(Want::Requested { attempts, .. }) = self.wants.get(&id).copied() else { return };
         self.remove(&id);
-        if active(Defect::ForgetFailedFetch) {
-            self.wants.insert(id, Want::Arrived { author: None });
-            return;
-        }
         let attempts = attempts.saturating_add(1);
         if self.retries.len() >= MAX_RETRIES {
             self.sweep_at.get_or_insert(now.plus(config.retries.max));
@@ -244,12 +239,11 @@ impl Wants {
     ) -> Result<bool, StoreError> {
         // The block may have been merged since it was queued.
         let missing = view.get(Tree::Frontier, &WalkRow::missing_key(&id))?.is_some();
-        if missing || active(Defect::SkipFrontierRow) {
+        if missing {
             self.requested += 1;
             self.wants.insert(id, Want::Requested { since: now, attempts, from: self.guess });
-            return Ok(true);
         }
-        Ok(false)
+        Ok(missing)
     }
 
     /// Returns the next missing block from `ahead`, or from the store if `ahead` is empty.

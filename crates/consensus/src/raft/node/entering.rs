@@ -9,7 +9,6 @@ use super::{Answer, Instance, NodeId, RaftNode, Request, leading::CHANGE_TIMEOUT
 use crate::raft::{cluster_id::ClusterId, rows::WANTS_VOTE};
 use cluster_core::{
     PeerId,
-    mutate::{Defect, active},
     ports::datastore::{Batch, Durability, StoreError, Tree},
 };
 use openraft::async_runtime::WatchReceiver as _;
@@ -41,11 +40,11 @@ impl RaftNode {
         let last = instance.raft.data_metrics().borrow_watched().last_log;
         let has_entries = last.is_some_and(|last| last.index > 0);
         match request {
-            Request::Vote(_) | Request::PreVote(_) if !has_entries && !active(Defect::VoteWithNothing) => {
+            Request::Vote(_) | Request::PreVote(_) if !has_entries => {
                 Err("this peer does not vote: its store is empty".to_owned())
             }
             Request::Append(_) | Request::Offer { .. } | Request::Chunk(_) | Request::Install { .. } => {
-                if has_entries || active(Defect::EnterWithVote) {
+                if has_entries {
                     return self.adopt(cluster).await;
                 }
                 self.met.send_replace(Some((from, cluster)));

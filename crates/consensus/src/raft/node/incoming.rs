@@ -18,10 +18,9 @@ use super::{
 };
 use cluster_core::{
     PeerId, UnixMillis,
-    mutate::{Defect, active},
     ports::datastore::{Durability, StoreError},
 };
-use openraft::{async_runtime::WatchReceiver as _, raft::VoteRequest};
+use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::Instant;
 
 type Snapshot = alias::SnapshotOf<TypeConfig, SnapshotBody>;
@@ -36,15 +35,6 @@ fn check_proposal(bytes: Vec<u8>, now: UnixMillis) -> Result<Vec<u8>, ProposalEr
         return Ok(bytes);
     }
     Proposal { at: now, ..proposal }.encode()
-}
-
-/// Returns `request` unchanged, unless a test has enabled `Defect::VoteForShorterLog`. That deliberate bug overstates
-/// the length of the candidate's log, so that this peer wrongly votes for it.
-fn with_defect(mut request: VoteRequest<TypeConfig>) -> VoteRequest<TypeConfig> {
-    if active(Defect::VoteForShorterLog) {
-        request.last_log_id = Some(log_id(LogPosition { term: u64::MAX, index: u64::MAX / 2 }));
-    }
-    request
 }
 
 impl RaftNode {
@@ -137,11 +127,11 @@ impl RaftNode {
                 Ok(answer) => Answer::Append(answer),
                 Err(error) => failed(&error),
             },
-            Request::Vote(request) => match instance.raft.vote(with_defect(request)).await {
+            Request::Vote(request) => match instance.raft.vote(request).await {
                 Ok(answer) => Answer::Vote(answer),
                 Err(error) => failed(&error),
             },
-            Request::PreVote(request) => match instance.raft.pre_vote(with_defect(request)).await {
+            Request::PreVote(request) => match instance.raft.pre_vote(request).await {
                 Ok(answer) => Answer::Vote(answer),
                 Err(error) => failed(&error),
             },
@@ -234,9 +224,9 @@ impl Instance {
             | Request::Twins(..) => None,
             // Do not vote: this peer may be a voter that lost its disk, and has forgotten how it voted and what it
             // acknowledged.
-            Request::Vote(_) | Request::PreVote(_) if is_new && !active(Defect::VoteWithNothing) => Some(
-                Answer::Failed("this peer does not vote: it is not a member of a cluster yet".to_owned()),
-            ),
+            Request::Vote(_) | Request::PreVote(_) if is_new => Some(Answer::Failed(
+                "this peer does not vote: it is not a member of a cluster yet".to_owned(),
+            )),
             Request::Vote(vote) | Request::PreVote(vote) => {
                 let last = vote.last_log_id.as_ref().map(position);
                 (last < since).then_some(Answer::NotMember(since))

@@ -17,7 +17,6 @@ use super::{
 };
 use cluster_core::{
     Backoff,
-    mutate::{Defect, active},
     ports::{consensus::BarrierError, raft::RaftLane},
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
@@ -57,11 +56,6 @@ pub(super) async fn answer_rounds(node: Arc<RaftNode>, mut reads: mpsc::Receiver
             () = node.stop.cancelled() => return,
             index = node.read_index() => index,
         };
-        while active(Defect::JoinOldRound)
-            && let Ok(late) = reads.try_recv()
-        {
-            waiting.push(late);
-        }
         for reply in waiting.drain(..) {
             // Ignore the error: the caller may have stopped waiting.
             let _ = reply.send(index.clone());
@@ -98,7 +92,6 @@ impl RaftNode {
             };
             match timeout_at(until, self.rounds.next()).await {
                 Err(_) => return Err(BarrierError::TimedOut { cause }),
-                Ok(Some(Ok(_))) if active(Defect::ReadBeforeApplied) => return Ok(()),
                 Ok(Some(Ok(index))) => match timeout_at(until, instance.wait_until_applied(index)).await {
                     Ok(true) => return Ok(()),
                     Ok(false) => cause = self.no_leader(),
@@ -170,10 +163,6 @@ impl RaftNode {
     /// come from heartbeats sent after this call. A leader lease would avoid these heartbeats, but is safe only if all
     /// clocks run at the same rate.
     pub(super) async fn confirmed_index(&self, instance: &Instance) -> Answer {
-        if active(Defect::ReadWithoutQuorum) && instance.leader() == Some(instance.local) {
-            let committed = instance.raft.metrics().borrow_watched().cluster_committed.map(|id| id.index);
-            return Answer::ReadIndex(committed.unwrap_or_default());
-        }
         // Get the read index from openraft, but confirm leadership separately below. With this option, openraft relies
         // on its lease, that is, on earlier heartbeats. Its stricter options are unreliable, because it cannot
         // distinguish the answers to two requests that end with the same entry.

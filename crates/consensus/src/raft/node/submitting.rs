@@ -11,7 +11,6 @@ use super::{
 };
 use cluster_core::{
     PeerId, UnixMillis,
-    mutate::{Defect, active},
     pinset::Ordered,
     ports::{
         consensus::{Applied, Operation, Rejection, SubmitError},
@@ -113,9 +112,6 @@ impl RaftNode {
                 Err(RaftCallError::NotSent { .. } | RaftCallError::Refused(_)) => {
                     return Attempt::NotProposed;
                 }
-                Err(RaftCallError::NotAnswered { .. }) if active(Defect::ProposeAgain) => {
-                    return Attempt::NotProposed;
-                }
                 Err(RaftCallError::NotAnswered { .. }) => None,
             }
         };
@@ -131,9 +127,6 @@ impl RaftNode {
     async fn outcome(&self, waiter: &mut Waiter, until: Instant) -> Option<Result<Applied, SubmitError>> {
         timeout_at(until, waiter.outcome()).await.unwrap_or_else(|_| {
             let cause = "the cluster did not apply the change in time".to_owned();
-            if active(Defect::DenyUnknown) {
-                return Some(Err(SubmitError::Busy { cause }));
-            }
             Some(Err(SubmitError::Unknown { cause }))
         })
     }

@@ -5,7 +5,6 @@ use super::{Current, Instance, RaftNode, StartRaftError, running::Running};
 use crate::raft::RaftInput;
 use cluster_core::{
     Backoff, ErrorChain,
-    mutate::{Defect, active},
     pinset::Input,
     ports::{consensus::RaftState, datastore::StoreError},
 };
@@ -33,9 +32,7 @@ pub(super) async fn supervise(
         let began = Instant::now();
         node.current.send_replace(Current::Up(running.instance.clone()));
         let failed = follow(&node, &running, &mut failures).await;
-        if !active(Defect::StayReady) {
-            node.ready.set_recent(false);
-        }
+        node.ready.set_recent(false);
         let Some(cause) = failed else {
             node.current.send_replace(Current::Stopped);
             running.close().await;
@@ -90,10 +87,7 @@ async fn follow(
     if let Some(cause) = node.caller.runs.out_of_service() {
         return Some(cause);
     }
-    let mut is_ready = active(Defect::ReadyAtOnce);
-    if is_ready {
-        node.ready.set_recent(true);
-    }
+    let mut is_ready = false;
     loop {
         let others = instance.voters().into_iter().filter(|voter| *voter != instance.local);
         node.caller.spares.set_voters(others);

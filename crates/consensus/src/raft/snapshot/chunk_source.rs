@@ -1,10 +1,7 @@
 //! Makes the chunks of a snapshot from a view of the store.
 
-use super::chunk::{Chunk, ChunkName, MAX_CHUNK, Place, Section};
-use cluster_core::{
-    mutate::{Defect, active},
-    ports::datastore::{Snapshot, StoreError},
-};
+use super::chunk::{Chunk, ChunkName, MAX_CHUNK, Place};
+use cluster_core::ports::datastore::{Snapshot, StoreError};
 use std::{
     hash::{DefaultHasher, Hash as _, Hasher as _},
     ops::Bound,
@@ -61,9 +58,7 @@ impl ChunkSource {
             bytes += key.len() + row.len();
             let is_full = bytes >= CHUNK_BYTES || rows.len() + 1 >= CHUNK_ROWS || ends_chunk(&key);
             let last = is_full.then(|| key.clone());
-            if place.section != Section::Requests || !active(Defect::SnapshotWithoutRequests) {
-                rows.push((key, row));
-            }
+            rows.push((key, row));
             last
         })?;
         let chunk = Chunk { place, upto, rows };

@@ -3,7 +3,6 @@
 use super::chunk::{Chunk, Section};
 use cluster_core::{
     PinKey,
-    mutate::{Defect, active},
     pinset::{
         counters::Counter,
         mutation::{Before, Mutation},
@@ -33,7 +32,6 @@ pub(in super::super) fn make_equal(mutation: &mut Mutation<'_>, chunk: &Chunk) -
             match wanted.remove(key.as_slice()) {
                 Some(same) if same == row => {}
                 Some(other) => replace(mutation, chunk.place.section, (key, row), Some(other))?,
-                None if active(Defect::KeepSurplusRows) => {}
                 None => replace(mutation, chunk.place.section, (key, row), None)?,
             }
         }

@@ -14,7 +14,6 @@ use super::{
     RaftStateMachine, StateMachineError, blocking,
 };
 use cluster_core::{
-    mutate::{Defect, active},
     pinset::Input,
     ports::datastore::{Datastore, StoreError},
 };
@@ -61,9 +60,7 @@ impl RaftStateMachine {
         self.send_inputs([RaftInput::Installed]).await?;
         let store = self.shared.store.clone();
         // Flush before acknowledging the snapshot, because the leader then assumes that it is durable.
-        if !active(Defect::SkipInstallFlush) {
-            blocking(move || store.sync()).await?;
-        }
+        blocking(move || store.sync()).await?;
         self.set_applied(row);
         self.shared.ready.set_whole(true);
         self.shared.waiters.give_up("this peer received a snapshot instead of the log entry of the change");

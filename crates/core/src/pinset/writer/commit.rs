@@ -13,7 +13,6 @@ use super::{
 };
 use crate::{
     UnixMillis,
-    mutate::{Defect, active},
     ports::datastore::{Batch, Durability, Row, StoreError, Tree},
 };
 
@@ -124,17 +123,7 @@ impl<B: Backend> Writer<B> {
         self.fingerprint.stage(&mut self.staged);
         self.position.stage(&mut self.staged);
         let batch = self.staged.take();
-        let synced = if active(Defect::AcknowledgeBeforeFlush) { Synced::None } else { synced };
-        let is_synced = match self.write(batch, synced) {
-            Ok(is_synced) => is_synced,
-            Err(error) if active(Defect::AnnounceBeforeCommit) => {
-                self.mark_stale(|| error.to_string());
-                self.signals.clear();
-                self.outcomes = CommitFailed::new(error, std::mem::take(&mut self.outcomes)).outcomes;
-                return Ok((outputs, true));
-            }
-            Err(error) => return Err(error),
-        };
+        let is_synced = self.write(batch, synced)?;
         self.staged.rebase(self.store.snapshot()?);
         Ok((outputs, is_synced))
     }
@@ -148,7 +137,7 @@ impl<B: Backend> Writer<B> {
         let unpins = |signal: &TrackerSignal| signal.row.as_ref().is_some_and(|row| row.state.wants_unpin());
         let syncs_first =
             self.has_flushed_input || self.backend.sealed_own() || self.signals.iter().any(unpins);
-        if synced != Synced::None && syncs_first && !active(Defect::ShowBeforeFlush) {
+        if synced != Synced::None && syncs_first {
             self.store.commit(batch, Durability::Flushed)?;
             return Ok(true);
         }

@@ -12,7 +12,6 @@ use super::{
 };
 use crate::{
     Pin, ReplicationFactors, UnixMillis,
-    mutate::{Defect, active},
     ports::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::StoreError,
@@ -109,9 +108,6 @@ impl<B: Backend> Writer<B> {
 
     /// Records a request's outcome under its idempotency key, so that a retry gets the same response.
     fn remember(&mut self, id: &RequestId, row: RequestRow, now: UnixMillis) {
-        if active(Defect::ForgetRequest) {
-            return;
-        }
         requests::put(&mut self.staged, id, &row, now);
         self.counters.add(Counter::Requests, 1);
     }
