@@ -5,9 +5,9 @@ use crate::pages::read_store;
 use cluster_core::{
     Pin, PinDepth, PinKey, UnixMillis,
     pinset::{TrackedState, read},
-    ports::{Datastore, IpfsConnector, KeptBlocks, cluster_api::ApiError, kept_blocks::KeptStream},
+    ports::{Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
 };
-use cluster_runtime::{Rounds, now, pause_after};
+use cluster_runtime::{now, pause_after, round};
 use read::TrackedCursor;
 use std::{
     collections::BTreeSet,
@@ -16,7 +16,7 @@ use std::{
 };
 
 /// Minimum interval between scans for blocks to release.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const SCAN_EVERY: Duration = Duration::from_secs(60);
 
 /// How long uploaded blocks stay protected from garbage collection after their stream ends, if their root does not get
 /// pinned. They are kept longer only if a pending pin may still need them.
@@ -33,29 +33,27 @@ pub struct BlockRelease {
     pub ipfs: Arc<dyn IpfsConnector>,
 }
 
-impl std::fmt::Debug for BlockRelease {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("BlockRelease").finish_non_exhaustive()
-    }
-}
-
-impl Rounds for BlockRelease {
-    async fn round(&mut self) -> Duration {
-        let began = Instant::now();
-        if let Some(kept) = self.ipfs.kept_blocks()
-            && let Err(error) = self.release(kept).await
-        {
-            tracing::debug!(
-                target: "adder", %error,
-                "cannot remove the garbage-collection protection from blocks of earlier uploads; trying again later"
-            );
-        }
-        pause_after(began, LOOK_EVERY)
-    }
-}
-
 impl BlockRelease {
-    async fn release(&self, kept: &dyn KeptBlocks) -> Result<(), ApiError> {
+    /// Runs the job.
+    pub async fn run(self) {
+        loop {
+            let began = Instant::now();
+            if let Err(error) = round(self.release()).await {
+                tracing::debug!(
+                    target: "adder", %error,
+                    "cannot remove the garbage-collection protection from blocks of earlier uploads; trying again later"
+                );
+            }
+            tokio::time::sleep(pause_after(began, SCAN_EVERY)).await;
+        }
+    }
+
+    /// Releases the blocks that need no protection any more.
+    ///
+    /// # Errors
+    /// When the store or the IPFS daemon fails.
+    pub async fn release(&self) -> Result<(), ApiError> {
+        let Some(kept) = self.ipfs.kept_blocks() else { return Ok(()) };
         let mut late = Vec::new();
         for stream in kept.ended().await? {
             if self.is_pinned(&stream).await? {

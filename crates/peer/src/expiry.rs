@@ -14,7 +14,7 @@ use cluster_core::{
         datastore::{Cursor, Tree},
     },
 };
-use cluster_runtime::{Rounds, now, pause_after};
+use cluster_runtime::{now, pause_after, round};
 use std::{
     ops::Bound,
     sync::Arc,
@@ -25,7 +25,7 @@ use std::{
 const PAGE: usize = 256;
 
 /// Minimum interval between scans for expired pins.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const SCAN_EVERY: Duration = Duration::from_secs(1);
 
 /// Time allowed for each ipfs-cluster-rs peer that is closer to an expired CID to unpin it, before this peer steps in
 /// (see [`Expiry`]).
@@ -51,28 +51,21 @@ pub struct Expiry {
     pub interval: Duration,
 }
 
-impl std::fmt::Debug for Expiry {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Expiry").field("interval", &self.interval).finish_non_exhaustive()
-    }
-}
-
-impl Rounds for Expiry {
-    async fn round(&mut self) -> Duration {
-        let began = Instant::now();
-        let removed = self.remove_expired().await;
-        let pause = pause_after(began, LOOK_EVERY);
-        match removed {
-            Ok(()) => pause,
-            Err(error) => {
+impl Expiry {
+    /// Runs the job.
+    pub async fn run(self) {
+        loop {
+            let began = Instant::now();
+            let removed = round(self.remove_expired()).await;
+            let mut pause = pause_after(began, SCAN_EVERY);
+            if let Err(error) = removed {
                 tracing::warn!(target: "cluster", %error, "cannot unpin expired pins; trying again later");
-                pause.max(EXTRA_DELAY)
+                pause = pause.max(EXTRA_DELAY);
             }
+            tokio::time::sleep(pause).await;
         }
     }
-}
 
-impl Expiry {
     async fn remove_expired(&self) -> Result<(), ApiError> {
         // Index keys start with the expiry time in seconds: everything before the current second has expired.
         let to = now().seconds().0.to_be_bytes().to_vec();

@@ -99,12 +99,6 @@ pub struct InformersWorker {
     informers: Informers,
 }
 
-impl std::fmt::Debug for InformersWorker {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("InformersWorker").field("config", &self.config).finish_non_exhaustive()
-    }
-}
-
 impl InformersWorker {
     /// Creates the worker. Other tasks can request an extra broadcast through clones of `informers`.
     pub fn new(config: InformersConfig, parts: InformersParts, informers: Informers) -> Self {

@@ -8,7 +8,7 @@ use cluster_core::{
     Backoff, Multiaddr, PeerId,
     ports::{IpfsConnector, PeerSet, Rpc, ipfs_connector::IpfsId},
 };
-use cluster_runtime::Rounds;
+use cluster_runtime::round;
 use likely_first::likely_first;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,9 +20,9 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// Maximum number of addresses to try per IPFS daemon in one run of the job, so that an unreachable daemon does not
-/// hold up the rest. The next run tries the following addresses.
-const ADDRESSES_A_LOOK: usize = 4;
+/// Maximum number of addresses to try per IPFS daemon in one round, so that an unreachable daemon does not
+/// hold up the rest. The next round tries the following addresses.
+const ADDRESSES_PER_ROUND: usize = 4;
 
 /// Timeout for connecting to one address. Rarely reached, because the IPFS daemon's own dial timeout is shorter.
 const ADDRESS_LIMIT: Duration = Duration::from_secs(15);
@@ -49,41 +49,29 @@ pub struct IpfsSwarms {
     pub interval: Duration,
 }
 
-struct Connecting {
-    swarms: IpfsSwarms,
-    has_begun: bool,
-    known: Known,
-}
-
-impl Rounds for Connecting {
-    async fn round(&mut self) -> Duration {
-        let Self { swarms, has_begun, known } = self;
-        if !std::mem::replace(has_begun, true) {
-            tokio::select! {
-                () = sleep(swarms.delay) => {}
-                () = swarms.joined.notified() => {}
-            }
-        }
-        swarms.look(known).await;
-        swarms.interval
-    }
-}
-
 impl IpfsSwarms {
-    /// Returns the periodic job. It connects to the daemon of each member once, and again when a member was gone and
-    /// came back.
-    pub fn rounds(self) -> impl Rounds {
-        Connecting { swarms: self, has_begun: false, known: Known::default() }
+    /// Runs the job. It connects to the daemon of each member once, and again when a member was gone and came back.
+    pub async fn run(self) {
+        tokio::select! {
+            () = sleep(self.delay) => {}
+            () = self.joined.notified() => {}
+        }
+        let mut connections = Connections::default();
+        loop {
+            round(self.connect_members(&mut connections)).await;
+            sleep(self.interval).await;
+        }
     }
 
-    async fn look(&self, known: &mut Known) {
+    async fn connect_members(&self, connections: &mut Connections) {
         let members = self.metrics.members();
-        known.connected.retain(|peer| members.contains(peer));
-        known.missing.retain(|peer, _| members.contains(peer));
+        connections.connected.retain(|peer| members.contains(peer));
+        connections.missing.retain(|peer, _| members.contains(peer));
         let now = Instant::now();
-        let again = |peer: &PeerId| known.missing.get(peer).and_then(|missing| missing.again);
+        let again = |peer: &PeerId| connections.missing.get(peer).and_then(|missing| missing.again);
         let is_due = |peer: &PeerId| again(peer).is_none_or(|again| again <= now);
-        let due = members.into_iter().filter(|peer| *peer != self.local && !known.connected.contains(peer));
+        let due =
+            members.into_iter().filter(|peer| *peer != self.local && !connections.connected.contains(peer));
         let due: Vec<PeerId> = due.filter(is_due).collect();
         if due.is_empty() {
             return;
@@ -91,16 +79,16 @@ impl IpfsSwarms {
         // Skip the round if our own IPFS daemon is down: every attempt would fail and be blamed on the other daemon.
         let Ok(ours) = self.ipfs.id().await else { return };
         for peer in due {
-            let tried = known.missing.get(&peer).map_or(0, |missing| missing.tried);
+            let tried = connections.missing.get(&peer).map_or(0, |missing| missing.tried);
             match self.connect(peer, &ours, tried).await {
                 Attempt::Connected => {
-                    known.missing.remove(&peer);
-                    known.connected.insert(peer);
+                    connections.missing.remove(&peer);
+                    connections.connected.insert(peer);
                 }
-                Attempt::TriedUpTo(tried) => known.missing.entry(peer).or_default().tried = tried,
+                Attempt::TriedUpTo(tried) => connections.missing.entry(peer).or_default().tried = tried,
                 Attempt::Failed => {
                     let pauses = Backoff { first: self.interval, max: LONGEST_PAUSE };
-                    known.missing.entry(peer).or_default().pause(&pauses);
+                    connections.missing.entry(peer).or_default().pause(&pauses);
                 }
             }
         }
@@ -119,7 +107,7 @@ impl IpfsSwarms {
             return Attempt::Connected;
         }
         let addresses = likely_first(theirs.addresses, &ours.addresses);
-        let end = addresses.len().min(tried + ADDRESSES_A_LOOK);
+        let end = addresses.len().min(tried + ADDRESSES_PER_ROUND);
         for address in addresses.iter().take(end).skip(tried) {
             if self.connect_to(&peer, address).await {
                 return Attempt::Connected;
@@ -160,7 +148,7 @@ enum Attempt {
 
 /// The connection state of the other members' IPFS daemons. A member in neither collection has not been tried yet.
 #[derive(Default)]
-struct Known {
+struct Connections {
     connected: BTreeSet<PeerId>,
     missing: BTreeMap<PeerId, Missing>,
 }

@@ -3,12 +3,9 @@
 use arc_swap::ArcSwap;
 use cluster_core::{
     UnixMillis,
-    ports::{
-        IpfsConnector,
-        ipfs_connector::{IpfsError, IpfsId},
-    },
+    ports::{IpfsConnector, ipfs_connector::IpfsId},
 };
-use cluster_runtime::Rounds;
+use cluster_runtime::round;
 use std::{
     sync::{
         Arc,
@@ -71,51 +68,31 @@ impl IpfsWatch {
         self.0.lost_before.store(time.map_or(0, |time| time.0), Ordering::Relaxed);
     }
 
-    /// Returns the job that polls the IPFS daemon for its identity. `ready` is called when the daemon first responds.
-    pub fn rounds(
-        self,
-        ipfs: Arc<dyn IpfsConnector>,
-        ready: impl FnOnce(&IpfsId) + Send + 'static,
-    ) -> impl Rounds {
-        Querying { watch: self, ipfs, ready: Some(ready), failures: 0 }
-    }
-}
-
-struct Querying<F> {
-    watch: IpfsWatch,
-    ipfs: Arc<dyn IpfsConnector>,
-    ready: Option<F>,
-    /// Failed queries since the last answer.
-    failures: u32,
-}
-
-impl<F: FnOnce(&IpfsId) + Send + 'static> Rounds for Querying<F> {
-    async fn round(&mut self) -> Duration {
-        match self.ipfs.id().await {
-            Ok(id) => {
-                if std::mem::take(&mut self.failures) > 0 {
-                    self.watch.doubt();
+    /// Runs the job that polls the IPFS daemon for its identity. `ready` is called when the daemon first responds.
+    pub async fn run(self, ipfs: Arc<dyn IpfsConnector>, ready: impl FnOnce(&IpfsId)) {
+        let (mut ready, mut failures_in_a_row) = (Some(ready), 0_u32);
+        loop {
+            match round(ipfs.id()).await {
+                Ok(id) => {
+                    if std::mem::take(&mut failures_in_a_row) > 0 {
+                        self.doubt();
+                    }
+                    if let Some(ready) = ready.take() {
+                        ready(&id);
+                    }
+                    self.note(id);
                 }
-                if let Some(ready) = self.ready.take() {
-                    ready(&id);
+                Err(error) => {
+                    if failures_in_a_row.is_multiple_of(LOG_EVERY) {
+                        tracing::warn!(
+                            target: "ipfshttp", %error,
+                            "the IPFS daemon does not answer; failed pins are retried once the daemon is back"
+                        );
+                    }
+                    failures_in_a_row += 1;
                 }
-                self.watch.note(id);
-                INTERVAL
             }
-            Err(error) => {
-                log_failure(&error, self.failures);
-                self.failures += 1;
-                INTERVAL
-            }
+            tokio::time::sleep(INTERVAL).await;
         }
-    }
-}
-
-fn log_failure(error: &IpfsError, failures: u32) {
-    if failures.is_multiple_of(LOG_EVERY) {
-        tracing::warn!(
-            target: "ipfshttp", %error,
-            "the IPFS daemon does not answer; failed pins are retried once the daemon is back"
-        );
     }
 }

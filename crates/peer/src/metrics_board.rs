@@ -10,10 +10,8 @@ use cluster_core::{
     ports::{PeerSet, cluster_api::Alert, swarm::Verdict},
 };
 use cluster_runtime::now;
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 
 /// Minimum interval between warnings about other peers' metrics.
 const WARN_EVERY: Duration = Duration::from_secs(60);
@@ -52,7 +50,7 @@ impl MetricsBoard {
             return Verdict::Ignore;
         }
         let now = now();
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let taken = state.monitor.insert(metric, now);
         let counts = state.monitor.counts();
         let warn = taken != Ok(Taken::Fresh) && now >= state.quiet_until;
@@ -73,7 +71,7 @@ impl MetricsBoard {
     /// Records one of the local peer's own metrics.
     pub fn on_own_metric(&self, metric: Metric) {
         let name = metric.name.clone();
-        if let Err(error) = self.lock().monitor.insert(metric, now()) {
+        if let Err(error) = self.state.lock().monitor.insert(metric, now()) {
             tracing::warn!(
                 target: "monitor", metric = name, %error,
                 "cannot record a locally measured metric; ignoring it"
@@ -85,7 +83,7 @@ impl MetricsBoard {
     /// joined, because its first real ping may take a whole interval. Does nothing if the peer is a member already.
     pub fn count_as_member(&self, peer: PeerId, ttl: Duration) {
         let now = now();
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.monitor.last(PING, &peer).is_some_and(|ping| ping.counts_at(now)) {
             return;
         }
@@ -105,32 +103,32 @@ impl MetricsBoard {
 
     /// Drops `peer`'s metrics without raising alerts. It stops counting as a member until its next ping.
     pub fn forget(&self, peer: &PeerId) {
-        self.lock().monitor.forget(peer);
+        self.state.lock().monitor.forget(peer);
     }
 
     /// Looks for metrics that expired and returns the alerts that are new.
     pub fn check(&self) -> Vec<Alert> {
-        self.lock().monitor.check(now())
+        self.state.lock().monitor.check(now())
     }
 
     /// Lists alerts, newest first.
     pub fn alerts(&self) -> Vec<Alert> {
-        self.lock().monitor.alerts()
+        self.state.lock().monitor.alerts()
     }
 
     /// Lists the names of all metrics seen, sorted.
     pub fn metric_names(&self) -> Vec<String> {
-        self.lock().monitor.names()
+        self.state.lock().monitor.names()
     }
 
     /// Returns each peer's latest metric called `name`, if still valid, sorted by binary peer ID.
     pub fn metrics(&self, name: &str) -> Vec<Metric> {
-        self.lock().monitor.latest(name, now())
+        self.state.lock().monitor.latest(name, now())
     }
 
     /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
     pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
-        let text = self.lock().monitor.last(PING, peer)?.value.clone();
+        let text = self.state.lock().monitor.last(PING, peer)?.value.clone();
         Some(PingValue::decode(&text))
     }
 
@@ -143,7 +141,7 @@ impl MetricsBoard {
         admit: impl Fn(&PeerId) -> bool,
     ) -> Vec<PeerId> {
         let now = now();
-        let state = self.lock();
+        let state = self.state.lock();
         let metrics: Vec<Vec<Metric>> =
             allocate_by.iter().map(|name| state.monitor.latest(name, now)).collect();
         drop(state);
@@ -153,18 +151,14 @@ impl MetricsBoard {
     /// Returns named counters of the metrics that were refused, had an excessive TTL capped, or arrived already
     /// expired, since startup.
     pub fn drops(&self) -> [(&'static str, u64); 3] {
-        let MonitorCounts { refused, shortened, late } = self.lock().monitor.counts();
+        let MonitorCounts { refused, shortened, late } = self.state.lock().monitor.counts();
         [("metrics refused", refused), ("metrics cut short", shortened), ("metrics too late", late)]
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl PeerSet for MetricsBoard {
     fn members(&self) -> Vec<PeerId> {
-        let mut members = self.lock().monitor.members(now());
+        let mut members = self.state.lock().monitor.members(now());
         if let Err(place) = members.binary_search(&self.me) {
             members.insert(place, self.me);
         }

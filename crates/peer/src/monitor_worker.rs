@@ -2,7 +2,7 @@
 
 use crate::MetricsBoard;
 use cluster_core::{metric::PING, ports::cluster_api::Alert};
-use cluster_runtime::Rounds;
+use cluster_runtime::round;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 
@@ -18,21 +18,20 @@ pub struct MonitorWorker {
     silent: mpsc::Sender<Alert>,
 }
 
-impl Rounds for MonitorWorker {
-    async fn round(&mut self) -> Duration {
-        for alert in self.board.check() {
-            self.on_alert(alert);
-        }
-        self.check_interval
-    }
-}
-
 impl MonitorWorker {
     /// Creates the worker, and a receiver that gets an alert whenever another peer's ping expires. Each outage is
     /// reported once. The receiver may be dropped if the alerts are not needed.
     pub fn new(board: MetricsBoard, check_interval: Duration) -> (Self, mpsc::Receiver<Alert>) {
         let (silent, receiver) = mpsc::channel(SILENT_PEERS);
         (Self { board, check_interval, silent }, receiver)
+    }
+
+    /// Runs the job. The first check comes after one interval.
+    pub async fn run(self) {
+        loop {
+            tokio::time::sleep(self.check_interval).await;
+            round(async { self.board.check().into_iter().for_each(|alert| self.on_alert(alert)) }).await;
+        }
     }
 
     fn on_alert(&self, alert: Alert) {

@@ -12,7 +12,7 @@ use cluster_core::{
         ipfs_connector::{IpfsPin, IpfsPinStatus},
     },
 };
-use cluster_runtime::{Rounds, now};
+use cluster_runtime::{now, round};
 use futures_util::future::join_all;
 use std::{
     collections::HashSet,
@@ -24,7 +24,7 @@ use std::{
 const PAGE: usize = 256;
 
 /// How soon a reason for doubt is acted on.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_EVERY: Duration = Duration::from_millis(500);
 
 /// Number of pins in a sample.
 const SAMPLE: usize = 16;
@@ -45,14 +45,31 @@ pub struct PinAudit {
     lost: usize,
 }
 
-impl std::fmt::Debug for PinAudit {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("PinAudit").finish_non_exhaustive()
-    }
+fn pinned() -> Cursor {
+    Cursor::prefix(Tree::ByStatus, &[TrackedState::Pinned.number()])
 }
 
-impl Rounds for PinAudit {
-    async fn round(&mut self) -> Duration {
+impl PinAudit {
+    /// Creates the job. Its first round compares all pins: nobody watched the daemon while the peer was stopped.
+    pub fn new(
+        store: Arc<dyn Datastore>,
+        ipfs: Arc<dyn IpfsConnector>,
+        tracker: Arc<dyn TrackerPort>,
+        watch: IpfsWatch,
+    ) -> Self {
+        watch.doubt();
+        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned(), lost: 0 }
+    }
+
+    /// Runs the job.
+    pub async fn run(mut self) {
+        loop {
+            round(self.compare_if_due()).await;
+            tokio::time::sleep(CHECK_EVERY).await;
+        }
+    }
+
+    async fn compare_if_due(&mut self) {
         // While the daemon is down, the watch logs that, and raises a doubt once it is back.
         if self.sampled.elapsed() >= SAMPLE_EVERY {
             self.sampled = Instant::now();
@@ -68,24 +85,6 @@ impl Rounds for PinAudit {
             tracing::debug!(target: "pintracker", %error, "cannot compare the pins with the IPFS daemon; trying again");
             self.watch.doubt();
         }
-        LOOK_EVERY
-    }
-}
-
-fn pinned() -> Cursor {
-    Cursor::prefix(Tree::ByStatus, &[TrackedState::Pinned.number()])
-}
-
-impl PinAudit {
-    /// Creates the job. Its first round compares all pins: nobody watched the daemon while the peer was stopped.
-    pub fn new(
-        store: Arc<dyn Datastore>,
-        ipfs: Arc<dyn IpfsConnector>,
-        tracker: Arc<dyn TrackerPort>,
-        watch: IpfsWatch,
-    ) -> Self {
-        watch.doubt();
-        Self { store, ipfs, tracker, watch, sampled: Instant::now(), samples: pinned(), lost: 0 }
     }
 
     async fn compare_all(&mut self) -> Result<(), ApiError> {

@@ -7,9 +7,9 @@ use cluster_core::{
     ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
     tracker::InFlightPin,
 };
+use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Mutex, PoisonError},
     time::Duration,
 };
 
@@ -27,7 +27,7 @@ impl RecentChecks {
     /// Returns whether the CID was verified with the IPFS daemon within the last [`FRESH`]. If not, records `now` as
     /// its verification time.
     pub(crate) fn is_fresh(&self, key: &PinKey, now: UnixMillis) -> bool {
-        let mut memory = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut memory = self.0.lock();
         let (times, order) = &mut *memory;
         if times.get(key).is_some_and(|at| now.since(*at) < FRESH) {
             return true;

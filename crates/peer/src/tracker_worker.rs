@@ -31,9 +31,10 @@ use opentelemetry::{
     Context, KeyValue, global,
     trace::{FutureExt, Span, Status, TraceContextExt, Tracer},
 };
+use parking_lot::Mutex;
 use std::{
     collections::{HashMap, VecDeque},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 use tokio::{
@@ -387,7 +388,7 @@ async fn perform(
             let last = Arc::new(Mutex::new(None));
             let (job, in_flight, seen) = (job.clone(), in_flight.clone(), last.clone());
             let sink = Arc::new(move |progress: PinProgress| {
-                let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut seen = seen.lock();
                 let request = seen.get_or_insert_with(|| running(&job));
                 request.progress = progress;
                 in_flight.start(job.key.clone(), request.clone());
@@ -396,7 +397,7 @@ async fn perform(
             let pinned = ipfs.pin(*request, sink).await;
             informers.on_pin_event();
             pinned.map(|()| {
-                let last = last.lock().unwrap_or_else(PoisonError::into_inner);
+                let last = last.lock();
                 let bytes = last.as_ref().and_then(|request: &InFlightPin| request.progress.bytes);
                 JobResult::Done { size: bytes.unwrap_or(0) }
             })

@@ -6,7 +6,7 @@ use cluster_core::{
     ports::{PeerSet, Rpc, rpc::CallError},
     trust::TrustSet,
 };
-use cluster_runtime::Rounds;
+use cluster_runtime::round;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -31,34 +31,26 @@ pub struct TrustWatch {
     pub interval: Duration,
 }
 
-struct Probing {
-    watch: TrustWatch,
-    probes: Probes,
-}
-
-impl Rounds for Probing {
-    async fn round(&mut self) -> Duration {
-        self.watch.look(&mut self.probes).await;
-        self.watch.interval
-    }
-}
-
 /// What a probe has shown: whether the member trusts this peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Answer {
     Trusts,
     Refuses,
     /// The member could not be called.
-    None,
+    Unreachable,
 }
 
 impl TrustWatch {
-    /// Returns the periodic job that probes members.
-    pub fn rounds(self) -> impl Rounds {
-        Probing { watch: self, probes: Probes::default() }
+    /// Runs the job.
+    pub async fn run(self) {
+        let mut probes = Probes::default();
+        loop {
+            round(self.probe_members(&mut probes)).await;
+            tokio::time::sleep(self.interval).await;
+        }
     }
 
-    async fn look(&self, probes: &mut Probes) {
+    async fn probe_members(&self, probes: &mut Probes) {
         let members = self.metrics.members();
         probes.retain(&members);
         for peer in members.into_iter().filter(|peer| *peer != self.local && self.trust.is_trusted(peer)) {
@@ -73,17 +65,17 @@ impl TrustWatch {
     }
 
     async fn probe(&self, peer: PeerId) -> Answer {
-        match self.rpc.peer(peer).status(PinKey::from_cid(&nothing())).await {
+        match self.rpc.peer(peer).status(PinKey::from_cid(&empty_cid())).await {
             Err(CallError::Refused { .. }) => Answer::Refuses,
             // `Failed` means that the method ran, so the call passed the member's trust check.
             Ok(_) | Err(CallError::Failed { .. }) => Answer::Trusts,
-            Err(_) => Answer::None,
+            Err(_) => Answer::Unreachable,
         }
     }
 }
 
 /// Returns the CID of empty content, used as a dummy argument for the probe's status call.
-fn nothing() -> Cid {
+fn empty_cid() -> Cid {
     const RAW: u64 = 0x55;
     Cid::new_v1(RAW, *Cid::default().hash())
 }
@@ -113,7 +105,7 @@ impl Probes {
     fn note(&mut self, peer: PeerId, answer: Answer) -> bool {
         let attempts = self.attempts.entry(peer).or_default();
         *attempts += 1;
-        if answer != Answer::None || *attempts >= ATTEMPTS {
+        if answer != Answer::Unreachable || *attempts >= ATTEMPTS {
             self.attempts.remove(&peer);
             self.answered.insert(peer);
         }
@@ -129,7 +121,7 @@ mod tests {
     fn a_member_is_probed_until_it_answers_and_again_when_it_comes_back() {
         let (mut probes, peer) = (Probes::default(), PeerId::random());
         assert!(probes.is_due(&peer));
-        assert!(!probes.note(peer, Answer::None) && probes.is_due(&peer));
+        assert!(!probes.note(peer, Answer::Unreachable) && probes.is_due(&peer));
         assert!(probes.note(peer, Answer::Refuses) && !probes.is_due(&peer));
         probes.retain(&[]);
         assert!(probes.is_due(&peer));
@@ -137,13 +129,13 @@ mod tests {
         let silent = PeerId::random();
         for _ in 0..ATTEMPTS {
             assert!(probes.is_due(&silent));
-            assert!(!probes.note(silent, Answer::None));
+            assert!(!probes.note(silent, Answer::Unreachable));
         }
         assert!(!probes.is_due(&silent));
     }
 
     #[test]
-    fn the_cid_of_nothing_is_well_formed() {
-        assert_eq!(nothing().to_string(), "bafkqaaa");
+    fn the_empty_cid_is_well_formed() {
+        assert_eq!(empty_cid().to_string(), "bafkqaaa");
     }
 }

@@ -15,9 +15,9 @@ pub struct JobFigures {
     pub name: &'static str,
     /// How many tasks of the job are running.
     pub running: u64,
-    /// Number of iterations that a periodic job has completed; 0 for other jobs.
+    /// Number of [rounds](crate::round) that the job has completed.
     pub rounds: u64,
-    /// Total time spent in the job's completed rounds (iterations).
+    /// Total time spent in the job's completed rounds.
     pub busy: Duration,
 }
 

@@ -26,7 +26,7 @@ pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{blocking, spawn};
 pub use spawned::{Spawned, TaskGone};
 pub use stop_signal::StopSignal;
-pub use tasks::{OnEnd, Rounds, Tasks, pause_after};
+pub use tasks::{OnEnd, Tasks, pause_after, round};
 pub use tls::choose_tls_cryptography;
 pub use traces::{begin_traces, collects_traces};
 pub use worker_thread::WorkerThread;

@@ -2,8 +2,9 @@
 //! that the peer depends on has exited.
 
 use crate::job_figures::{Figures, JobFigures};
+use parking_lot::Mutex;
 use std::{collections::BTreeMap, future::Future, sync::Arc, time::Duration};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 /// The action to take if a task exits before its [`Tasks`] group is stopped.
@@ -15,16 +16,22 @@ pub enum OnEnd {
     Stop,
 }
 
-/// A periodic background job. Each iteration is called a round.
-pub trait Rounds: Send + 'static {
-    /// Runs one iteration of the job, and returns the delay before the next iteration.
-    ///
-    /// # Cancel safety
-    /// When the [`Tasks`] group stops, the future is dropped at its current `.await`.
-    fn round(&mut self) -> impl Future<Output = Duration> + Send;
+tokio::task_local! {
+    /// The statistics of the job that the current task belongs to.
+    static JOB: Arc<Figures>;
 }
 
-/// Returns the pause after a job iteration that started at `began`: 20 times its duration, but at least `shortest`.
+/// Runs `work`, and counts it as one round in the statistics of the calling job. A periodic job is a loop of a round and a
+/// pause.
+pub async fn round<T>(work: impl Future<Output = T>) -> T {
+    let began = Instant::now();
+    let result = work.await;
+    // Outside a job, as in a test, there is nothing to count.
+    _ = JOB.try_with(|figures| figures.count_round(began.elapsed()));
+    result
+}
+
+/// Returns the pause after a round that started at `began`: 20 times its duration, but at least `shortest`.
 /// This keeps the job busy for at most 5 % of the time.
 pub fn pause_after(began: std::time::Instant, shortest: Duration) -> Duration {
     (began.elapsed() * 20).max(shortest)
@@ -36,7 +43,7 @@ pub struct Tasks {
     tracker: TaskTracker,
     stop: CancellationToken,
     failed: CancellationToken,
-    figures: Arc<std::sync::Mutex<BTreeMap<&'static str, Arc<Figures>>>>,
+    figures: Arc<Mutex<BTreeMap<&'static str, Arc<Figures>>>>,
 }
 
 impl Default for Tasks {
@@ -66,21 +73,7 @@ impl Tasks {
         self.failed.cancelled().await;
     }
 
-    /// Calls [`Rounds::round`] on `job` repeatedly until this task group stops. The first call comes after `delay`.
-    pub fn repeat(&self, name: &'static str, delay: Duration, mut job: impl Rounds) {
-        let figures = self.figures_of(name);
-        self.run_until_stop(name, OnEnd::Stop, async move {
-            let mut pause = delay;
-            loop {
-                sleep(pause).await;
-                let began = Instant::now();
-                pause = job.round().await;
-                figures.count_round(began.elapsed());
-            }
-        });
-    }
-
-    /// Spawns a task that is cancelled at its current `.await` when the group stops.
+    /// Starts a background job. It is cancelled at its current `.await` when the group stops.
     pub fn run_until_stop(
         &self,
         name: &'static str,
@@ -98,15 +91,16 @@ impl Tasks {
         });
     }
 
-    /// Spawns a task that is not aborted when the group stops. The task must watch [`Tasks::stopping`] and exit on its
-    /// own.
+    /// Spawns a task that has something to finish when the group stops, such as a server with open requests. The task
+    /// must watch [`Tasks::stopping`] and exit on its own.
     pub fn spawn<F>(&self, name: &'static str, on_end: OnEnd, future: F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
         let (stop, failed) = (self.stop.clone(), self.failed.clone());
-        let running = Figures::start(self.figures_of(name));
-        let task = self.tracker.spawn(future);
+        let figures = self.figures.lock().entry(name).or_default().clone();
+        let running = Figures::start(figures.clone());
+        let task = self.tracker.spawn(JOB.scope(figures, future));
         self.tracker.spawn(async move {
             let result = task.await;
             drop(running);
@@ -127,7 +121,7 @@ impl Tasks {
 
     /// Returns the statistics of each job, sorted by name.
     pub fn figures(&self) -> Vec<JobFigures> {
-        self.lock_figures().iter().map(|(name, figures)| figures.read(name)).collect()
+        self.figures.lock().iter().map(|(name, figures)| figures.read(name)).collect()
     }
 
     /// Tells all tasks to stop, and waits up to `limit` for them to exit. Returns false on timeout.
@@ -136,36 +130,25 @@ impl Tasks {
         self.tracker.close();
         tokio::time::timeout(limit, self.tracker.wait()).await.is_ok()
     }
-
-    fn figures_of(&self, name: &'static str) -> Arc<Figures> {
-        self.lock_figures().entry(name).or_default().clone()
-    }
-
-    fn lock_figures(&self) -> std::sync::MutexGuard<'_, BTreeMap<&'static str, Arc<Figures>>> {
-        self.figures.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tokio::sync::mpsc;
-
-    struct Steps(mpsc::UnboundedSender<Instant>);
-
-    impl Rounds for Steps {
-        async fn round(&mut self) -> Duration {
-            self.0.send(Instant::now()).unwrap();
-            sleep(Duration::from_secs(1)).await;
-            Duration::from_secs(9)
-        }
-    }
+    use tokio::{sync::mpsc, time::sleep};
 
     #[tokio::test(start_paused = true)]
-    async fn a_repeated_job_chooses_its_pauses_and_is_counted() {
+    async fn the_rounds_of_a_job_are_counted_without_its_pauses() {
         let (tasks, (sender, mut steps)) = (Tasks::new(), mpsc::unbounded_channel());
         let began = Instant::now();
-        tasks.repeat("steps", Duration::from_secs(5), Steps(sender));
+        tasks.run_until_stop("steps", OnEnd::Stop, async move {
+            sleep(Duration::from_secs(5)).await;
+            loop {
+                sender.send(Instant::now()).unwrap();
+                round(sleep(Duration::from_secs(1))).await;
+                sleep(Duration::from_secs(9)).await;
+            }
+        });
         for after in [5, 15, 25] {
             assert_eq!(steps.recv().await.unwrap() - began, Duration::from_secs(after));
         }

@@ -203,15 +203,10 @@ impl Swarm {
         self.host.mark_ready();
     }
 
-    /// Waits until `stop` is cancelled or one of the swarm's essential tasks exits.
-    pub fn ended(&self, stop: CancellationToken) -> impl Future<Output = ()> + Send + use<> {
+    /// Waits until one of the swarm's essential tasks exits.
+    pub fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
         let tasks = self.tasks.clone();
-        async move {
-            tokio::select! {
-                () = tasks.failed() => {}
-                () = stop.cancelled() => {}
-            }
-        }
+        async move { tasks.failed().await }
     }
 
     /// Closes all connections, writes the peerstore file, and returns when that is done.

@@ -3,11 +3,9 @@
 use super::{
     DaemonError,
     assembly::{Assembly, WorkerParts},
-    drops,
     joining::{self, Bootstrap},
     node_pins::NodePins,
-    node_upkeep::NodeUpkeep,
-    raft_member, settings,
+    node_upkeep, raft_member, settings,
 };
 use crate::prepared::Prepared;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
@@ -15,9 +13,9 @@ use cluster_peer::{
     BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, MonitorWorker, PinAudit, TrackerParts,
     TrackerWorker, TrustWatch,
 };
-use cluster_runtime::{OnEnd, Rounds, Tasks, WorkerThread};
+use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
 use sd_notify::NotifyState;
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 /// How often the store is given a chance to compact away deletion markers, which slow down reads.
 const TIDY_EVERY: Duration = Duration::from_secs(30);
@@ -60,8 +58,7 @@ impl Assembly {
         let workers = [("tracker", Some(tracker)), ("consensus", consensus), ("pinset", Some(writer))];
         let workers = workers.into_iter().filter_map(|(name, worker)| Some((name, worker?)));
         let started = workers.map(|(name, worker)| {
-            let ended = worker.ended();
-            jobs.run_until_stop(name, OnEnd::Stop, async move { ended.cancelled().await });
+            jobs.run_until_stop(name, OnEnd::Stop, worker.ended().cancelled_owned());
             worker
         });
         Ok(started.collect())
@@ -69,20 +66,21 @@ impl Assembly {
 
     /// Starts the background jobs. A follower runs only some of them.
     pub(super) fn start_jobs(&self, prepared: &Prepared, bootstrap: &Bootstrap, jobs: &Tasks) {
-        let (config, at_once) = (&prepared.config, Duration::ZERO);
-        jobs.spawn("swarm", OnEnd::Stop, self.swarm.ended(jobs.stopping()));
+        let config = &prepared.config;
+        jobs.run_until_stop("swarm", OnEnd::Stop, self.swarm.ended());
         super::notify_service_manager(NotifyState::Status("the IPFS daemon has not answered yet"));
-        jobs.repeat("ipfs watch", at_once, self.watch.clone().rounds(self.ipfs.clone(), self.on_ipfs()));
-        let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
-        jobs.repeat(
-            "pin audit",
-            at_once,
-            PinAudit::new(store, self.ipfs.clone(), tracker, self.watch.clone()),
+        jobs.run_until_stop(
+            "ipfs watch",
+            OnEnd::Stop,
+            self.watch.clone().run(self.ipfs.clone(), self.on_ipfs()),
         );
+        let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
+        let audit = PinAudit::new(store, self.ipfs.clone(), tracker, self.watch.clone());
+        jobs.run_until_stop("pin audit", OnEnd::Stop, audit.run());
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
         let check_interval = config.monitor.check_interval;
         let (monitor, silent) = MonitorWorker::new(self.board.clone(), check_interval);
-        jobs.repeat("monitor", check_interval, monitor);
+        jobs.run_until_stop("monitor", OnEnd::Stop, monitor.run());
         if let Some(node) = self.node.clone() {
             let pins = NodePins {
                 node,
@@ -94,11 +92,7 @@ impl Assembly {
                 joins: !bootstrap.addresses.is_empty(),
             };
             jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
-            jobs.repeat(
-                "node upkeep",
-                at_once,
-                NodeUpkeep { pins, peer: self.peer.clone(), broken: BTreeSet::new() },
-            );
+            jobs.run_until_stop("node upkeep", OnEnd::Stop, node_upkeep::run(pins, self.peer.clone()));
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsSwarms {
                 local: prepared.identity.id(),
@@ -109,12 +103,12 @@ impl Assembly {
                 joined: self.joined.clone(),
                 interval: config.cluster.peer_watch_interval,
             };
-            jobs.repeat("ipfs swarms", at_once, swarms.rounds());
+            jobs.run_until_stop("ipfs swarms", OnEnd::Stop, swarms.run());
         }
-        jobs.repeat("drops", drops::LOOK_EVERY, self.drops.clone().rounds());
-        jobs.repeat("tidying", TIDY_EVERY, Tidying(self.opened.store.clone()));
+        jobs.run_until_stop("drops", OnEnd::Stop, self.drops.clone().run());
+        jobs.run_until_stop("tidying", OnEnd::Stop, tidy(self.opened.store.clone()));
         let release = BlockRelease { store: self.opened.store.clone(), ipfs: self.ipfs.clone() };
-        jobs.repeat("block release", at_once, release);
+        jobs.run_until_stop("block release", OnEnd::Stop, release.run());
         if config.cluster.follower_mode {
             // The jobs below change the pinset or check that others trust this peer. A follower needs neither.
             return;
@@ -126,7 +120,7 @@ impl Assembly {
             rpc: self.swarm.rpc(),
             interval: config.cluster.peer_watch_interval,
         };
-        jobs.repeat("trust watch", at_once, trust_watch.rounds());
+        jobs.run_until_stop("trust watch", OnEnd::Stop, trust_watch.run());
         let expiry = Expiry {
             store: self.opened.store.clone(),
             consensus: self.consensus.port.clone(),
@@ -134,7 +128,7 @@ impl Assembly {
             local: prepared.identity.id(),
             interval: config.cluster.state_sync_interval,
         };
-        jobs.repeat("expiry", at_once, expiry);
+        jobs.run_until_stop("expiry", OnEnd::Stop, expiry.run());
         if !config.cluster.disable_repinning {
             jobs.run_until_stop("repinning", OnEnd::Stop, self.peer.clone().repin(silent, check_interval));
         }
@@ -194,18 +188,13 @@ impl Assembly {
     }
 }
 
-/// The job that lets the store compact away deletion markers while there are no writes.
-struct Tidying(Arc<dyn Datastore>);
-
-impl Rounds for Tidying {
-    async fn round(&mut self) -> Duration {
-        let store = self.0.clone();
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || store.tidy()).await {
-            tracing::debug!(
-                target: "service", %error,
-                "cannot compact the datastore; trying again later"
-            );
+/// Runs the job that lets the store compact away deletion markers while there are no writes.
+async fn tidy(store: Arc<dyn Datastore>) {
+    loop {
+        tokio::time::sleep(TIDY_EVERY).await;
+        let store = store.clone();
+        if let Ok(Err(error)) = round(tokio::task::spawn_blocking(move || store.tidy())).await {
+            tracing::debug!(target: "service", %error, "cannot compact the datastore; trying again later");
         }
-        TIDY_EVERY
     }
 }

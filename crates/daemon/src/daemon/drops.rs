@@ -3,12 +3,12 @@
 
 use cluster_consensus::CrdtInbox;
 use cluster_peer::MetricsBoard;
-use cluster_runtime::Rounds;
+use cluster_runtime::round;
 use cluster_swarm::Swarm;
 use std::time::Duration;
 
 /// How often the drop counters are checked.
-pub(super) const LOOK_EVERY: Duration = Duration::from_secs(60);
+const LOG_EVERY: Duration = Duration::from_secs(60);
 
 /// The components that keep counters of dropped messages and requests.
 #[derive(Clone)]
@@ -19,28 +19,20 @@ pub(super) struct Drops {
     pub(super) board: MetricsBoard,
 }
 
-struct Watch {
-    drops: Drops,
-    before: Counts,
-}
-
-impl Rounds for Watch {
-    async fn round(&mut self) -> Duration {
-        let counts = self.drops.counts();
-        if let Some(what) = describe(&counts, &self.before) {
-            tracing::info!(target: "cluster", "dropped messages from other peers in the last minute: {what}");
-        }
-        self.before = counts;
-        LOOK_EVERY
-    }
-}
-
 type Counts = Vec<(&'static str, u64)>;
 
 impl Drops {
-    /// Returns a periodic job that logs any drops since its previous run.
-    pub(super) fn rounds(self) -> impl Rounds {
-        Watch { before: self.counts(), drops: self }
+    /// Runs the job that logs the drops of each minute.
+    pub(super) async fn run(self) {
+        let mut before = self.counts();
+        loop {
+            tokio::time::sleep(LOG_EVERY).await;
+            let counts = round(async { self.counts() }).await;
+            if let Some(what) = describe(&counts, &before) {
+                tracing::info!(target: "cluster", "dropped messages from other peers in the last minute: {what}");
+            }
+            before = counts;
+        }
     }
 
     /// Logs the total drops since startup, if there were any.

@@ -6,45 +6,46 @@ use cluster_core::{
     ports::{ClusterApi, cluster_api::Scope},
 };
 use cluster_peer::Peer;
-use cluster_runtime::{Rounds, pause_after};
+use cluster_runtime::{pause_after, round};
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
 };
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The space of an unpin is offered only after the next round, so a long round must not put that off for long.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
-/// Lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub(super) struct NodeUpkeep {
-    pub(super) pins: NodePins,
-    pub(super) peer: Peer,
-    /// Pins that lost a block, and of which it is not known yet whether the pinset wants them.
-    pub(super) broken: BTreeSet<Cid>,
+/// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
+pub(super) async fn run(pins: NodePins, peer: Peer) {
+    // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
+    let mut broken = BTreeSet::new();
+    loop {
+        let pause = round(upkeep(&pins, &peer, &mut broken)).await;
+        tokio::time::sleep(pause).await;
+    }
 }
 
-impl Rounds for NodeUpkeep {
-    async fn round(&mut self) -> Duration {
-        let began = Instant::now();
-        match self.pins.node.upkeep().await {
-            Ok(broken) => {
-                for cid in broken {
-                    tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again");
-                    // If this fails, the tracker's regular check finds the pin.
-                    _ = self.peer.recover(PinKey::from_cid(&cid), Scope::Local).await;
-                    self.broken.insert(cid);
-                }
-                self.pins.abandon_unwanted(&mut self.broken).await;
-                pause_after(began, LOOK_EVERY).min(LONGEST_PAUSE)
+/// Does one round, and returns the pause after it.
+async fn upkeep(pins: &NodePins, peer: &Peer, broken: &mut BTreeSet<Cid>) -> Duration {
+    let began = Instant::now();
+    match pins.node.upkeep().await {
+        Ok(newly_broken) => {
+            for cid in newly_broken {
+                tracing::warn!(target: "node", %cid, "a pin has lost a block; fetching it again");
+                // If this fails, the tracker's regular check finds the pin.
+                _ = peer.recover(PinKey::from_cid(&cid), Scope::Local).await;
+                broken.insert(cid);
             }
-            Err(error) => {
-                tracing::warn!(target: "node", %error, "cannot verify blocks or collect garbage; trying again later");
-                pause_after(began, AFTER_FAILURE)
-            }
+            pins.abandon_unwanted(broken).await;
+            pause_after(began, SHORTEST_PAUSE).min(LONGEST_PAUSE)
+        }
+        Err(error) => {
+            tracing::warn!(target: "node", %error, "cannot verify blocks or collect garbage; trying again later");
+            pause_after(began, AFTER_FAILURE)
         }
     }
 }

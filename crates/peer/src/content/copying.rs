@@ -14,10 +14,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
-use std::{
-    fmt,
-    sync::{Arc, PoisonError},
-};
+use std::{fmt, sync::Arc};
 
 /// Copies the blocks of a pin that `to` lacks. Returns a block that `from` did not supply, if there is one.
 ///
@@ -35,7 +32,7 @@ pub async fn copy_content(
     if let Some(blocks) = missing.fetch().await {
         to.put_blocks(blocks).await?;
     }
-    Ok(unavailable.lock().unwrap_or_else(PoisonError::into_inner).take())
+    Ok(unavailable.lock().take())
 }
 
 struct Stored(Arc<dyn ContentBlocks>);

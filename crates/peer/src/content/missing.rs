@@ -18,9 +18,10 @@ use futures_util::{
     FutureExt, StreamExt,
     stream::{self, FuturesUnordered},
 };
+use parking_lot::Mutex;
 use std::{
     collections::{HashSet, VecDeque},
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 use tokio::time::{Instant, timeout};
@@ -148,7 +149,7 @@ impl Missing {
                     self.running.clear();
                 }
                 let unavailable = Unavailable { cid, failure: found.failure };
-                *self.unavailable.lock().unwrap_or_else(PoisonError::into_inner) = Some(unavailable);
+                *self.unavailable.lock() = Some(unavailable);
             }
         }
         self.fetched.pop_front()

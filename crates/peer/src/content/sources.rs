@@ -11,23 +11,24 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::cid_format;
+use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use std::{
     collections::{HashMap, HashSet},
     fmt,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::sync::Semaphore;
 
 /// How many searches for blocks run at once. Each holds a few MiB. Further ones wait.
-const AT_ONCE: usize = 16;
+const SEARCHES_AT_ONCE: usize = 16;
 
 /// A source that has failed is asked last for this long, and its failures are not logged again meanwhile.
-const REST: Duration = Duration::from_secs(60);
+const ASKED_LAST_FOR: Duration = Duration::from_secs(60);
 
 /// A search goes on asking one source for this long. A gateway answers for only a few blocks at a time.
-const ONE_SOURCE: Duration = Duration::from_secs(5);
+const TIME_PER_SOURCE: Duration = Duration::from_secs(5);
 
 /// The connected peers that can send content.
 #[derive(Clone)]
@@ -82,7 +83,13 @@ pub(super) struct Found {
 impl Sources {
     /// Looks on all `peers`, and then `outside`.
     pub fn new(peers: Option<ContentPeers>, outside: Vec<Arc<dyn ContentSource>>) -> Self {
-        Self { peers, only_nodes: false, outside, turns: Semaphore::new(AT_ONCE), failed: Mutex::default() }
+        Self {
+            peers,
+            only_nodes: false,
+            outside,
+            turns: Semaphore::new(SEARCHES_AT_ONCE),
+            failed: Mutex::default(),
+        }
     }
 
     pub(super) fn of_nodes(peers: ContentPeers) -> Self {
@@ -105,8 +112,8 @@ impl Sources {
                 break;
             }
             match found.ask(&*source).await {
-                Ok(()) if found.missing.is_empty() => _ = lock(&lacking.0).remove(&name),
-                Ok(()) => _ = lock(&lacking.0).insert(name),
+                Ok(()) if found.missing.is_empty() => _ = lacking.0.lock().remove(&name),
+                Ok(()) => _ = lacking.0.lock().insert(name),
                 Err(error) => {
                     self.note_failure(name, &error);
                     found.failure = Some(error);
@@ -127,8 +134,8 @@ impl Sources {
             .flat_map(|peers| peers.connected(self.only_nodes).map(|peer| peers.exchange.source(peer)));
         let mut all: Vec<_> = peers.map(Arc::from).map(named).collect();
         all.shuffle(&mut rand::rng());
-        let (mut failed, lacking) = (lock(&self.failed), lock(&lacking.0));
-        failed.retain(|_, at| at.elapsed() < REST);
+        let (mut failed, lacking) = (self.failed.lock(), lacking.0.lock());
+        failed.retain(|_, at| at.elapsed() < ASKED_LAST_FOR);
         all.sort_by_key(|(name, _)| lacking.contains(name));
         all.extend(self.outside.iter().cloned().map(named));
         all.sort_by_key(|(name, _)| failed.contains_key(name));
@@ -136,7 +143,7 @@ impl Sources {
     }
 
     fn note_failure(&self, source: String, error: &SourceError) {
-        lock(&self.failed).entry(source).or_insert_with_key(|source| {
+        self.failed.lock().entry(source).or_insert_with_key(|source| {
             tracing::warn!(target: "node", %source, %error, "cannot get content from a peer or gateway; asking the others first");
             Instant::now()
         });
@@ -152,7 +159,7 @@ impl Found {
     async fn ask(&mut self, source: &dyn ContentSource) -> Result<(), SourceError> {
         let (began, mut lacked) = (Instant::now(), 0);
         while lacked < self.missing.len() {
-            if self.is_full() || began.elapsed() >= ONE_SOURCE {
+            if self.is_full() || began.elapsed() >= TIME_PER_SOURCE {
                 self.postponed.extend(self.missing.drain(lacked..));
                 break;
             }
@@ -193,10 +200,6 @@ async fn verified(
         (answers, wrong)
     });
     checked.await.map_err(|error| SourceError(error.to_string()))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl fmt::Display for Sources {

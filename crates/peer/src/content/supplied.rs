@@ -17,10 +17,8 @@ use cluster_core::{
     },
 };
 use futures_util::{StreamExt, stream};
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use parking_lot::Mutex;
+use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
 /// The pauses between searches for a block that nobody has. Often another peer is about to have it.
@@ -163,7 +161,7 @@ struct Progress(Arc<(ProgressSink, Mutex<(PinProgress, u64)>)>);
 impl Progress {
     fn report(&self, now: PinProgress) {
         let (sink, state) = &*self.0;
-        let (highest, reports) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
+        let (highest, reports) = &mut *state.lock();
         *highest = PinProgress {
             blocks: highest.blocks.max(now.blocks),
             bytes: highest.bytes.max(now.bytes),
@@ -174,7 +172,7 @@ impl Progress {
     }
 
     fn reports(&self) -> u64 {
-        self.0.1.lock().unwrap_or_else(PoisonError::into_inner).1
+        self.0.1.lock().1
     }
 
     fn sink(&self) -> ProgressSink {

@@ -4,9 +4,9 @@
 use super::{Peer, confirming::PINS_PER_CALL};
 use cluster_core::{PeerId, PinKey, ports::PeerSet};
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
-    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio::sync::oneshot;
@@ -23,19 +23,13 @@ type Question = (PinKey, oneshot::Sender<bool>);
 #[derive(Default)]
 pub(super) struct OpenQuestions(Mutex<HashMap<PeerId, Vec<Question>>>);
 
-impl OpenQuestions {
-    fn lock(&self) -> MutexGuard<'_, HashMap<PeerId, Vec<Question>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Peer {
     /// Returns those of `peers` that confirm a copy of `key`.
     pub(super) async fn complete_among(&self, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
         let heard = self.parts().metrics.members();
         let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|&peer| {
             let (sender, answer) = oneshot::channel();
-            let mut open = self.0.questions.lock();
+            let mut open = self.0.questions.0.lock();
             let questions = open.entry(peer).or_insert_with(|| {
                 tokio::spawn(self.clone().put_questions(peer));
                 Vec::new()
@@ -48,7 +42,7 @@ impl Peer {
 
     async fn put_questions(self, peer: PeerId) {
         tokio::time::sleep(GATHER).await;
-        let mut questions = self.0.questions.lock().remove(&peer).unwrap_or_default();
+        let mut questions = self.0.questions.0.lock().remove(&peer).unwrap_or_default();
         while !questions.is_empty() {
             let asked = questions.split_off(questions.len().saturating_sub(PINS_PER_CALL));
             let keys = asked.iter().map(|(key, _)| key.clone()).collect();

@@ -14,10 +14,8 @@ use cluster_core::{
         members::MemberChange,
     },
 };
-use std::{
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::{Duration, Instant},
-};
+use parking_lot::Mutex;
+use std::time::{Duration, Instant};
 
 /// How long a removal waits without any copy becoming complete.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -33,23 +31,19 @@ pub(super) struct Removals(Mutex<Vec<PeerId>>);
 struct Underway<'a>(&'a Removals, PeerId);
 
 impl Removals {
-    fn lock(&self) -> MutexGuard<'_, Vec<PeerId>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn peers(&self) -> Vec<PeerId> {
-        self.lock().clone()
+        self.0.lock().clone()
     }
 
     fn begin(&self, peer: PeerId) -> Underway<'_> {
-        self.lock().push(peer);
+        self.0.lock().push(peer);
         Underway(self, peer)
     }
 }
 
 impl Drop for Underway<'_> {
     fn drop(&mut self) {
-        let mut peers = self.0.lock();
+        let mut peers = self.0.0.lock();
         if let Some(place) = peers.iter().position(|peer| *peer == self.1) {
             peers.swap_remove(place);
         }

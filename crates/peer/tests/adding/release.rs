@@ -12,7 +12,7 @@ use cluster_core::{
     },
 };
 use cluster_peer::BlockRelease;
-use cluster_runtime::{Rounds, start_pinset};
+use cluster_runtime::start_pinset;
 
 fn cid(number: u8) -> Cid {
     Cid::try_from(&[&[1, 0x55, 0x12, 32][..], &[number; 32]].concat()[..]).unwrap()
@@ -34,12 +34,12 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
         pinset.submit(operation).await.unwrap().pin
     };
     let ipfs = Arc::new(Receiver::default());
-    let mut release = BlockRelease { store: store.clone(), ipfs: ipfs.clone() };
+    let release = BlockRelease { store: store.clone(), ipfs: ipfs.clone() };
     let keep = |id: &str, ended: UnixMillis, last: Option<Cid>| {
         ipfs.kept.lock().unwrap().push(KeptStream { id: id.to_owned(), ended, last });
     };
-    let mut left = async || {
-        release.round().await;
+    let left = async || {
+        release.release().await.unwrap();
         ipfs.kept.lock().unwrap().iter().map(|stream| stream.id.clone()).collect::<Vec<_>>()
     };
 

@@ -450,7 +450,7 @@ async fn silent_peers_are_reported_once_and_this_one_is_never_among_them() {
     let began = Instant::now();
     let (worker, mut silent) = MonitorWorker::new(board.clone(), Duration::from_secs(15));
     let tasks = Tasks::new();
-    tasks.repeat("monitor", Duration::from_secs(15), worker);
+    tasks.run_until_stop("monitor", OnEnd::Stop, worker.run());
     let (a, b) = (PeerId::random(), PeerId::random());
     board.on_own_metric(expired(PING, board.me()));
     board.on_metric(expired(PING, a));
@@ -478,7 +478,7 @@ async fn alerts_continue_even_if_nobody_handles_them() {
             board.on_metric(expired(PING, PeerId::random()));
         }
         let tasks = Tasks::new();
-        tasks.repeat("monitor", Duration::from_secs(15), worker);
+        tasks.run_until_stop("monitor", OnEnd::Stop, worker.run());
         // Tokio auto-advances the paused clock once the worker is idle.
         tokio::time::sleep(Duration::from_secs(16)).await;
         board.on_metric(expired(PING, PeerId::random()));

@@ -3,12 +3,13 @@
 use super::chance::Chance;
 use crate::Spawned;
 use cluster_core::UnixMillis;
+use parking_lot::Mutex;
 use std::{
     cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
     future::Future,
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     task::{Context, Poll, Wake, Waker},
     time::Duration,
 };
@@ -67,13 +68,9 @@ struct Ready {
 struct Queue(Mutex<Ready>);
 
 impl Queue {
-    fn lock(&self) -> MutexGuard<'_, Ready> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn push(&self, key: Key) {
         let root = {
-            let mut ready = self.lock();
+            let mut ready = self.0.lock();
             ready.keys.insert(key);
             ready.root.take()
         };
@@ -153,7 +150,7 @@ impl Simulation {
     /// Picks a random task among those that are ready and whose host is not paused.
     fn pick(&self) -> Option<Key> {
         let hosts = self.hosts.borrow();
-        let mut ready = self.queue.lock();
+        let mut ready = self.queue.0.lock();
         let can_go_on = |key: &&Key| hosts.get(&key.0).is_none_or(|host| !host.is_paused);
         let count = ready.keys.iter().filter(can_go_on).count();
         let number = self.chance.borrow_mut().below(count as u64) as usize;
@@ -225,7 +222,7 @@ where
                     return Poll::Ready(output);
                 }
                 let Some(key) = simulation.pick() else {
-                    simulation.queue.lock().root = Some(context.waker().clone());
+                    simulation.queue.0.lock().root = Some(context.waker().clone());
                     return Poll::Pending;
                 };
                 if polls.0 != Instant::now() {
@@ -271,7 +268,7 @@ pub fn kill(host: Host) {
     drop(gone);
     simulation.current.set(before);
     simulation.hosts.borrow_mut().remove(&host);
-    simulation.queue.lock().keys.retain(|key| key.0 != host);
+    simulation.queue.0.lock().keys.retain(|key| key.0 != host);
 }
 
 /// Suspends a host's tasks until [`resume`] is called. Other hosts keep running.
@@ -287,7 +284,7 @@ pub fn resume(host: Host) {
     if let Some(host) = simulation.hosts.borrow_mut().get_mut(&host) {
         host.is_paused = false;
     }
-    let root = simulation.queue.lock().root.take();
+    let root = simulation.queue.0.lock().root.take();
     if let Some(root) = root {
         root.wake();
     }
