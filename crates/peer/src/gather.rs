@@ -3,6 +3,7 @@
 
 mod sorting;
 
+use crate::pages::{FIRST_PAGE, PAGE};
 use cluster_core::{
     Multiaddr, PeerId, Pin, PinKey, TrackerStatus,
     ports::{
@@ -16,11 +17,6 @@ pub(crate) use sorting::Statuses;
 use sorting::in_key_order;
 use std::{collections::VecDeque, path::PathBuf};
 use tokio::sync::mpsc;
-
-/// Maximum number of CIDs per page of merged statuses.
-const PAGE: usize = 1024;
-/// Maximum number of CIDs in the first page, kept small so that the client gets its first results quickly.
-const FIRST_PAGE: usize = 32;
 
 /// Number of merged pages buffered for a slow client. Reading from the members pauses while the buffer is full.
 const AHEAD: usize = 1;

@@ -2,19 +2,27 @@
 //! peer's share of the pinset on the IPFS daemon, broadcasts this peer's metrics, and raises alerts when other peers'
 //! metrics expire.
 
+mod adding;
 mod block_release;
+mod confirming;
 mod content;
 mod expiry;
 mod gather;
+mod go_repair;
+mod health;
 mod informers;
 mod ipfs_swarms;
 mod ipfs_watch;
+mod membership;
 mod metrics_board;
 mod monitor_worker;
 mod pages;
 mod peer;
 mod pin_audit;
 mod ping_value;
+mod pinning;
+mod pinset_reader;
+mod roster;
 mod sorted_pages;
 mod status;
 mod tracker_worker;
@@ -22,18 +30,23 @@ mod trust_watch;
 mod turns;
 
 pub use block_release::BlockRelease;
+pub use confirming::Confirming;
 pub use content::{ContentPeers, Sources, Supplied, Unavailable, copy_content};
 pub use expiry::Expiry;
+pub use go_repair::GoRepair;
 pub use informers::{
     DiskInformer, DiskMetric, Informers, InformersConfig, InformersParts, InformersWorker, PinqueueInformer,
     TagsInformer,
 };
 pub use ipfs_swarms::IpfsSwarms;
 pub use ipfs_watch::IpfsWatch;
+pub use membership::Membership;
 pub use metrics_board::MetricsBoard;
 pub use monitor_worker::MonitorWorker;
-pub use peer::{Peer, PeerConfig, PeerParts, PlaceOn, count};
+pub use peer::{Peer, PeerConfig, PeerParts, PlaceOn};
 pub use pin_audit::PinAudit;
 pub use ping_value::PingValue;
+pub use pinning::Pinning;
+pub use status::count;
 pub use tracker_worker::{TrackerParts, TrackerPort, TrackerWorker, Witnesses};
 pub use trust_watch::TrustWatch;

@@ -5,6 +5,12 @@ use futures_util::stream::poll_fn;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
+/// Maximum number of rows per streamed page.
+pub(crate) const PAGE: usize = 1024;
+
+/// Number of rows in the first page, kept small to reduce the time to first byte.
+pub(crate) const FIRST_PAGE: usize = 32;
+
 /// Number of pages to prefetch from the store before waiting for the stream's consumer.
 const AHEAD: usize = 1;
 

@@ -1,44 +1,31 @@
-//! The `Peer` type: its settings, its dependencies, and the pinset access shared by its APIs.
+//! The `Peer` type: its settings and dependencies, and the types that do its work.
 
-mod adding;
-mod allocated;
-mod anti_entropy;
-mod browse;
+mod browse_api;
 mod calls;
-mod changes;
 mod cluster_api;
-mod complete_copies;
-mod confirming;
-mod contested;
-mod forgetting;
-mod joining;
-mod listing;
-mod local_status;
-mod membership;
-mod pins_at_risk;
-mod placing;
-mod reallocating;
-mod repinning;
-mod retiring;
-mod shortage;
-mod status_pages;
-mod totals;
+mod membership_api;
 
-pub use totals::count;
-
-use crate::{Informers, IpfsWatch, MetricsBoard, TrackerPort, status::RecentChecks};
+use crate::{
+    Confirming, GoRepair, Informers, IpfsWatch, Membership, MetricsBoard, Pinning, TrackerPort,
+    adding::Adding,
+    health::Health,
+    membership::PinsAtRisk,
+    pinning::CompleteCopies,
+    pinset_reader::PinsetReader,
+    roster::Roster,
+    status::{ClusterStatus, LocalStatus},
+};
 use cluster_core::{
-    PeerId, Pin, PinKey, ReplicationFactors, ReplicationPolicy,
-    pinset::read,
-    ports::{
-        Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, PeerCalls, Rpc,
-        cluster_api::{ApiError, PinStatusOnPeer},
-        consensus::{Etag, Operation, OperationKind},
-    },
+    PeerId, ReplicationFactors,
+    ports::{Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
     tracker::InFlight,
     trust::TrustSet,
 };
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::PathBuf,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 use tokio::sync::watch;
 
 /// Which peers are eligible when pins are allocated.
@@ -115,127 +102,107 @@ pub struct PeerParts {
     pub batches: watch::Receiver<u64>,
 }
 
-struct Shared {
-    config: PeerConfig,
-    parts: PeerParts,
-    checks: RecentChecks,
-    questions: complete_copies::OpenQuestions,
-    removals: retiring::Removals,
+/// One peer. It implements the ports through which clients and other peers call it, and passes each call to one of its
+/// fields. No field knows the `Peer`.
+pub struct Peer {
+    /// Changes the pinset.
+    pub pinning: Arc<Pinning>,
+    /// Joins a cluster, and adds and removes peers.
+    pub membership: Arc<Membership>,
+    /// Asks other peers to confirm their copies.
+    pub confirming: Confirming,
+    /// Repairs the pinsets of Go peers.
+    pub go_repair: GoRepair,
+    adding: Adding,
+    status: Arc<ClusterStatus>,
+    local_status: Arc<LocalStatus>,
+    health: Health,
+    pinset: Arc<PinsetReader>,
+    ipfs: Arc<dyn IpfsConnector>,
+    informers: Informers,
+    heads: Arc<dyn HeadsExchange>,
 }
-
-/// One peer; a handle that is cheap to clone.
-#[derive(Clone)]
-pub struct Peer(Arc<Shared>);
 
 impl std::fmt::Debug for Peer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Peer").field("config", &self.0.config).finish_non_exhaustive()
+        f.debug_struct("Peer").field("peername", &self.health.peername).finish_non_exhaustive()
     }
 }
 
 impl Peer {
     /// Makes a peer.
-    pub fn new(config: PeerConfig, parts: PeerParts) -> Self {
-        Self(Arc::new(Shared {
-            config,
-            parts,
-            checks: RecentChecks::default(),
-            questions: Default::default(),
+    pub fn new(config: PeerConfig, parts: PeerParts) -> Arc<Self> {
+        Arc::new_cyclic(|itself| Self::assemble(config, parts, itself.clone()))
+    }
+
+    fn assemble(config: PeerConfig, parts: PeerParts, itself: Weak<Self>) -> Self {
+        let roster = Arc::new(Roster::new(&config, &parts, itself));
+        let pinset = Arc::new(PinsetReader::new(&parts));
+        let local_status = Arc::new(LocalStatus::new(&config, &parts));
+        let status = Arc::new(ClusterStatus {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            local: local_status.clone(),
+            scratch: config.scratch.clone(),
+        });
+        let confirming = Confirming { roster: roster.clone(), watch: parts.watch.clone() };
+        let pinning = Arc::new(Pinning {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            network: parts.network.clone(),
+            metrics: parts.metrics.clone(),
+            replication: config.replication,
+            allocate_by: config.allocate_by,
+            copies: CompleteCopies::new(roster.clone(), confirming.clone()),
             removals: Default::default(),
-        }))
-    }
-
-    fn config(&self) -> &PeerConfig {
-        &self.0.config
-    }
-
-    fn parts(&self) -> &PeerParts {
-        &self.0.parts
-    }
-
-    /// Returns a handle for calls to a member. Calls to this peer itself do not use the network.
-    fn calls(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
-        if peer == self.config().id { Arc::new(self.clone()) } else { self.parts().rpc.peer(peer) }
-    }
-
-    /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.
-    fn is_of_this_suite(&self, peer: &PeerId) -> bool {
-        *peer == self.config().id || self.parts().network.runs_this_suite(peer) == Some(true)
-    }
-
-    /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower
-    /// (reference/behaviour.md#followers).
-    fn peers_to_call(&self) -> Vec<PeerId> {
-        if self.config().follower { vec![self.config().id] } else { self.parts().consensus.members() }
-    }
-
-    /// Returns the consensus's explicit member list, if it has one (Raft). Unlisted peers are never allocated pins,
-    /// even if they broadcast metrics.
-    fn listed_members(&self) -> Option<Vec<PeerId>> {
-        self.parts().members.as_ref().map(|_| self.parts().consensus.members())
-    }
-
-    /// Builds a placeholder status for `peer` from its last ping, for use when `peer` does not report a status.
-    fn template(&self, peer: PeerId) -> PinStatusOnPeer {
-        if peer == self.config().id {
-            let known = self.parts().watch.last();
-            let ipfs = known.as_ref().as_ref().map(|id| (id.id, id.addresses.clone()));
-            return crate::gather::template(peer, self.config().peername.clone(), ipfs);
-        }
-        let ping = self.parts().metrics.ping_value(&peer).unwrap_or_default();
-        crate::gather::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))
-    }
-
-    /// Returns whether `peer` has not been removed.
-    fn is_admitted(&self, peer: &PeerId) -> bool {
-        !self.parts().trust.is_forgotten(peer)
-            && self.listed_members().is_none_or(|listed| listed.contains(peer))
-    }
-
-    /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
-    async fn submit(&self, operation: Operation) -> Result<(Pin, Etag), ApiError> {
-        if self.config().follower {
-            return Err(ApiError::FollowerMode);
-        }
-        let applied = match &operation.kind {
-            OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
-                Box::pin(self.submit_placed(&pin.clone(), operation)).await?
-            }
-            // These operations need no candidate peers: the pin is on every peer or names its allocations, an update copies
-            // the existing allocations, and an unpin drops them.
-            OperationKind::Pin(_) | OperationKind::PinUpdate { .. } | OperationKind::Unpin(_) => {
-                self.parts().consensus.submit(operation).await?
-            }
+        });
+        let pins_at_risk = PinsAtRisk {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            status: status.clone(),
+            confirming: confirming.clone(),
         };
-        Ok((applied.pin, applied.etag))
-    }
-
-    fn is_everywhere(&self, pin: &Pin) -> bool {
-        let factors = pin.options.replication.or(self.config().replication);
-        matches!(factors.policy(), Ok(ReplicationPolicy::Everywhere))
-    }
-
-    /// Runs a store read on the blocking thread pool.
-    async fn read<T: Send + 'static>(
-        &self,
-        read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,
-    ) -> Result<T, ApiError> {
-        crate::pages::read_store(&self.parts().store, read).await
-    }
-
-    /// Reads the pin under a key, if there is one.
-    async fn pin_of(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
-        // Clients mostly ask for a pin that they have just made. Then the trip to another thread and back can be saved.
-        let recent = || read::recent_pin(&*self.parts().store, &key);
-        if let Some(found) = recent() {
-            return Ok(Some(found));
+        let membership = Arc::new(Membership {
+            roster: roster.clone(),
+            pinning: pinning.clone(),
+            pins_at_risk,
+            members: parts.members,
+            trust: parts.trust,
+            network: parts.network.clone(),
+            metrics: parts.metrics.clone(),
+            repinning: config.repinning,
+            ping_interval: config.ping_interval,
+        });
+        let health = Health {
+            roster: roster.clone(),
+            consensus: parts.consensus.clone(),
+            network: parts.network,
+            metrics: parts.metrics,
+            ipfs: parts.ipfs.clone(),
+            watch: parts.watch,
+            informers: parts.informers.clone(),
+            peername: config.peername,
+            version: config.version,
+        };
+        let adding = Adding { roster: roster.clone(), pinset: pinset.clone(), pinning: pinning.clone() };
+        let go_repair =
+            GoRepair { roster, pinset: pinset.clone(), consensus: parts.consensus, scratch: config.scratch };
+        let PeerParts { ipfs, informers, heads, .. } = parts;
+        Self {
+            pinning,
+            membership,
+            confirming,
+            go_repair,
+            adding,
+            status,
+            local_status,
+            health,
+            pinset,
+            ipfs,
+            informers,
+            heads,
         }
-        let wanted = key.clone();
-        if let Some(found) = self.read(move |store| Ok(read::pin(&*store.snapshot()?, &wanted)?)).await? {
-            return Ok(Some(found));
-        }
-        // If they made it on another peer, it arrives at about the same time as their request.
-        self.parts().heads.until_merged().await;
-        Ok(recent())
     }
 }

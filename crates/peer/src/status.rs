@@ -1,118 +1,83 @@
-//! Converts the tracker's stored pin states into the statuses reported to clients.
-//! Listing and filtering them is in `peer/local_status.rs`.
+//! The statuses of pins, on this peer and across the cluster, and their recovery.
 
+mod allocated;
+mod listing;
+mod local;
+mod pages;
+mod pin_call;
+mod rows;
+mod totals;
+
+pub(crate) use local::LocalStatus;
+pub(crate) use pin_call::PinCall;
+pub(crate) use rows::{bare, is_in_pinset};
+pub use totals::count;
+
+use crate::{pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
-    Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
-    pinset::{TrackedState, TrackerRow, read::Tracked},
-    ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
-    tracker::InFlightPin,
+    PeerId, PinKey, StatusFilter,
+    ports::cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, PinStatusOnPeer, Scope},
 };
-use parking_lot::Mutex;
-use std::{
-    collections::{BTreeMap, VecDeque},
-    time::Duration,
-};
+use futures_util::TryStreamExt;
+use listing::{Listing, Pages};
+use std::{path::PathBuf, sync::Arc};
 
-/// Minimum interval between asking the IPFS daemon whether the same CID is still pinned.
-pub(crate) const FRESH: Duration = Duration::from_secs(5);
+/// Combines the statuses that the peers report.
+pub(crate) struct ClusterStatus {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) local: Arc<LocalStatus>,
+    /// The folder in which long answers of Go peers are sorted.
+    pub(crate) scratch: PathBuf,
+}
 
-/// How many checked CIDs are remembered; the oldest is forgotten first.
-const REMEMBERED: usize = 4096;
-
-/// Records when each CID was last verified with the IPFS daemon, to avoid repeating the check.
-#[derive(Debug, Default)]
-pub(crate) struct RecentChecks(Mutex<(BTreeMap<PinKey, UnixMillis>, VecDeque<PinKey>)>);
-
-impl RecentChecks {
-    /// Returns whether the CID was verified with the IPFS daemon within the last [`FRESH`]. If not, records `now` as
-    /// its verification time.
-    pub(crate) fn is_fresh(&self, key: &PinKey, now: UnixMillis) -> bool {
-        let mut memory = self.0.lock();
-        let (times, order) = &mut *memory;
-        if times.get(key).is_some_and(|at| now.since(*at) < FRESH) {
-            return true;
+impl ClusterStatus {
+    pub(crate) async fn status(&self, key: PinKey, scope: Scope) -> Result<GlobalPinStatus, ApiError> {
+        match scope {
+            Scope::Local => self.local.status(&key).await.map(as_global),
+            Scope::Cluster => self.call_allocated(key, PinCall::Status).await,
         }
-        if times.insert(key.clone(), now).is_none() {
-            order.push_back(key.clone());
+    }
+
+    pub(crate) fn status_all(self: &Arc<Self>, filter: StatusFilter, scope: Scope) -> Pages {
+        match scope {
+            Scope::Local => self.local.statuses(filter, None, as_global),
+            Scope::Cluster => self.list(Listing::Statuses { filter, after: None }),
         }
-        if order.len() > REMEMBERED
-            && let Some(oldest) = order.pop_front()
-        {
-            times.remove(&oldest);
+    }
+
+    pub(crate) async fn recover(&self, key: PinKey, scope: Scope) -> Result<GlobalPinStatus, ApiError> {
+        if scope == Scope::Local {
+            return self.local.recover(&key).await?.map(as_global).ok_or(ApiError::NotPinned);
         }
-        false
+        // `call_allocated` contacts nobody about a CID that has left the pinset, but a failed local unpin may still need
+        // retrying.
+        if self.pinset.pin_of(key.clone()).await?.is_none() {
+            self.local.recover(&key).await?;
+        }
+        self.call_allocated(key, PinCall::Recover).await
+    }
+
+    pub(crate) fn recover_all(self: &Arc<Self>, scope: Scope) -> Pages {
+        match scope {
+            Scope::Local => {
+                Box::pin(self.local.recover_all().map_ok(|page| page.into_iter().map(as_global).collect()))
+            }
+            Scope::Cluster => self.list(Listing::Recovered),
+        }
+    }
+
+    /// Builds a placeholder status for `peer` from its last ping, for use when `peer` does not report a status.
+    fn template(&self, peer: PeerId) -> PinStatusOnPeer {
+        if peer == self.roster.local {
+            return self.local.template();
+        }
+        let ping = self.roster.last_ping(&peer);
+        crate::gather::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))
     }
 }
 
-/// Returns the stored states that match `filter`. Pins with an in-flight IPFS request are still stored as queued or
-/// waiting, so callers must look them up separately in `InFlight`.
-pub(crate) fn states_of(filter: StatusFilter) -> Vec<TrackedState> {
-    TrackedState::ALL.into_iter().filter(|state| filter.matches(state.status())).collect()
-}
-
-/// Returns whether `status` implies that the pin is in the reporting peer's pinset. Peers also report statuses for
-/// removed pins that they have yet to unpin.
-pub(crate) fn is_in_pinset(status: TrackerStatus) -> bool {
-    use TrackerStatus::{UnpinError, UnpinQueued, Unpinned, Unpinning};
-    !matches!(status, UnpinError | UnpinQueued | Unpinned | Unpinning)
-}
-
-/// The error text shown in a pin's status while garbage collection blocks its IPFS request.
-const WAITS: &str = "waiting: the IPFS daemon pins nothing while it collects garbage";
-
-/// Corrects a row that says *pinned* of something that the IPFS daemon has lost; see `IpfsWatch::lost_before`.
-pub(crate) fn correct(row: &mut TrackerRow, lost_before: Option<UnixMillis>) {
-    if lost_before.is_some_and(|time| row.state == TrackedState::Pinned && row.since < time) {
-        row.mark_lost();
-    }
-}
-
-/// Makes the status of one pin on this peer.
-pub(crate) fn on_peer(
-    template: &PinStatusOnPeer,
-    row: &TrackerRow,
-    request: Option<&InFlightPin>,
-) -> PinStatusOnPeer {
-    let current = request.and_then(|request| Some((request, request.status(row)?)));
-    let status = current.map_or(row.state.status(), |(_, status)| status);
-    PinStatusOnPeer {
-        status,
-        timestamp: current.map_or(row.since, |(request, _)| request.since),
-        error: match current {
-            Some((request, _)) if request.progress.waits_for_garbage_collection => WAITS.to_owned(),
-            Some(_) => String::new(),
-            None if row.state.is_kept() => String::new(),
-            None => row.error.clone(),
-        },
-        surplus: if row.state.is_kept() { row.error.clone() } else { String::new() },
-        attempt_count: row.attempts + u32::from(current.is_some()),
-        priority_pin: row.state == TrackedState::PinQueuedPriority && status != TrackerStatus::Pinned,
-        peer: template.peer,
-        peername: template.peername.clone(),
-        ipfs_peer_id: template.ipfs_peer_id,
-        ipfs_peer_addresses: template.ipfs_peer_addresses.clone(),
-    }
-}
-
-/// Makes the status of a CID that a peer does not track.
-pub(crate) fn unpinned(template: &PinStatusOnPeer) -> PinStatusOnPeer {
-    PinStatusOnPeer { status: TrackerStatus::Unpinned, ..template.clone() }
-}
-
-/// Makes the status of a tracked pin.
-#[inline]
-pub(crate) fn of_tracked(
-    template: &PinStatusOnPeer,
-    tracked: Tracked,
-    in_flight: &BTreeMap<PinKey, InFlightPin>,
-) -> LocalPinStatus {
-    let Tracked { key, pin, row } = tracked;
-    let on_peer = on_peer(template, &row, in_flight.get(&key));
-    let created = pin.as_ref().and_then(|pin| pin.timestamp).map_or(row.since, |t| t.millis());
-    LocalPinStatus { pin: pin.unwrap_or_else(|| bare(&key)), created, on_peer }
-}
-
-/// Makes a pin without options, for a CID that is not in the pinset.
-pub(crate) fn bare(key: &PinKey) -> Pin {
-    Pin::new(key.cid())
+/// Makes a cluster-wide status from this peer's status alone.
+fn as_global(local: LocalPinStatus) -> GlobalPinStatus {
+    GlobalPinStatus { pin: local.pin, created: local.created, peers: vec![local.on_peer] }
 }

@@ -47,7 +47,7 @@ pub(super) struct Assembly {
     pub(super) drops: Drops,
     pub(super) trust: Arc<TrustSet>,
     pub(super) consensus: RunningConsensus,
-    pub(super) peer: Peer,
+    pub(super) peer: Arc<Peer>,
     /// The metrics that Prometheus can read.
     pub(super) numbers: Registry,
     /// Whether the peer leaves its cluster when it stops.
@@ -186,14 +186,14 @@ impl Assembly {
         let mut servers = Servers { rest: None, pinning: None, proxy: None, gateway: None };
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = HttpServer::bind_pinning(settings, Arc::new(self.peer.clone())).await;
+            let server = HttpServer::bind_pinning(settings, self.peer.clone()).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
             servers.pinning = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         if let Some(proxy) = &config.ipfsproxy {
             let (settings, limits) = listen::proxy_config(proxy, prepared);
-            let server = HttpServer::bind_proxy(settings, Arc::new(self.peer.clone())).await?;
+            let server = HttpServer::bind_proxy(settings, self.peer.clone()).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }
         if let Some(gateway) = &config.gateway {
@@ -208,7 +208,7 @@ impl Assembly {
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = HttpServer::bind_rest(settings, Arc::new(self.peer.clone())).await?;
+            let server = HttpServer::bind_rest(settings, self.peer.clone()).await?;
             let server = server.with_limits(limits).with_metrics(metrics);
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }

@@ -32,19 +32,15 @@ impl Assembly {
         if let Some(crdt) = prepared.config.consensus.crdt()
             && !prepared.config.cluster.follower_mode
         {
-            let interval = crdt.rebroadcast_interval;
-            jobs.run_until_stop(
-                "anti-entropy",
-                OnEnd::Stop,
-                self.peer.clone().anti_entropy(arrivals, interval),
-            );
-            jobs.run_until_stop("contested", OnEnd::Stop, self.peer.clone().watch_contested(interval));
+            let (repair, interval) = (&self.peer.go_repair, crdt.rebroadcast_interval);
+            jobs.run_until_stop("anti-entropy", OnEnd::Stop, repair.clone().anti_entropy(arrivals, interval));
+            jobs.run_until_stop("contested", OnEnd::Stop, repair.clone().watch_contested(interval));
         }
         let parts = TrackerParts {
             store: self.opened.store.clone(),
             ipfs: self.ipfs.clone(),
             port: self.consensus.tracker.clone(),
-            witnesses: Arc::new(self.peer.clone()),
+            witnesses: Arc::new(self.peer.confirming.clone()),
             ready: self.consensus.ready.clone(),
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
@@ -130,9 +126,11 @@ impl Assembly {
         };
         jobs.run_until_stop("expiry", OnEnd::Stop, expiry.run());
         if !config.cluster.disable_repinning {
-            jobs.run_until_stop("repinning", OnEnd::Stop, self.peer.clone().repin(silent, check_interval));
+            let repinning = self.peer.pinning.clone().repin(silent, check_interval);
+            jobs.run_until_stop("repinning", OnEnd::Stop, repinning);
         }
-        jobs.run_until_stop("forgetting", OnEnd::Nothing, self.peer.clone().reallocate_from_forgotten());
+        let forgetting = self.peer.membership.clone().reallocate_from_forgotten();
+        jobs.run_until_stop("forgetting", OnEnd::Nothing, forgetting);
     }
 
     /// Creates a Raft cluster or resumes this peer's membership in one, then monitors the membership.

@@ -53,10 +53,10 @@ impl Bootstrap {
 
 /// Joins the cluster through `address` (a peer or a `/dnsaddr` domain), retrying until it succeeds. Then notifies
 /// `joined`, broadcasts this peer's metrics immediately, and retries failed pins.
-pub(super) async fn join(peer: Peer, address: Multiaddr, informers: Informers, joined: Arc<Notify>) {
+pub(super) async fn join(peer: Arc<Peer>, address: Multiaddr, informers: Informers, joined: Arc<Notify>) {
     let mut is_logged = false;
     loop {
-        match peer.join(address.clone()).await {
+        match peer.membership.join(address.clone()).await {
             Ok(through) => {
                 tracing::info!(target: "cluster", peer = %through, "joined the cluster");
                 break;

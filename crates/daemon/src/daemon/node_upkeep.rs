@@ -9,6 +9,7 @@ use cluster_peer::Peer;
 use cluster_runtime::{pause_after, round};
 use std::{
     collections::BTreeSet,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -20,7 +21,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub(super) async fn run(pins: NodePins, peer: Peer) {
+pub(super) async fn run(pins: NodePins, peer: Arc<Peer>) {
     // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
     let mut broken = BTreeSet::new();
     loop {

@@ -52,7 +52,7 @@ impl RunningPeer {
                 return Err(error);
             }
         };
-        assembly.swarm.serve(Arc::new(assembly.peer.clone()));
+        assembly.swarm.serve(assembly.peer.clone());
         let mut threads = assembly.start_workers(prepared, worker_parts, &tasks)?;
         let config = &prepared.config;
         let traces = Traces::start(&config.tracing, &config.cluster.peername, &prepared.identity.id());
@@ -81,7 +81,7 @@ impl RunningPeer {
 
     /// Returns a handle for calling the peer's API in-process.
     pub fn api(&self) -> Arc<dyn ClusterApi> {
-        Arc::new(self.assembly.peer.clone())
+        self.assembly.peer.clone()
     }
 
     /// Returns a handle to the peer's libp2p network.

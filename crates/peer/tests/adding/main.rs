@@ -30,7 +30,7 @@ use tokio::{sync::watch, time::Instant};
 
 /// A test cluster: the peer under test and fake remote peers. Allocation prefers them in that order.
 struct Cluster {
-    peer: Peer,
+    peer: Arc<Peer>,
     ids: Vec<PeerId>,
     receivers: Vec<Arc<Receiver>>,
     pins: Arc<Pins>,

@@ -1,6 +1,7 @@
 //! The change feed: replays the stored history, then follows new changes.
 
-use super::Peer;
+use super::PinsetReader;
+use crate::pages::read_store;
 use cluster_core::{
     pinset::events,
     ports::{
@@ -11,7 +12,7 @@ use cluster_core::{
     },
 };
 use futures_util::{StreamExt, stream};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
 /// Number of batches of pinset changes to fetch per store read. A batch holds at most a few thousand changes.
@@ -21,7 +22,7 @@ const BATCHES: usize = 4;
 const CHANGES: usize = 4096;
 
 /// Maximum number of batches of changes combined into one page, even if the batches are small.
-const BATCHES_A_PAGE: usize = 64;
+const BATCHES_PER_PAGE: usize = 64;
 
 /// Idle time after which an empty page is sent as a keep-alive. The page carries the client's current position.
 const QUIET: Duration = Duration::from_secs(15);
@@ -29,15 +30,14 @@ const QUIET: Duration = Duration::from_secs(15);
 /// Delay after a change notification, so that a burst of changes is fetched in one read.
 const GATHER: Duration = Duration::from_millis(10);
 
-impl Peer {
+impl PinsetReader {
     /// Streams the stored history of pinset changes and, if `follow` is set, new changes as they happen.
-    pub(super) async fn changes(
+    pub(crate) async fn changes(
         &self,
         start: EventStart,
         follow: bool,
     ) -> Result<BoxStream<'static, Result<EventPage, ApiError>>, ApiError> {
-        let batches = self.parts().batches.clone();
-        let newest = *batches.borrow();
+        let newest = self.newest_batch();
         let kept = self.read(|store| Kept::read(&*store.snapshot()?)).await?;
         let position = match start {
             EventStart::Now => EventPosition::end_of(kept.history, newest),
@@ -45,31 +45,33 @@ impl Peer {
             EventStart::After(position) => position,
         };
         check_kept(kept, position)?;
-        let reader = Reader { peer: self.clone(), position, batches, follow };
+        let subscription =
+            Subscription { store: self.store.clone(), position, batches: self.batches.clone(), follow };
         // If the client wants only future changes, send it the current position immediately. It can then resume from
         // there, even if it is disconnected before the first change.
         let begin = (start == EventStart::Now).then_some(Ok(EventPage::Quiet(position)));
-        let pages = stream::iter(begin).chain(stream::try_unfold(reader, Reader::next));
+        let pages = stream::iter(begin).chain(stream::try_unfold(subscription, Subscription::next));
         let pages: BoxStream<'static, _> = Box::pin(pages);
         Ok(pages)
     }
 }
 
 /// One client's cursor into the change feed.
-struct Reader {
-    peer: Peer,
+struct Subscription {
+    store: Arc<dyn Datastore>,
     position: EventPosition,
     batches: watch::Receiver<u64>,
     follow: bool,
 }
 
-impl Reader {
+impl Subscription {
     /// Returns the next page; `None` if there are no more changes and the client does not want to wait for new ones.
     async fn next(mut self) -> Result<Option<(EventPage, Self)>, ApiError> {
         loop {
             let newest = *self.batches.borrow_and_update();
             let position = self.position;
-            let changes = self.peer.read(move |store| changes_behind(store, position, newest)).await?;
+            let changes =
+                read_store(&self.store, move |store| changes_after(store, position, newest)).await?;
             if let Some(last) = changes.last() {
                 self.position = last.position;
                 return Ok(Some((EventPage::Changes(changes), self)));
@@ -91,7 +93,7 @@ impl Reader {
 }
 
 /// Reads a page of the pinset changes that follow the given position, going no further than batch number `newest`.
-fn changes_behind(
+fn changes_after(
     store: &dyn Datastore,
     position: EventPosition,
     newest: u64,
@@ -99,15 +101,15 @@ fn changes_behind(
     let snapshot = store.snapshot()?;
     check_kept(Kept::read(&*snapshot)?, position)?;
     let (mut changes, mut from) = (Vec::new(), position.batch);
-    for _ in 0..BATCHES_A_PAGE / BATCHES {
+    for _ in 0..BATCHES_PER_PAGE / BATCHES {
         let rows = events::batches(&*snapshot, from, newest, BATCHES)?;
         let Some((last, _)) = rows.last() else { break };
         from = last + 1;
         for (batch, row) in rows {
             for (index, change) in (1..).zip(row.changes) {
-                let behind = EventPosition { batch, index, ..position };
-                if behind > position {
-                    changes.push(Event { position: behind, time: row.time, change });
+                let next = EventPosition { batch, index, ..position };
+                if next > position {
+                    changes.push(Event { position: next, time: row.time, change });
                 }
             }
         }
@@ -175,7 +177,7 @@ mod tests {
         let (mut position, mut positions) = (EventPosition { history: 0, batch: 0, index: 0 }, Vec::new());
         let mut pages = Vec::new();
         loop {
-            let page = changes_behind(&store, position, sizes.len() as u64).unwrap();
+            let page = changes_after(&store, position, sizes.len() as u64).unwrap();
             let Some(last) = page.last() else { break };
             position = last.position;
             pages.push(page.len());

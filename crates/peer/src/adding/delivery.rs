@@ -4,7 +4,7 @@ use super::{
     destinations::Destinations,
     window::{Offered, Window},
 };
-use crate::Peer;
+use crate::roster::Roster;
 use cluster_core::{
     PeerId,
     ports::{cluster_api::ApiError, ipfs_connector::ContentBlock, rpc::CallError},
@@ -45,11 +45,11 @@ struct Receiver {
 
 impl Delivery {
     /// Starts a block-streaming RPC to each receiver in `destinations`.
-    pub(super) fn start(peer: &Peer, destinations: &Destinations) -> Self {
+    pub(super) fn start(roster: &Roster, destinations: &Destinations) -> Self {
         let mut calls = JoinMap::new();
         let receivers = destinations.receivers.iter().map(|receiver| {
             let (window, blocks) = Window::open();
-            let call = peer.calls(*receiver);
+            let call = roster.calls(*receiver);
             calls.spawn(*receiver, async move { call.put_blocks(blocks).await });
             Receiver { peer: *receiver, window, waited: Duration::ZERO }
         });

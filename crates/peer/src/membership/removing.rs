@@ -2,19 +2,18 @@
 //! (reference/copies.md#removing-a-peer).
 
 use super::{
-    Peer,
+    Membership,
     pins_at_risk::{Leaving, Risk},
-    reallocating::Loss,
 };
+use crate::pinning::Loss;
 use cluster_core::{
     PeerId,
     ports::{
         cluster_api::{ApiError, Removal},
-        consensus::{MembershipError, RaftRole},
+        consensus::MembershipError,
         members::MemberChange,
     },
 };
-use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
 /// How long a removal waits without any copy becoming complete.
@@ -23,49 +22,22 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The pause between two counts of the pins at risk.
 const COUNT_EVERY: Duration = Duration::from_millis(500);
 
-/// The peers that this peer is removing. They get no new pins from it, and their copies do not count.
-#[derive(Default)]
-pub(super) struct Removals(Mutex<Vec<PeerId>>);
-
-/// Keeps a peer in [`Removals`] until it is dropped.
-struct Underway<'a>(&'a Removals, PeerId);
-
-impl Removals {
-    pub(super) fn peers(&self) -> Vec<PeerId> {
-        self.0.lock().clone()
-    }
-
-    fn begin(&self, peer: PeerId) -> Underway<'_> {
-        self.0.lock().push(peer);
-        Underway(self, peer)
-    }
-}
-
-impl Drop for Underway<'_> {
-    fn drop(&mut self) {
-        let mut peers = self.0.0.lock();
-        if let Some(place) = peers.iter().position(|peer| *peer == self.1) {
-            peers.swap_remove(place);
-        }
-    }
-}
-
-impl Peer {
-    pub(super) async fn remove(
+impl Membership {
+    pub(crate) async fn remove(
         &self,
         peer: PeerId,
         Removal { forget, force }: Removal,
     ) -> Result<(), ApiError> {
-        let (members, is_self) = (self.parts().members.as_ref(), peer == self.config().id);
+        let (members, is_self) = (self.members.as_ref(), peer == self.roster.local);
         match members {
             None if !forget => return Err(ApiError::CannotRemovePeers),
             None if is_self => return Err(ApiError::ForgetSelf),
             _ => {}
         }
-        let _underway = self.0.removals.begin(peer);
-        let voters = self.voters();
+        let _guard = self.pinning.removals.begin(peer);
+        let voters = self.roster.voters();
         // A follower only stops listening to the peer, and Raft refuses to remove its last voter.
-        let is_checked = !force && !self.config().follower && voters != [peer];
+        let is_checked = !force && !self.roster.is_follower && voters != [peer];
         let leaving = if is_checked { self.if_running(peer).await } else { None };
         if let Some(leaving) = leaving {
             self.copy_from(leaving).await?;
@@ -86,8 +58,8 @@ impl Peer {
             return Err(error);
         }
         if let Some(members) = members {
-            if leaving.is_some() || self.config().repinning {
-                self.reallocate(Loss::Forgotten(peer), |_| true).await?;
+            if leaving.is_some() || self.repinning {
+                self.pinning.reallocate(Loss::Forgotten(peer), |_| true).await?;
             }
             members.change(MemberChange::Remove(peer)).await?;
         }
@@ -95,23 +67,18 @@ impl Peer {
         if forget && !is_self { self.forget(peer).await } else { Ok(()) }
     }
 
-    fn voters(&self) -> Vec<PeerId> {
-        let members = self.parts().consensus.raft_health().into_iter().flat_map(|health| health.members);
-        members.filter(|member| member.role == RaftRole::Voter).map(|member| member.peer).collect()
-    }
-
     async fn if_running(&self, peer: PeerId) -> Option<Leaving> {
-        if !self.is_admitted(&peer) {
+        if !self.roster.is_admitted(&peer) {
             return None;
         }
-        let daemon = self.calls(peer).id().await.ok()?.ipfs.map_or(peer, |ipfs| ipfs.id);
+        let daemon = self.roster.calls(peer).id().await.ok()?.ipfs.map_or(peer, |ipfs| ipfs.id);
         Some(Leaving { peer, daemon })
     }
 
     /// Takes the leaving peer out of all allocations, and only then counts again, as the release rule does. So two peers that
     /// are removed at the same time cannot vouch for each other, and pins that have arrived meanwhile are found.
     async fn take_pins_from(&self, leaving: Leaving) -> Result<(), ApiError> {
-        self.reallocate(Loss::Forgotten(leaving.peer), |_| true).await?;
+        self.pinning.reallocate(Loss::Forgotten(leaving.peer), |_| true).await?;
         self.copy_from(leaving).await
     }
 
@@ -122,7 +89,7 @@ impl Peer {
     async fn copy_from(&self, leaving: Leaving) -> Result<(), ApiError> {
         let (mut fewest, mut since) = (u64::MAX, Instant::now());
         loop {
-            let Risk { at_risk, copying } = Box::pin(self.widen_pins_at_risk(leaving)).await?;
+            let Risk { at_risk, copying } = Box::pin(self.pins_at_risk.count_and_copy(leaving)).await?;
             if at_risk == 0 {
                 return Ok(());
             }

@@ -12,14 +12,15 @@ mod upload;
 mod uploaded_file;
 mod window;
 
-use super::Peer;
+use crate::{Pinning, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::ports::{
-    AddApi, BoxStream,
+    BoxStream,
     add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish},
     cluster_api::ApiError,
 };
 use futures_util::{StreamExt, stream};
 use import_options::ImportOptions;
+use std::sync::Arc;
 use tokio::sync::mpsc;
 use upload::Upload;
 
@@ -27,13 +28,21 @@ use upload::Upload;
 /// is full.
 const REPORTS: usize = 256;
 
-impl AddApi for Peer {
-    fn add(
+/// Takes uploads.
+#[derive(Clone)]
+pub(crate) struct Adding {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+}
+
+impl Adding {
+    pub(crate) fn add(
         &self,
         wish: AddWish,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
-        if self.config().follower {
+        if self.roster.is_follower {
             return Err(ApiError::FollowerMode);
         }
         if wish.wrap && wish.format == AddFormat::Car {

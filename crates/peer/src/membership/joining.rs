@@ -1,6 +1,6 @@
 //! Joining a cluster through one of its peers (reference/behaviour.md#joining-and-removing-peers).
 
-use super::Peer;
+use super::Membership;
 use cluster_core::{
     Multiaddr, Named, PeerId,
     ports::{cluster_api::ApiError, rpc::CallError, swarm::ConnectError},
@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use multiaddr::Protocol;
 use std::collections::BTreeMap;
 
-impl Peer {
+impl Membership {
     /// Joins a cluster through the peer at `address`, which either ends in `/p2p/<id>` or is a `/dnsaddr/<domain>`
     /// listing peers to try. The contacted peer counts as a member immediately, even before its first ping.
     ///
@@ -18,7 +18,7 @@ impl Peer {
     pub async fn join(&self, address: Multiaddr) -> Result<PeerId, ApiError> {
         match Named::by(&address) {
             Some(Named::Peer(peer)) => {
-                self.take_back(peer).await?;
+                self.readmit(peer).await?;
                 self.join_through(peer, vec![address]).await
             }
             Some(Named::Domain) => self.join_through_one_of(address).await,
@@ -33,8 +33,8 @@ impl Peer {
     /// that a DNS record cannot readmit them.
     async fn join_through_one_of(&self, domain: Multiaddr) -> Result<PeerId, ApiError> {
         let mut failure = None;
-        for peer in self.parts().network.peers_at(domain.clone()).await? {
-            if self.parts().trust.is_forgotten(&peer) {
+        for peer in self.network.peers_at(domain.clone()).await? {
+            if self.trust.is_forgotten(&peer) {
                 failure.get_or_insert_with(|| ConnectError::Forgotten { peer }.into());
                 continue;
             }
@@ -60,33 +60,33 @@ impl Peer {
         peer: PeerId,
         addresses: Vec<Multiaddr>,
     ) -> Result<(), ConnectError> {
-        self.parts().network.connect(peer, addresses).await?;
-        self.parts().network.save_addresses().await;
+        self.network.connect(peer, addresses).await?;
+        self.network.save_addresses().await;
         Ok(())
     }
 
     async fn join_through(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerId, ApiError> {
         self.connect_and_remember(peer, addresses).await?;
-        self.calls(peer).add_peer(self.config().id).await?;
-        if self.parts().members.is_some() {
+        self.roster.calls(peer).add_peer(self.roster.local).await?;
+        if self.members.is_some() {
             // Connect to the other members too, in case `peer` goes down.
             self.meet_members_of(peer).await?;
         }
-        self.parts().metrics.count_as_member(peer, 2 * self.config().ping_interval);
+        self.metrics.count_as_member(peer, 2 * self.ping_interval);
         Ok(peer)
     }
 
     /// Asks `peer` for the other members' addresses and connects to them, skipping any that are unreachable.
     async fn meet_members_of(&self, peer: PeerId) -> Result<(), ApiError> {
-        let known = self.calls(peer).id().await?.cluster_peers_addresses;
+        let known = self.roster.calls(peer).id().await?.cluster_peers_addresses;
         let mut members: BTreeMap<PeerId, Vec<Multiaddr>> = BTreeMap::new();
         for address in known {
             if let Some(Protocol::P2p(member)) = address.iter().last() {
                 members.entry(member).or_default().push(address);
             }
         }
-        members.retain(|member, _| *member != peer && *member != self.config().id);
-        let network = &self.parts().network;
+        members.retain(|member, _| *member != peer && *member != self.roster.local);
+        let network = &self.network;
         let meetings = members.into_iter().map(|(member, addresses)| async move {
             if let Err(error) = network.connect(member, addresses).await {
                 tracing::debug!(target: "cluster", peer = %member, %error, "cannot connect to a member yet");

@@ -1,26 +1,26 @@
-//! The local `status` and `recover` operations, which do not contact other peers.
+//! This peer's own statuses. Nothing here contacts other peers.
 
-use super::Peer;
+use super::{
+    as_global, count,
+    rows::{RecentChecks, bare, mark_if_lost, of_tracked, on_peer, states_of, unpinned},
+};
 use crate::{
-    pages::stream,
-    status::{bare, correct, of_tracked, on_peer, states_of, unpinned},
+    IpfsWatch, PeerConfig, PeerParts, TrackerPort,
+    pages::{FIRST_PAGE, PAGE, read_store, stream},
 };
 use cluster_core::{
-    Pin, PinKey, StatusFilter, TrackerStatus,
+    PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::{TrackedState, TrackerInput, TrackerOutcome, TrackerRow, read},
     ports::{
-        BoxStream,
-        cluster_api::{ApiError, LocalPinStatus},
+        BoxStream, Datastore, IpfsConnector,
+        browse_api::{FoundStatuses, Totals},
+        cluster_api::{ApiError, LocalPinStatus, PinStatusOnPeer},
+        rpc::Confirmation,
     },
+    tracker::{InFlight, confirmable},
 };
 use cluster_runtime::now;
-use std::{collections::BTreeSet, time::Duration};
-
-/// Maximum number of rows per streamed page.
-const PAGE: usize = 1024;
-
-/// Number of rows in the first page, kept small to reduce the time to first byte.
-const FIRST_PAGE: usize = 32;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Memory budget for a page of statuses, in bytes; the size of a status is estimated from the previous page. The budget
 /// is small because every stalled client holds two pages in memory.
@@ -36,13 +36,45 @@ enum Check {
     UnlessRecent,
 }
 
-impl Peer {
+/// Says how far this peer is with its pins.
+pub(crate) struct LocalStatus {
+    id: PeerId,
+    peername: String,
+    store: Arc<dyn Datastore>,
+    ipfs: Arc<dyn IpfsConnector>,
+    watch: IpfsWatch,
+    tracker: Arc<dyn TrackerPort>,
+    in_flight: InFlight,
+    checks: RecentChecks,
+}
+
+impl LocalStatus {
+    pub(crate) fn new(config: &PeerConfig, parts: &PeerParts) -> Self {
+        Self {
+            id: config.id,
+            peername: config.peername.clone(),
+            store: parts.store.clone(),
+            ipfs: parts.ipfs.clone(),
+            watch: parts.watch.clone(),
+            tracker: parts.tracker.clone(),
+            in_flight: parts.in_flight.clone(),
+            checks: RecentChecks::default(),
+        }
+    }
+
+    /// Builds a status that only identifies this peer.
+    pub(super) fn template(&self) -> PinStatusOnPeer {
+        let known = self.watch.last();
+        let ipfs = known.as_ref().as_ref().map(|id| (id.id, id.addresses.clone()));
+        crate::gather::template(self.id, self.peername.clone(), ipfs)
+    }
+
     async fn rows_of(&self, key: &PinKey) -> Result<(Option<Pin>, Option<TrackerRow>), ApiError> {
-        if let Some((pin, row)) = read::recent_tracked_pin(&*self.parts().store, key) {
+        if let Some((pin, row)) = read::recent_tracked_pin(&*self.store, key) {
             return Ok((Some(pin), Some(row)));
         }
         let key = key.clone();
-        self.read(move |store| {
+        read_store(&self.store, move |store| {
             let snapshot = store.snapshot()?;
             Ok((read::untagged_pin(&*snapshot, &key)?, read::tracker_row(&*snapshot, &key)?))
         })
@@ -54,32 +86,32 @@ impl Peer {
     async fn verify(&self, key: &PinKey, pin: Option<&Pin>, row: Option<&TrackerRow>, when: Check) -> bool {
         let (Some(pin), Some(row)) = (pin, row) else { return false };
         if row.state != TrackedState::Pinned
-            || (self.0.checks.is_fresh(key, now()) && when == Check::UnlessRecent)
+            || (self.checks.is_fresh(key, now()) && when == Check::UnlessRecent)
         {
             return false;
         }
-        let look = self.parts().ipfs.pin_status(pin.cid, pin.depth);
-        let Ok(Ok(status)) = tokio::time::timeout(CHECK_LIMIT, look).await else { return false };
+        let answer = self.ipfs.pin_status(pin.cid, pin.depth);
+        let Ok(Ok(status)) = tokio::time::timeout(CHECK_LIMIT, answer).await else { return false };
         if status.satisfies(pin.depth) {
             return false;
         }
         let missing = TrackerInput::Missing { key: key.clone(), revision: row.revision, next_attempt: now() };
-        self.parts().tracker.transition(missing).await == TrackerOutcome::Applied
+        self.tracker.transition(missing).await == TrackerOutcome::Applied
     }
 
-    pub(super) async fn local_status(&self, key: &PinKey) -> Result<LocalPinStatus, ApiError> {
+    pub(crate) async fn status(&self, key: &PinKey) -> Result<LocalPinStatus, ApiError> {
         // Look up the in-flight IPFS request before reading the stored tracker state. In the opposite order, a request
         // finishing between the two reads would make the pin appear queued again.
-        let request = self.parts().in_flight.get(key);
+        let request = self.in_flight.get(key);
         let (mut pin, mut row) = self.rows_of(key).await?;
         if self.verify(key, pin.as_ref(), row.as_ref(), Check::UnlessRecent).await {
             (pin, row) = self.rows_of(key).await?;
         }
-        let template = self.template(self.config().id);
+        let template = self.template();
         let created = pin.as_ref().and_then(|p| p.timestamp).map_or_else(now, |t| t.millis());
         let on_peer = match &mut row {
             Some(row) => {
-                correct(row, self.parts().watch.lost_before());
+                mark_if_lost(row, self.watch.lost_before());
                 on_peer(&template, row, request.as_ref())
             }
             None => unpinned(&template),
@@ -88,13 +120,13 @@ impl Peer {
     }
 
     /// Reads the stored states of `keys`. The caller has the pins already, so they are not looked up.
-    pub(super) async fn local_statuses_of(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
-        let (in_flight, template) = (self.parts().in_flight.clone(), self.template(self.config().id));
-        let lost_before = self.parts().watch.lost_before();
-        self.read(move |store| {
+    pub(crate) async fn statuses_of(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
+        let (in_flight, template) = (self.in_flight.clone(), self.template());
+        let lost_before = self.watch.lost_before();
+        read_store(&self.store, move |store| {
             let running = in_flight.all();
             let mut rows = read::tracker_rows(&*store.snapshot()?, &keys)?;
-            rows.iter_mut().flatten().for_each(|row| correct(row, lost_before));
+            rows.iter_mut().flatten().for_each(|row| mark_if_lost(row, lost_before));
             let status = |(key, row): (&PinKey, Option<TrackerRow>)| {
                 let on_peer =
                     row.map_or_else(|| unpinned(&template), |row| on_peer(&template, &row, running.get(key)));
@@ -106,16 +138,16 @@ impl Peer {
     }
 
     /// Streams the statuses that pass `filter`. `shape` converts each as it is made, which saves copying them all again.
-    pub(super) fn local_statuses<T: Send + 'static>(
+    pub(crate) fn statuses<T: Send + 'static>(
         &self,
         filter: StatusFilter,
         after: Option<PinKey>,
         shape: impl Fn(LocalPinStatus) -> T + Send + 'static,
     ) -> BoxStream<'static, Result<Vec<T>, ApiError>> {
-        let (store, in_flight) = (self.parts().store.clone(), self.parts().in_flight.clone());
-        let template = self.template(self.config().id);
+        let (store, in_flight) = (self.store.clone(), self.in_flight.clone());
+        let template = self.template();
         let mut limit = FIRST_PAGE;
-        let lost_before = self.parts().watch.lost_before();
+        let lost_before = self.watch.lost_before();
         let finds_lost = lost_before.is_some() && filter.matches(TrackerStatus::UnexpectedlyUnpinned);
         let stored = if finds_lost { StatusFilter::ALL } else { filter };
         let mut cursor = tracked(stored, || in_flight.all().into_keys().collect());
@@ -132,7 +164,7 @@ impl Peer {
             }
             let (mut statuses, mut bytes) = (Vec::with_capacity(page.len()), 0);
             for mut tracked in page {
-                correct(&mut tracked.row, lost_before);
+                mark_if_lost(&mut tracked.row, lost_before);
                 let status = of_tracked(&template, tracked, &running);
                 if filter.matches(status.on_peer.status) {
                     bytes += size_in_memory(&status);
@@ -144,24 +176,82 @@ impl Peer {
         })
     }
 
+    /// Reads a page of this peer's statuses.
+    pub(crate) async fn page(
+        &self,
+        statuses: StatusFilter,
+        after: Option<PinKey>,
+        limit: usize,
+    ) -> Result<FoundStatuses, ApiError> {
+        let (in_flight, template) = (self.in_flight.clone(), self.template());
+        read_store(&self.store, move |store| {
+            // Read `in_flight` before the store. In the opposite order, a pin that finishes between the two reads would
+            // be reported as queued.
+            let running = in_flight.all();
+            let mut cursor = tracked(statuses, || running.keys().cloned().collect());
+            if let Some(after) = &after {
+                cursor = cursor.after(after);
+            }
+            let mut found = FoundStatuses { statuses: Vec::new(), next: None };
+            while found.statuses.len() < limit {
+                let rows = cursor.next_page(store, limit - found.statuses.len())?;
+                let Some(last) = rows.last() else {
+                    found.next = None;
+                    return Ok(found);
+                };
+                found.next = Some(last.key.as_bytes().to_vec());
+                let rows = rows.into_iter().map(|row| of_tracked(&template, row, &running));
+                found
+                    .statuses
+                    .extend(rows.filter(|status| statuses.matches(status.on_peer.status)).map(as_global));
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    pub(crate) async fn totals(&self) -> Result<Totals, ApiError> {
+        let in_flight = self.in_flight.clone();
+        read_store(&self.store, move |store| count(store, &in_flight)).await
+    }
+
+    /// Returns which of `keys` are allocated to this peer and held by its IPFS daemon
+    /// (reference/copies.md#the-release-rule).
+    pub(crate) async fn confirm(&self, keys: Vec<PinKey>) -> Result<Confirmation, ApiError> {
+        let stored = read_store(&self.store, move |store| {
+            let pins = confirmable(&*store.snapshot()?, keys)?;
+            if !pins.is_empty() {
+                store.sync()?;
+            }
+            Ok(pins)
+        });
+        let (stored, ipfs) = (stored.await?, &self.ipfs);
+        let (daemon, expected) = (ipfs.id().await?.id, stored.len());
+        let pins = ipfs.held(stored).await?;
+        if pins.len() < expected {
+            self.watch.doubt();
+        }
+        Ok(Confirmation { daemon, pins })
+    }
+
     /// Retries a CID whose last attempt failed. Returns `None` if it is neither pinned nor tracked.
-    pub(super) async fn local_recover(&self, key: &PinKey) -> Result<Option<LocalPinStatus>, ApiError> {
+    pub(crate) async fn recover(&self, key: &PinKey) -> Result<Option<LocalPinStatus>, ApiError> {
         let (pin, row) = self.rows_of(key).await?;
         if pin.is_none() && row.is_none() {
             return Ok(None);
         }
         // The caller may know of a loss that is newer than the last check.
         self.verify(key, pin.as_ref(), row.as_ref(), Check::Always).await;
-        self.parts().tracker.transition(TrackerInput::Recover { key: key.clone() }).await;
-        self.local_status(key).await.map(Some)
+        self.tracker.transition(TrackerInput::Recover { key: key.clone() }).await;
+        self.status(key).await.map(Some)
     }
 
-    pub(super) fn local_recover_all(&self) -> BoxStream<'static, Result<Vec<LocalPinStatus>, ApiError>> {
+    pub(crate) fn recover_all(&self) -> BoxStream<'static, Result<Vec<LocalPinStatus>, ApiError>> {
         let waiting: Vec<TrackedState> = TrackedState::ALL.into_iter().filter(|s| s.is_waiting()).collect();
         let mut cursor = read::TrackedCursor::of(&waiting, BTreeSet::new());
-        let (store, in_flight) = (self.parts().store.clone(), self.parts().in_flight.clone());
-        let template = self.template(self.config().id);
-        let (tracker, runtime) = (self.parts().tracker.clone(), tokio::runtime::Handle::current());
+        let (store, in_flight) = (self.store.clone(), self.in_flight.clone());
+        let template = self.template();
+        let (tracker, runtime) = (self.tracker.clone(), tokio::runtime::Handle::current());
         let mut limit = FIRST_PAGE;
         stream(move || {
             let page = cursor.next_page(&*store, limit)?;
@@ -189,10 +279,7 @@ impl Peer {
 }
 
 /// Opens a cursor over the tracker rows that may match `filter`.
-pub(super) fn tracked(
-    filter: StatusFilter,
-    running: impl FnOnce() -> BTreeSet<PinKey>,
-) -> read::TrackedCursor {
+fn tracked(filter: StatusFilter, running: impl FnOnce() -> BTreeSet<PinKey>) -> read::TrackedCursor {
     if filter.is_all() {
         read::TrackedCursor::all()
     } else {
@@ -212,5 +299,5 @@ fn size_in_memory(status: &LocalPinStatus) -> usize {
     let peers = status.pin.allocations.len() + options.user_allocations.len();
     let origins: usize = options.origins.iter().map(|origin| origin.len()).sum();
     let texts = options.name.len() + metadata + status.on_peer.error.len();
-    size_of::<LocalPinStatus>() + texts + origins + peers * size_of::<cluster_core::PeerId>()
+    size_of::<LocalPinStatus>() + texts + origins + peers * size_of::<PeerId>()
 }

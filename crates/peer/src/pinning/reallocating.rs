@@ -1,14 +1,13 @@
 //! Reallocation: chooses other peers for the pins of a lost peer.
 
-use super::{Peer, pins_at_risk::CHANGED_AT_ONCE};
+use super::{CHANGED_AT_ONCE, Pinning};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
     allocation::allocate,
     pinset::mutation::peer_prefix,
     ports::{
-        PeerSet,
         cluster_api::ApiError,
-        consensus::{Etag, Operation, OperationKind, Precondition, Rejection, SubmitError},
+        consensus::{Etag, Rejection, SubmitError},
         datastore::{Cursor, Tree},
     },
 };
@@ -22,7 +21,7 @@ const ATTEMPTS: usize = 5;
 
 /// A peer whose pins must be reallocated, and the reason.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Loss {
+pub(crate) enum Loss {
     /// The peer was forgotten (`peers rm --forget`). It is dropped from every pin's allocations, unless it is
     /// the only holder and no replacement is available.
     Forgotten(PeerId),
@@ -39,36 +38,28 @@ impl Loss {
     }
 }
 
-/// The outcome of reallocating a lost peer's pins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Reallocated {
-    /// The number of pins reallocated to other peers.
-    pub(super) moved: u64,
-    /// The number of pins that still have too few peers for their replication factor.
-    pub(super) short: u64,
-}
-
-impl Peer {
+impl Pinning {
     /// Reallocates each pin of a lost peer for which `our_turn` returns `true`. A pin keeps its current holders if
     /// there are too few candidates. Stops early if a silent peer starts pinging again.
-    pub(super) async fn reallocate(
+    pub(crate) async fn reallocate(
         &self,
         loss: Loss,
         our_turn: impl Fn(&Cid) -> bool + Send,
-    ) -> Result<Reallocated, ApiError> {
+    ) -> Result<(), ApiError> {
         let lost = loss.peer();
         let prefix = peer_prefix(&lost);
         let mut cursor = Cursor::prefix(Tree::ByPeer, &prefix);
-        let mut reallocated = Reallocated::default();
+        let (mut moved, mut short) = (0_u64, 0_u64);
         while !cursor.is_done() {
             let (next, page) = self
+                .pinset
                 .read(move |store| {
                     let page = cursor.next_page(store, PAGE)?;
                     Ok((cursor, page))
                 })
                 .await?;
             cursor = next;
-            if matches!(loss, Loss::Silent(_)) && self.parts().metrics.members().contains(&lost) {
+            if matches!(loss, Loss::Silent(_)) && self.roster.heard().contains(&lost) {
                 break;
             }
             let keys =
@@ -79,13 +70,12 @@ impl Peer {
                 .buffer_unordered(CHANGED_AT_ONCE);
             while let Some(outcome) = outcomes.try_next().await? {
                 match outcome {
-                    Outcome::Moved => reallocated.moved += 1,
-                    Outcome::Short => reallocated.short += 1,
+                    Outcome::Moved => moved += 1,
+                    Outcome::Short => short += 1,
                     Outcome::Unchanged => {}
                 }
             }
         }
-        let Reallocated { moved, short } = reallocated;
         if moved + short > 0 {
             tracing::info!(
                 target: "cluster", peer = %lost, moved, short,
@@ -93,12 +83,14 @@ impl Peer {
                  remain under-replicated)"
             );
         }
-        Ok(reallocated)
+        Ok(())
     }
 
     async fn reallocate_pin(&self, loss: Loss, key: PinKey) -> Result<Outcome, ApiError> {
         for _ in 0..ATTEMPTS {
-            let Some((pin, etag)) = self.pin_of(key.clone()).await? else { return Ok(Outcome::Unchanged) };
+            let Some((pin, etag)) = self.pinset.pin_of(key.clone()).await? else {
+                return Ok(Outcome::Unchanged);
+            };
             if !pin.allocations.contains(&loss.peer()) {
                 return Ok(Outcome::Unchanged);
             }
@@ -126,9 +118,9 @@ impl Peer {
         }
         let mut candidates = self.candidates(&pin.options.user_allocations, &[lost]);
         // The other holders stay, even if they have no room for more.
-        let mut full = self.parts().metrics.members();
+        let mut full = self.roster.heard();
         full.retain(|peer| *peer != lost && current.contains(peer) && !candidates.contains(peer));
-        candidates.extend(full.into_iter().filter(self.may_hold()));
+        candidates.extend(full.into_iter().filter(self.roster.may_hold()));
         let policy = pin.options.replication.policy().map_err(|e| SubmitError::Rejected(e.into()))?;
         let (allocations, outcome) = match (allocate(policy, &current, &candidates), loss) {
             (Ok(allocations), _) if allocations == pin.allocations => return Ok(Outcome::Unchanged),
@@ -136,7 +128,7 @@ impl Peer {
             (Err(_), Loss::Forgotten(_)) if !current.is_empty() => (current, Outcome::Short),
             (Err(error), _) => {
                 tracing::warn!(
-                    target: "cluster", cid = %pin.cid, %error, senders = self.senders(),
+                    target: "cluster", cid = %pin.cid, %error, senders = self.metric_senders(),
                     "cannot reallocate this pin: a peer that held it is lost, and no replacement is available. A \
                      replacement must report every metric listed in the setting allocate_by"
                 );
@@ -144,9 +136,7 @@ impl Peer {
             }
         };
         pin.allocations = allocations;
-        let precondition = Precondition::IfMatch(etag);
-        let kind = OperationKind::Pin(Box::new(pin));
-        self.submit(Operation { precondition, ..Operation::new(kind) }).await?;
+        self.store_if_unchanged(pin, etag).await?;
         Ok(outcome)
     }
 }

@@ -1,11 +1,11 @@
 //! Lists statuses across the cluster. The pins of a peer that does not answer come from this peer's own pinset, so
 //! that no list hides them (reference/rest-api.md#statuses).
 
-use super::{Peer, allocated::PinCall, cluster_api::alone};
+use super::{ClusterStatus, PinCall, as_global, rows::states_of};
 use crate::{
     gather::{Pins, Source, StandIn, Statuses, merge, of_pin},
     pages::stream,
-    status::states_of,
+    roster::call_failed,
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
@@ -18,11 +18,10 @@ use cluster_core::{
         BoxStream,
         cluster_api::{ApiError, GlobalPinStatus},
         datastore::{Cursor, Tree},
-        rpc::CallError,
     },
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
 /// Number of rows read at a time from the index of pins by peer.
 const PAGE: usize = 256;
@@ -36,7 +35,7 @@ const ALLOCATED: [TrackerStatus; 5] = [
     TrackerStatus::UnexpectedlyUnpinned,
 ];
 
-type Pages = BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>;
+pub(super) type Pages = BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>>;
 
 /// What a list shows.
 #[derive(Clone)]
@@ -64,28 +63,28 @@ impl Listing {
     }
 }
 
-impl Peer {
+impl ClusterStatus {
     /// Streams the merged statuses of all members, and of all other peers to which pins are allocated.
-    pub(super) fn list(&self, listing: Listing) -> Pages {
-        let peer = self.clone();
+    pub(super) fn list(self: &Arc<Self>, listing: Listing) -> Pages {
+        let this = self.clone();
         let open = async move {
-            let counters = peer.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
-            Ok::<_, ApiError>(peer.list_with(&listing, &counters))
+            let counters = this.pinset.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
+            Ok::<_, ApiError>(this.list_with(&listing, &counters))
         };
         Box::pin(stream::once(open).try_flatten())
     }
 
-    fn list_with(&self, listing: &Listing, counters: &Counters) -> Pages {
-        let (local, members) = (self.config().id, self.peers_to_call());
+    fn list_with(self: &Arc<Self>, listing: &Listing, counters: &Counters) -> Pages {
+        let (local, members) = (self.roster.local, self.roster.peers_to_call());
         let absent = counters.iter().filter_map(|(counter, _)| match counter {
-            Counter::Peer(peer) if !self.config().follower && !members.contains(&peer) => Some(peer),
+            Counter::Peer(peer) if !self.roster.is_follower && !members.contains(&peer) => Some(peer),
             _ => None,
         });
         let peers: Vec<PeerId> = members.iter().copied().chain(absent).collect();
         if let Listing::Statuses { filter, after } = listing
             && peers == [local]
         {
-            return self.local_statuses(*filter, after.clone(), alone);
+            return self.local.statuses(*filter, after.clone(), as_global);
         }
         // Pins for everybody have no index. But they are among this peer's own, so the counters tell if there are any.
         let states = states_of(StatusFilter::of(&ALLOCATED));
@@ -95,7 +94,7 @@ impl Peer {
         let sources = peers.into_iter().map(|peer| {
             let is_member = members.contains(&peer);
             let (ordered, statuses) = match is_member {
-                true => (self.is_of_this_suite(&peer), self.ask_member(peer, listing)),
+                true => (self.roster.is_rust_peer(&peer), self.ask_member(peer, listing)),
                 false => (true, self.ask_absent(peer, listing)),
             };
             let (this, start) = (self.clone(), listing.after());
@@ -111,15 +110,15 @@ impl Peer {
             let stand_in = listing.filter().matches(TrackerStatus::ClusterError).then_some(stand_in);
             Source { template: self.template(peer), is_member, ordered, statuses, stand_in }
         });
-        merge(sources.collect(), self.config().scratch.clone())
+        merge(sources.collect(), self.scratch.clone())
     }
 
     fn ask_member(&self, peer: PeerId, listing: &Listing) -> Statuses {
-        let calls = self.calls(peer);
+        let calls = self.roster.calls(peer);
         match listing.clone() {
             Listing::Recovered => calls.recover_all(),
             Listing::Statuses { filter, after: None } => calls.status_all(filter),
-            Listing::Statuses { filter, after: Some(after) } if self.is_of_this_suite(&peer) => {
+            Listing::Statuses { filter, after: Some(after) } if self.roster.is_rust_peer(&peer) => {
                 calls.statuses_after(filter, after)
             }
             // Go peers do not paginate and always send all statuses unsorted, so filter the reply here.
@@ -134,30 +133,28 @@ impl Peer {
     /// Asks a peer that is no member about the pins that are allocated to it. It may well run, and only its pings are
     /// missing. But its own list could come from an outdated pinset.
     fn ask_absent(&self, peer: PeerId, listing: &Listing) -> Statuses {
-        let (this, filter) = (self.clone(), listing.filter());
+        let (roster, filter) = (self.roster.clone(), listing.filter());
         let pages = self.allocated_to(peer, listing.after().as_ref());
-        Box::pin(pages.map_err(|error| CallError::Failed { message: error.to_string() }).and_then(
-            move |pins| {
-                let this = this.clone();
-                async move {
-                    let keys = pins.iter().map(Pin::key).collect();
-                    let answers = this.call_absent(peer, keys, PinCall::ListedStatus).await;
-                    let mut statuses = Vec::new();
-                    for (pin, answer) in pins.into_iter().zip(answers) {
-                        let on_peer = answer?.on_peer;
-                        if filter.matches(on_peer.status) {
-                            statuses.push(of_pin(pin, on_peer));
-                        }
+        Box::pin(pages.map_err(call_failed).and_then(move |pins| {
+            let roster = roster.clone();
+            async move {
+                let keys = pins.iter().map(Pin::key).collect();
+                let answers = PinCall::ListedStatus.ask_absent(&roster, peer, keys).await;
+                let mut statuses = Vec::new();
+                for (pin, answer) in pins.into_iter().zip(answers) {
+                    let on_peer = answer?.on_peer;
+                    if filter.matches(on_peer.status) {
+                        statuses.push(of_pin(pin, on_peer));
                     }
-                    Ok(statuses)
                 }
-            },
-        ))
+                Ok(statuses)
+            }
+        }))
     }
 
     /// Streams the pins that name `peer` in their allocations, in key order.
     fn allocated_to(&self, peer: PeerId, after: Option<&PinKey>) -> Pins {
-        let (store, prefix) = (self.parts().store.clone(), peer_prefix(&peer));
+        let (store, prefix) = (self.pinset.store.clone(), peer_prefix(&peer));
         let mut cursor = Cursor::prefix(Tree::ByPeer, &prefix);
         if let Some(after) = after {
             cursor = cursor.after(peer_key(&peer, after));
@@ -175,7 +172,7 @@ impl Peer {
 
     /// Streams the pins that every member should hold, in key order.
     fn everywhere(&self, after: Option<PinKey>) -> Pins {
-        let own = self.local_statuses(StatusFilter::of(&ALLOCATED), after, |status| status.pin);
+        let own = self.local.statuses(StatusFilter::of(&ALLOCATED), after, |status| status.pin);
         Box::pin(own.map_ok(|page| page.into_iter().filter(Pin::is_everywhere).collect()))
     }
 }

@@ -1,12 +1,13 @@
 //! Finds out which holders of a pin have a complete copy, so that an edit can drop the others first. Edits that run at the
 //! same time share their calls.
 
-use super::{Peer, confirming::PINS_PER_CALL};
-use cluster_core::{PeerId, PinKey, ports::PeerSet};
+use crate::{Confirming, confirming::PINS_PER_CALL, roster::Roster};
+use cluster_core::{PeerId, PinKey};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
+    sync::Arc,
     time::Duration,
 };
 use tokio::sync::oneshot;
@@ -19,17 +20,25 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
 type Question = (PinKey, oneshot::Sender<bool>);
 
-/// For each peer, the questions of the next call. Each belongs to a running request, which bounds their number.
-#[derive(Default)]
-pub(super) struct OpenQuestions(Mutex<HashMap<PeerId, Vec<Question>>>);
+/// Asks peers whether their copies are complete.
+pub(crate) struct CompleteCopies {
+    roster: Arc<Roster>,
+    confirming: Confirming,
+    /// For each peer, the questions of the next call. Each belongs to a running request, which bounds their number.
+    open: Mutex<HashMap<PeerId, Vec<Question>>>,
+}
 
-impl Peer {
+impl CompleteCopies {
+    pub(crate) fn new(roster: Arc<Roster>, confirming: Confirming) -> Arc<Self> {
+        Arc::new(Self { roster, confirming, open: Mutex::default() })
+    }
+
     /// Returns those of `peers` that confirm a copy of `key`.
-    pub(super) async fn complete_among(&self, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
-        let heard = self.parts().metrics.members();
+    pub(super) async fn complete_among(self: &Arc<Self>, peers: &[PeerId], key: &PinKey) -> Vec<PeerId> {
+        let heard = self.roster.heard();
         let answers = peers.iter().filter(|peer| heard.contains(peer)).map(|&peer| {
             let (sender, answer) = oneshot::channel();
-            let mut open = self.0.questions.0.lock();
+            let mut open = self.open.lock();
             let questions = open.entry(peer).or_insert_with(|| {
                 tokio::spawn(self.clone().put_questions(peer));
                 Vec::new()
@@ -40,13 +49,14 @@ impl Peer {
         join_all(answers).await.into_iter().flatten().collect()
     }
 
-    async fn put_questions(self, peer: PeerId) {
+    async fn put_questions(self: Arc<Self>, peer: PeerId) {
         tokio::time::sleep(GATHER).await;
-        let mut questions = self.0.questions.0.lock().remove(&peer).unwrap_or_default();
+        let mut questions = self.open.lock().remove(&peer).unwrap_or_default();
         while !questions.is_empty() {
             let asked = questions.split_off(questions.len().saturating_sub(PINS_PER_CALL));
             let keys = asked.iter().map(|(key, _)| key.clone()).collect();
-            let Ok(Ok(answer)) = tokio::time::timeout(ANSWER_LIMIT, self.confirmation_of(peer, keys)).await
+            let Ok(Ok(answer)) =
+                tokio::time::timeout(ANSWER_LIMIT, self.confirming.confirmation_of(peer, keys)).await
             else {
                 return;
             };

@@ -1,6 +1,7 @@
 //! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
 
 use super::{
+    Adding,
     delivery::Delivery,
     destinations::Destinations,
     folders::{Folders, Made},
@@ -8,7 +9,6 @@ use super::{
     malformed::malformed,
     uploaded_file::UploadedFile,
 };
-use crate::Peer;
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::ports::{
@@ -32,7 +32,7 @@ pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
 
 /// The state of an add request in progress.
 pub(super) struct Upload {
-    peer: Peer,
+    adding: Adding,
     pub(super) wish: AddWish,
     reports: mpsc::Sender<Result<AddReport, ApiError>>,
     /// The peers that get the blocks and the pin, chosen lazily on first use.
@@ -49,9 +49,13 @@ pub(super) struct Upload {
 }
 
 impl Upload {
-    pub(super) fn new(peer: Peer, wish: AddWish, reports: mpsc::Sender<Result<AddReport, ApiError>>) -> Self {
+    pub(super) fn new(
+        adding: Adding,
+        wish: AddWish,
+        reports: mpsc::Sender<Result<AddReport, ApiError>>,
+    ) -> Self {
         let (sent, roots) = ([None; 2], Vec::new());
-        Self { peer, wish, reports, destinations: None, delivery: None, sent, roots, last: None }
+        Self { adding, wish, reports, destinations: None, delivery: None, sent, roots, last: None }
     }
 
     /// Imports the uploaded content and pins its roots.
@@ -198,7 +202,7 @@ impl Upload {
     async fn deliver(&mut self, block: ContentBlock) -> Result<(), ApiError> {
         if self.delivery.is_none() {
             let destinations = self.destinations()?.clone();
-            self.delivery = Some(Delivery::start(&self.peer, &destinations));
+            self.delivery = Some(Delivery::start(&self.adding.roster, &destinations));
         }
         match &mut self.delivery {
             Some(delivery) => delivery.send(&block).await,
@@ -209,7 +213,7 @@ impl Upload {
     fn destinations(&mut self) -> Result<&Destinations, ApiError> {
         let chosen = match self.destinations.take() {
             Some(chosen) => chosen,
-            None => Destinations::choose(&self.peer, &self.wish)?,
+            None => Destinations::choose(&self.adding, &self.wish)?,
         };
         Ok(self.destinations.insert(chosen))
     }
@@ -275,7 +279,7 @@ impl Upload {
         }
         if let Some(roots) = pinned.filter(|_| !self.wish.no_pin) {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
-            self.peer.pin_roots(&roots, &self.wish, allocations).await?;
+            self.adding.pin_roots(&roots, &self.wish, allocations).await?;
         }
         last.copies = Some(copies);
         self.report(AddReport::Added(last)).await

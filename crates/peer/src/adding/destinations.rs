@@ -1,11 +1,10 @@
 //! Chooses the peers that receive the blocks of an upload (reference/behaviour.md#adding-content).
 
-use crate::Peer;
+use super::Adding;
 use cluster_core::{
     PeerId, ReplicationPolicy,
     allocation::allocate,
     ports::{
-        PeerSet,
         add_api::AddWish,
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
@@ -27,19 +26,21 @@ pub(super) struct Destinations {
 
 impl Destinations {
     /// Chooses the destinations by allocating a pin with the options in `wish`.
-    pub(super) fn choose(peer: &Peer, wish: &AddWish) -> Result<Self, ApiError> {
+    pub(super) fn choose(Adding { roster, pinning, .. }: &Adding, wish: &AddWish) -> Result<Self, ApiError> {
         let rejected = |rejection: Rejection| ApiError::Submit(SubmitError::Rejected(rejection));
-        let factors = wish.pin.replication.or(peer.config().replication);
+        let factors = pinning.factors(&wish.pin);
         let policy = factors.policy().map_err(|error| rejected(error.into()))?;
         let (mut allocations, wanted) = match policy {
-            ReplicationPolicy::Everywhere => (peer.heard_members(), 1),
+            ReplicationPolicy::Everywhere => {
+                (roster.heard().into_iter().filter(|peer| roster.is_admitted(peer)).collect(), 1)
+            }
             ReplicationPolicy::Between { min, .. } => {
-                let candidates = peer.candidates(&wish.pin.user_allocations, &[]);
+                let candidates = pinning.candidates(&wish.pin.user_allocations, &[]);
                 (allocate(policy, &[], &candidates).map_err(rejected)?, min)
             }
         };
         let everywhere = policy == ReplicationPolicy::Everywhere;
-        let me = peer.config().id;
+        let me = roster.local;
         if !wish.is_local {
             return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted });
         }
@@ -48,14 +49,5 @@ impl Destinations {
             allocations.push(me);
         }
         Ok(Self { receivers: vec![me], allocations, everywhere, wanted: 1 })
-    }
-}
-
-impl Peer {
-    /// Lists the members with a recent ping, including this peer.
-    fn heard_members(&self) -> Vec<PeerId> {
-        let mut members = self.parts().metrics.members();
-        members.retain(|peer| self.is_admitted(peer));
-        members
     }
 }

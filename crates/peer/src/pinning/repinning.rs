@@ -1,13 +1,10 @@
 //! Repinning: reallocates the pins of peers that have stopped sending pings. The peer responsible for each pin is
 //! chosen as in Go IPFS Cluster (reference/behaviour.md#repinning-and-expiry).
 
-use super::{Peer, reallocating::Loss};
+use super::{Loss, Pinning};
 use crate::turns::{TurnDelay, Turns};
-use cluster_core::{
-    PeerId,
-    ports::{PeerSet, cluster_api::Alert},
-};
-use std::time::Duration;
+use cluster_core::{PeerId, ports::cluster_api::Alert};
+use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::mpsc,
     time::{Instant, MissedTickBehavior, interval},
@@ -22,11 +19,11 @@ struct Silent {
     settled_with: Option<Vec<PeerId>>,
 }
 
-impl Peer {
+impl Pinning {
     /// Reallocates the pins of peers whose ping expired, as reported on `alerts`. For each pin, the trusted peer
     /// closest to the CID by hash distance acts immediately, and the others wait their turn. Retries on every
     /// membership change until the silent peer returns. Runs until `alerts` closes.
-    pub async fn repin(self, mut alerts: mpsc::Receiver<Alert>, check_interval: Duration) {
+    pub async fn repin(self: Arc<Self>, mut alerts: mpsc::Receiver<Alert>, check_interval: Duration) {
         // Peers detect an expired ping up to one `check_interval` apart, so each peer's turn must last longer than
         // that.
         let delay = TurnDelay { ours: 2 * check_interval, other: 4 * check_interval };
@@ -44,10 +41,8 @@ impl Peer {
                 _ = ticks.tick(), if !silent.is_empty() => {}
             }
             // Determine the live peers from their pings, because Raft's member list also includes peers that are down.
-            let heard = self.parts().metrics.members();
-            silent.retain(|silent| {
-                !heard.contains(&silent.peer) && !self.parts().trust.is_forgotten(&silent.peer)
-            });
+            let heard = self.roster.heard();
+            silent.retain(|silent| !heard.contains(&silent.peer) && !self.roster.is_forgotten(&silent.peer));
             for silent in silent.iter_mut().filter(|silent| silent.settled_with.as_ref() != Some(&heard)) {
                 self.repin_from(silent, delay, &heard).await;
             }
@@ -55,12 +50,11 @@ impl Peer {
     }
 
     async fn repin_from(&self, silent: &mut Silent, delay: TurnDelay, heard: &[PeerId]) {
-        let parts = self.parts();
-        let turns = Turns::of(&self.config().id, &*parts.consensus, &*parts.network, delay);
+        let turns = Turns::of(&self.roster.local, &*self.consensus, &*self.network, delay);
         let waited = silent.since.elapsed();
         match self.reallocate(Loss::Silent(silent.peer), |cid| turns.wait(cid) <= waited).await {
-            Ok(_) if waited >= turns.longest() => silent.settled_with = Some(heard.to_vec()),
-            Ok(_) => {}
+            Ok(()) if waited >= turns.longest() => silent.settled_with = Some(heard.to_vec()),
+            Ok(()) => {}
             Err(error) => {
                 tracing::warn!(
                     target: "cluster", peer = %silent.peer, %error,

@@ -4,7 +4,7 @@
 //! the pin either present or absent. This race can occur at any time, not only after a restart. This module records the
 //! pins at risk and, once they stop changing, checks their status on the Go peers.
 
-use super::Peer;
+use super::GoRepair;
 use crate::status::is_in_pinset;
 use cluster_core::{
     PeerId, PinKey,
@@ -30,11 +30,11 @@ const MAX_BATCHES: u64 = 16_384;
 const MAX_PINS: usize = 4096;
 
 /// Maximum number of pins to check on Go peers before polling for new pinset changes again.
-const MAX_LOOKS: usize = 64;
+const MAX_CHECKS: usize = 64;
 
 /// Number of consecutive checks that must find a Go peer disagreeing about a pin before the pin is republished. After
 /// the same number again, this peer gives up and logs a warning.
-const LOOKS: u32 = 2;
+const MAX_MISMATCHES: u32 = 2;
 
 /// Recent changes of one pin.
 #[derive(Debug)]
@@ -50,9 +50,9 @@ struct Touched {
 
 /// The pins that were changed lately.
 #[derive(Debug, Default)]
-struct Pins(BTreeMap<PinKey, Touched>);
+struct RecentPins(BTreeMap<PinKey, Touched>);
 
-impl Pins {
+impl RecentPins {
     fn touch(&mut self, key: PinKey, removal: bool, now: Instant) {
         let pin = self.0.entry(key).or_insert(Touched {
             last: now,
@@ -94,25 +94,26 @@ impl Pins {
     }
 }
 
-impl Peer {
+impl GoRepair {
     /// Watches for pins that are added and removed in quick succession. Once such a pin has been unchanged for longer
     /// than `interval` (the rebroadcast interval of the DAG heads), checks its status on the Go peers, and republishes
     /// it if any of them disagrees with the local pinset.
     ///
     /// Of the peers that run ipfs-cluster-rs, only the one with the lowest ID does this.
     pub async fn watch_contested(self, interval: Duration) {
-        let mut pins = Pins::default();
-        let mut seen = *self.parts().batches.borrow();
+        let mut pins = RecentPins::default();
+        let mut seen = self.pinset.newest_batch();
         loop {
             sleep(READ_EVERY).await;
-            let newest = *self.parts().batches.borrow();
-            let others = self.peers_of_go();
-            if others.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_least_id() {
-                (seen, pins) = (newest, Pins::default());
+            let newest = self.pinset.newest_batch();
+            let mut go_peers = self.roster.members();
+            go_peers.retain(|peer| self.is_trusted_go_peer(peer));
+            if go_peers.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_lowest_id() {
+                (seen, pins) = (newest, RecentPins::default());
                 continue;
             }
             while seen < newest {
-                match self.read(move |store| changes(store, seen, newest)).await {
+                match self.pinset.read(move |store| changes(store, seen, newest)).await {
                     Ok(Changes { pins: changed, upto }) => {
                         let now = Instant::now();
                         changed.into_iter().for_each(|(key, removal)| pins.touch(key, removal, now));
@@ -127,24 +128,16 @@ impl Peer {
             }
             let now = Instant::now();
             pins.tidy(now);
-            for key in pins.quiet(now, interval).into_iter().take(MAX_LOOKS) {
-                self.look_at_pin(key, &others, &mut pins).await;
+            for key in pins.quiet(now, interval).into_iter().take(MAX_CHECKS) {
+                self.check_pin(key, &go_peers, &mut pins).await;
             }
         }
     }
 
-    fn peers_of_go(&self) -> Vec<PeerId> {
-        let parts = self.parts();
-        let is_theirs = |peer: &PeerId| {
-            parts.network.runs_this_suite(peer) == Some(false) && parts.trust.is_trusted(peer)
-        };
-        parts.consensus.members().into_iter().filter(is_theirs).collect()
-    }
-
-    /// Checks one pin's status on the Go peers `others`, and republishes the pin after repeated mismatches.
-    async fn look_at_pin(&self, key: PinKey, others: &[PeerId], pins: &mut Pins) {
+    /// Checks one pin's status on `go_peers`, and republishes the pin after repeated mismatches.
+    async fn check_pin(&self, key: PinKey, go_peers: &[PeerId], pins: &mut RecentPins) {
         let mut mismatched = Vec::new();
-        for peer in others {
+        for peer in go_peers {
             match self.contradicts(*peer, &key).await {
                 Ok(true) => mismatched.push(*peer),
                 Ok(false) | Err(ApiError::Call(CallError::Refused { .. })) => {}
@@ -159,7 +152,7 @@ impl Peer {
             return;
         }
         pin.mismatches += 1;
-        if pin.mismatches < LOOKS {
+        if pin.mismatches < MAX_MISMATCHES {
             return;
         }
         let peers: Vec<String> = mismatched.iter().map(PeerId::to_string).collect();
@@ -173,7 +166,7 @@ impl Peer {
             return;
         }
         (pin.republished, pin.mismatches) = (true, 0);
-        match self.parts().consensus.republish(vec![key.clone()]).await {
+        match self.consensus.republish(vec![key.clone()]).await {
             Ok(republished) => tracing::warn!(
                 target: "crdt", pin = %key, ?peers, republished,
                 "a pin was added and removed within moments, and some peers now have it wrong; publishing it again"
@@ -186,8 +179,8 @@ impl Peer {
 
     /// Queries a peer's status for a pin and returns whether it disagrees with our pinset.
     async fn contradicts(&self, peer: PeerId, key: &PinKey) -> Result<bool, ApiError> {
-        let theirs = self.calls(peer).status(key.clone()).await?;
-        let ours = self.pin_of(key.clone()).await?.map(|(pin, _)| pin);
+        let theirs = self.roster.calls(peer).status(key.clone()).await?;
+        let ours = self.pinset.pin_of(key.clone()).await?.map(|(pin, _)| pin);
         let is_theirs = is_in_pinset(theirs.on_peer.status);
         Ok(match ours {
             None => is_theirs,
@@ -232,8 +225,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_pin_is_contested_when_it_is_added_and_removed_within_moments() {
         let interval = Duration::from_secs(20);
-        let mut pins = Pins::default();
-        let touch = |pins: &mut Pins, name, removal| pins.touch(key(name), removal, Instant::now());
+        let mut pins = RecentPins::default();
+        let touch = |pins: &mut RecentPins, name, removal| pins.touch(key(name), removal, Instant::now());
         touch(&mut pins, 1, false);
         touch(&mut pins, 2, false);
         touch(&mut pins, 3, true);
@@ -258,7 +251,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_oldest_pins_are_dropped_when_there_are_too_many() {
-        let mut pins = Pins::default();
+        let mut pins = RecentPins::default();
         for n in 0..=u16::try_from(MAX_PINS).unwrap() {
             let [high, low] = n.to_be_bytes();
             pins.touch(PinKey::from_bytes(&[1, 0x55, 0, 2, high, low]).unwrap(), false, Instant::now());

@@ -1,53 +1,34 @@
 //! Asks the peers to which pins are allocated for their statuses. Other members are reported as `remote`, and asked only
 //! whether they keep a surplus copy (reference/rest-api.md#endpoints).
 
-use super::Peer;
-use crate::{gather::failed, status::unpinned};
+use super::{ClusterStatus, PinCall, rows::unpinned};
+use crate::gather::failed;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, TrackerStatus,
     ports::{
-        cluster_api::{ApiError, GlobalPinStatus, LocalPinStatus, PinStatusOnPeer},
+        cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
         rpc::CallError,
     },
 };
 use cluster_runtime::now;
-use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
+use futures_util::{TryStreamExt, future::join_all};
 use std::{
     collections::{BTreeSet, HashMap},
     time::Duration,
 };
 use tokio::time::timeout;
 
-/// Maximum number of concurrent calls to a peer that answers for only one pin at a time.
-const CALLS_AT_ONCE: usize = 32;
-
-/// How long to wait for a peer that is no member. It is most likely dead, and would delay every request for statuses.
-const ABSENT_LIMIT: Duration = Duration::from_secs(5);
-
 /// How long to wait for a member to which the pins are not allocated. Its answer only adds a detail.
 const SURPLUS_LIMIT: Duration = Duration::from_secs(1);
 
-/// What to ask of a peer about each pin.
-#[derive(Clone, Copy)]
-pub(super) enum PinCall {
-    /// The status, which the peer may check with its IPFS daemon.
-    Status,
-    /// The status as in a listing. One call is enough for all pins.
-    ListedStatus,
-    /// Retries the pin if it has failed, and returns the status.
-    Recover,
-}
-
-type Answer = Result<LocalPinStatus, CallError>;
-
-impl Peer {
+impl ClusterStatus {
     /// Makes `call` for one CID, which need not be in the pinset.
     pub(super) async fn call_allocated(
         &self,
         key: PinKey,
         call: PinCall,
     ) -> Result<GlobalPinStatus, ApiError> {
-        let pins = self.pin_of(key.clone()).await?.map(|(pin, _)| pin).into_iter().collect();
+        let pins = self.pinset.pin_of(key.clone()).await?.map(|(pin, _)| pin).into_iter().collect();
         match self.call_allocated_for(pins, call).await.pop() {
             Some(status) => Ok(status),
             None => self.unpinned_everywhere(&key).await,
@@ -55,10 +36,10 @@ impl Peer {
     }
 
     /// Makes `call` for each of `pins`, and returns their statuses in the same order.
-    pub(super) async fn call_allocated_for(&self, pins: Vec<Pin>, call: PinCall) -> Vec<GlobalPinStatus> {
-        let members = self.peers_to_call();
+    pub(crate) async fn call_allocated_for(&self, pins: Vec<Pin>, call: PinCall) -> Vec<GlobalPinStatus> {
+        let members = self.roster.peers_to_call();
         let mut peers = BTreeSet::from_iter(&members);
-        if !self.config().follower {
+        if !self.roster.is_follower {
             // Call all allocated peers, even those that are not members at the moment.
             peers.extend(pins.iter().filter(|pin| !pin.is_everywhere()).flat_map(|pin| &pin.allocations));
         }
@@ -73,8 +54,8 @@ impl Peer {
             let (keys, others, is_member) = (keys(true), keys(false), members.contains(peer));
             async move {
                 match is_member {
-                    true => tokio::join!(self.call_peer(*peer, keys, call), self.surplus_on(*peer, others)),
-                    false => (self.call_absent(*peer, keys, call).await, HashMap::new()),
+                    true => tokio::join!(call.ask(&self.roster, *peer, keys), self.surplus_on(*peer, others)),
+                    false => (call.ask_absent(&self.roster, *peer, keys).await, HashMap::new()),
                 }
             }
         });
@@ -108,68 +89,20 @@ impl Peer {
 
     /// Returns the statuses of those of `keys` of which the member `peer` keeps a surplus copy. Go peers keep none.
     async fn surplus_on(&self, peer: PeerId, keys: Vec<PinKey>) -> HashMap<Cid, PinStatusOnPeer> {
-        if keys.is_empty() || !self.is_of_this_suite(&peer) {
+        if keys.is_empty() || !self.roster.is_rust_peer(&peer) {
             return HashMap::new();
         }
-        let answer = timeout(SURPLUS_LIMIT, self.calls(peer).statuses_of(keys).try_concat()).await;
+        let answer = timeout(SURPLUS_LIMIT, self.roster.calls(peer).statuses_of(keys).try_concat()).await;
         let statuses = answer.into_iter().flatten().flatten();
         let kept = statuses.filter(|local| !local.on_peer.surplus.is_empty());
         kept.map(|local| (local.pin.cid, local.on_peer)).collect()
     }
 
-    /// Like [`Peer::call_peer`], for a peer that is no member. Even its refusal is an error, because a removed peer
-    /// refuses calls, and nobody else would report on its pins.
-    pub(super) async fn call_absent(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
-        let count = keys.len();
-        let absent = |what: &str| CallError::Failed {
-            message: format!("the peer is down or has left the cluster: {what}"),
-        };
-        let plain = |error| match error {
-            // The details are a list of old addresses, which would be repeated for every pin.
-            CallError::Unreachable { .. } => absent("it cannot be reached"),
-            error => absent(&error.to_string()),
-        };
-        match timeout(ABSENT_LIMIT, self.call_peer(peer, keys, call)).await {
-            Ok(answers) => answers.into_iter().map(|answer| answer.map_err(plain)).collect(),
-            Err(_) => vec![Err(absent("it does not answer in time")); count],
-        }
-    }
-
-    /// Makes `call` to one peer, and returns one answer for each of `keys`.
-    pub(super) async fn call_peer(&self, peer: PeerId, keys: Vec<PinKey>, call: PinCall) -> Vec<Answer> {
-        let calls = self.calls(peer);
-        if matches!(call, PinCall::ListedStatus) && !keys.is_empty() && self.is_of_this_suite(&peer) {
-            match calls.statuses_of(keys.clone()).try_concat().await {
-                Ok(statuses) if statuses.len() == keys.len() => {
-                    return statuses.into_iter().map(Ok).collect();
-                }
-                // An older release does not have the method. Any other failure shows again for the pins that it affects.
-                Ok(_) | Err(CallError::Failed { .. }) => {}
-                Err(error) => return vec![Err(error); keys.len()],
-            }
-        }
-        let count = keys.len();
-        let running = keys.into_iter().map(|key| match call {
-            PinCall::Status | PinCall::ListedStatus => calls.status(key),
-            PinCall::Recover => calls.recover(key),
-        });
-        let (mut running, mut answers) = (stream::iter(running).buffered(CALLS_AT_ONCE), Vec::new());
-        while let Some(answer) = running.next().await {
-            // Do not wait for a peer that is down once for every pin.
-            if let Err(CallError::Unreachable { .. } | CallError::Timeout { .. }) = answer {
-                answers.resize(count, answer);
-                break;
-            }
-            answers.push(answer);
-        }
-        answers
-    }
-
     /// Builds the status of a CID that is not in the pinset. Other members are reported as unpinned, unless
     /// they keep it for a successor. The local status is looked up, because this peer may still be unpinning the CID.
     async fn unpinned_everywhere(&self, key: &PinKey) -> Result<GlobalPinStatus, ApiError> {
-        let local = self.local_status(key).await?;
-        let others = self.peers_to_call().into_iter().filter(|peer| *peer != self.config().id);
+        let local = self.local.status(key).await?;
+        let others = self.roster.peers_to_call().into_iter().filter(|peer| *peer != self.roster.local);
         let others = others.map(|peer| async move {
             let kept = self.surplus_on(peer, vec![key.clone()]).await.into_values().next();
             kept.unwrap_or_else(|| unpinned(&self.template(peer)))

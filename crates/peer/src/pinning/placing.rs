@@ -1,35 +1,22 @@
 //! Ranks the peers for a pin. A peer that holds the pin already needs no room for it, so an edit keeps its holders
 //! (reference/behaviour.md#if-a-cid-is-pinned-again).
 
-use super::{Peer, PlaceOn};
+use super::Pinning;
 use cluster_core::{
-    PeerId, Pin, PinOptions,
+    Cid, PeerId, Pin, PinOptions,
     allocation::Placement,
     ports::{
-        PeerSet,
         cluster_api::ApiError,
         consensus::{Applied, Operation, Precondition, Rejection, SubmitError},
     },
 };
 
-impl Peer {
+impl Pinning {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
-    pub(super) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let blacklist = [excluded, &self.0.removals.peers()].concat();
+    pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
+        let blacklist = [excluded, &self.removals.peers()].concat();
         let placement = Placement { priority: wanted, blacklist: &blacklist };
-        self.parts().metrics.rank(&self.config().allocate_by, placement, self.may_hold())
-    }
-
-    /// Returns the test for whether pins may be allocated to a peer, be it full or away.
-    pub(super) fn may_hold(&self) -> impl Fn(&PeerId) -> bool {
-        let (trust, listed) = (&self.parts().trust, self.listed_members());
-        move |peer| match self.config().place_on {
-            _ if trust.is_forgotten(peer) => false,
-            _ if listed.as_ref().is_some_and(|members| !members.contains(peer)) => false,
-            PlaceOn::All => true,
-            PlaceOn::Trusted => trust.is_trusted(peer),
-            PlaceOn::Untrusted => !trust.is_trusted(peer),
-        }
+        self.metrics.rank(&self.allocate_by, placement, self.roster.may_hold())
     }
 
     /// Submits `operation`, which pins `wish` on peers that are still to be chosen.
@@ -38,9 +25,9 @@ impl Peer {
         wish: &Pin,
         mut operation: Operation,
     ) -> Result<Applied, ApiError> {
-        let consensus = &self.parts().consensus;
+        let consensus = &self.consensus;
         let submit = async |operation| {
-            consensus.submit(operation).await.inspect_err(|error| self.explain(&wish.cid, error))
+            consensus.submit(operation).await.inspect_err(|error| self.log_shortage(&wish.cid, error))
         };
         operation.ranked_candidates = self.candidates(&wish.options.user_allocations, &[]);
         // Nearly all pins are new. Trying that first saves them a read of the store.
@@ -51,7 +38,7 @@ impl Peer {
                 submitted => return Ok(submitted?),
             }
         }
-        if let Some((current, _)) = self.pin_of(wish.key()).await? {
+        if let Some((current, _)) = self.pinset.pin_of(wish.key()).await? {
             self.rank_holders(&current, &wish.options, &mut operation.ranked_candidates).await;
         }
         Ok(submit(operation).await?)
@@ -59,13 +46,10 @@ impl Peer {
 
     /// Adds the holders of `current` that are to stay to `ranked`, and puts first those that are to go last.
     async fn rank_holders(&self, current: &Pin, wish: &PinOptions, ranked: &mut Vec<PeerId>) {
-        let (named, factors) = (&wish.user_allocations, wish.replication.or(self.config().replication));
-        let mut holders = if current.is_everywhere() {
-            self.parts().metrics.members()
-        } else {
-            current.allocations.clone()
-        };
-        holders.retain(self.may_hold());
+        let (named, factors) = (&wish.user_allocations, self.factors(wish));
+        let mut holders =
+            if current.is_everywhere() { self.roster.heard() } else { current.allocations.clone() };
+        holders.retain(self.roster.may_hold());
         let unranked = Vec::from_iter(holders.iter().filter(|peer| !ranked.contains(peer)).copied());
         let is_wanted = |peer: &PeerId| named.is_empty() || named.contains(peer);
 
@@ -82,7 +66,7 @@ impl Peer {
         }
         let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
         let complete =
-            self.complete_among(if some_must_go { &holders } else { &unranked }, &current.key()).await;
+            self.copies.complete_among(if some_must_go { &holders } else { &unranked }, &current.key()).await;
         ranked.extend(unranked.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
         if some_must_go {
             // Of the other holders, the earlier ones have had more time to fetch the content.
@@ -91,5 +75,26 @@ impl Peer {
                 |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
             ranked.sort_by_key(|peer| (!is_wanted(peer), standing(peer)));
         }
+    }
+
+    /// Logs an explanation if `error` means that too few peers were available to allocate the pin. The client's error gives
+    /// only the counts, and refers to this log.
+    fn log_shortage(&self, cid: &Cid, error: &SubmitError) {
+        if let SubmitError::Rejected(Rejection::NotEnoughPeers { needed, available, .. }) = error {
+            tracing::warn!(
+                target: "cluster", %cid, needed, available, senders = self.metric_senders(),
+                "refused a pin: too few peers are eligible to store it. To be eligible, a peer must report every \
+                 metric listed in the setting allocate_by"
+            );
+        }
+    }
+
+    /// Returns diagnostic text listing how many peers broadcast each metric in `allocate_by`.
+    pub(super) fn metric_senders(&self) -> String {
+        let count = |name: &String| match self.metrics.metrics(name).len() {
+            0 => format!("{name}: nobody"),
+            senders => format!("{name}: {senders}"),
+        };
+        self.allocate_by.iter().map(count).collect::<Vec<_>>().join(", ")
     }
 }

@@ -1,22 +1,25 @@
 //! Finds the pins that need a copy of a peer that is to be removed, and allocates them to other peers too
 //! (reference/copies.md#removing-a-peer).
 
-use super::{Peer, allocated::PinCall};
+use crate::{
+    Confirming, Pinning,
+    pinning::CHANGED_AT_ONCE,
+    pinset_reader::PinsetReader,
+    roster::Roster,
+    status::{ClusterStatus, PinCall},
+};
 use cluster_core::{
     PeerId, Pin, PinKindFilter, StatusFilter, TrackerStatus,
     ports::{
-        ClusterApi, PeerSet,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
-        consensus::{Operation, OperationKind, Precondition, SubmitError},
+        consensus::SubmitError,
     },
     tracker::{Confirmations, Questions},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
+use std::sync::Arc;
 
-/// Number of pins whose allocations are changed at the same time, so that they share a write to the disk.
-pub(super) const CHANGED_AT_ONCE: usize = 64;
-
-/// Parts of the errors that say that a daemon works, but could not get the content: Kubo's behind this suite and behind
+/// Parts of the errors that say that a daemon works, but could not get the content: Kubo's behind ipfs-cluster-rs and behind
 /// Go, and the embedded node's. After any other error it may well have the content.
 const NOT_FETCHED: [&str; 4] = [
     "made no progress with pin/add",
@@ -44,18 +47,28 @@ fn could_not_fetch(status: &PinStatusOnPeer) -> bool {
     status.status == TrackerStatus::PinError && NOT_FETCHED.iter().any(|text| status.error.contains(text))
 }
 
-impl Peer {
+/// Finds the pins at risk, and has them copied.
+pub(crate) struct PinsAtRisk {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) status: Arc<ClusterStatus>,
+    pub(crate) confirming: Confirming,
+}
+
+impl PinsAtRisk {
     /// Counts the pins at risk, and allocates each to enough other peers if there are that many.
-    pub(super) async fn widen_pins_at_risk(&self, leaving: Leaving) -> Result<Risk, ApiError> {
+    pub(super) async fn count_and_copy(&self, leaving: Leaving) -> Result<Risk, ApiError> {
         let replaced = self.count_replaced(leaving.peer).await;
         let mut risk = Risk { at_risk: replaced, copying: replaced };
-        let mut pages = ClusterApi::allocations(self, PinKindFilter::ALL);
+        let mut pages = self.pinset.pins(PinKindFilter::ALL);
         while let Some(page) = pages.try_next().await? {
             let pins = self.unconfirmed(self.held_by(leaving.peer, page).await, leaving).await;
-            let statuses = stream::iter(self.call_allocated_for(pins, PinCall::ListedStatus).await);
-            let mut widened =
-                statuses.map(|status| self.widen(status, leaving.peer)).buffer_unordered(CHANGED_AT_ONCE);
-            while let Some(has_enough_peers) = widened.try_next().await? {
+            let statuses = stream::iter(self.status.call_allocated_for(pins, PinCall::ListedStatus).await);
+            let mut changed = statuses
+                .map(|status| self.add_holders(status, leaving.peer))
+                .buffer_unordered(CHANGED_AT_ONCE);
+            while let Some(has_enough_peers) = changed.try_next().await? {
                 risk.at_risk += 1;
                 risk.copying += u64::from(has_enough_peers);
             }
@@ -65,10 +78,10 @@ impl Peer {
 
     /// Counts the removed pins that `peer` keeps because the pins that replace them are not complete yet.
     async fn count_replaced(&self, peer: PeerId) -> u64 {
-        if !self.is_of_this_suite(&peer) {
+        if !self.roster.is_rust_peer(&peer) {
             return 0;
         }
-        let mut pages = self.calls(peer).status_all(StatusFilter::of(&[TrackerStatus::UnpinQueued]));
+        let mut pages = self.roster.calls(peer).status_all(StatusFilter::of(&[TrackerStatus::UnpinQueued]));
         let mut count = 0;
         while let Some(Ok(page)) = pages.next().await {
             count += page.iter().filter(|local| !local.on_peer.surplus.is_empty()).count() as u64;
@@ -79,17 +92,20 @@ impl Peer {
     /// Returns those of `pins` of which `peer` may have a copy. A pin that it could not fetch does not count: content that
     /// nobody has must not hold up every removal.
     async fn held_by(&self, peer: PeerId, mut pins: Vec<Pin>) -> Vec<Pin> {
-        if self.parts().network.runs_this_suite(&peer) == Some(false) {
+        if self.roster.is_go_peer(&peer) {
             // A Go peer has no surplus copies, and is asked pin by pin.
             pins.retain(|pin| !pin.is_remote_for(&peer));
         }
-        let statuses = self.call_peer(peer, pins.iter().map(Pin::key).collect(), PinCall::ListedStatus).await;
+        let statuses =
+            PinCall::ListedStatus.ask(&self.roster, peer, pins.iter().map(Pin::key).collect()).await;
         let held = pins.into_iter().zip(statuses).filter(|(pin, answer)| {
             match answer.as_ref().map(|local| &local.on_peer) {
-                Ok(there) if could_not_fetch(there) || there.status == TrackerStatus::Sharded => false,
+                Ok(on_peer) if could_not_fetch(on_peer) || on_peer.status == TrackerStatus::Sharded => false,
                 // Its own pinset counts too: it may not have heard of the last change.
-                Ok(there) if !matches!(there.status, TrackerStatus::Remote | TrackerStatus::Unpinned) => true,
-                Ok(there) if !there.surplus.is_empty() => true,
+                Ok(on_peer) if !matches!(on_peer.status, TrackerStatus::Remote | TrackerStatus::Unpinned) => {
+                    true
+                }
+                Ok(on_peer) if !on_peer.surplus.is_empty() => true,
                 _ => !pin.is_remote_for(&peer),
             }
         });
@@ -103,7 +119,7 @@ impl Peer {
         for peer in self.staying(leaving.peer) {
             let allocated = pins.iter().filter(|pin| !pin.is_remote_for(&peer));
             let questions = Questions::from([(peer, allocated.map(Pin::key).collect())]);
-            self.ask_to_confirm(questions, &mut confirmations).await;
+            self.confirming.ask_to_confirm(questions, &mut confirmations).await;
             pins.retain(|pin| confirmations.copies(pin) < pin.options.replication.needed());
         }
         pins
@@ -111,34 +127,32 @@ impl Peer {
 
     /// Returns the running peers whose copies count once `leaving` is gone.
     fn staying(&self, leaving: PeerId) -> Vec<PeerId> {
-        let (mut peers, also_leaving) = (self.parts().metrics.members(), self.0.removals.peers());
-        peers.retain(|peer| *peer != leaving && !also_leaving.contains(peer) && self.takes_word_of(peer));
+        let (mut peers, also_leaving) = (self.roster.heard(), self.pinning.removals.peers());
+        peers
+            .retain(|peer| *peer != leaving && !also_leaving.contains(peer) && self.roster.may_confirm(peer));
         peers
     }
 
     /// Allocates a pin to enough peers besides `leaving`, and returns whether there are that many. It stays allocated to
     /// `leaving`, because a Go peer would unpin at once. Peers that could not fetch it make way for others.
-    async fn widen(&self, status: GlobalPinStatus, leaving: PeerId) -> Result<bool, ApiError> {
-        let Some((mut pin, etag)) = self.pin_of(status.pin.key()).await? else { return Ok(true) };
-        let failed = status.peers.iter().filter(|there| there.peer != leaving && could_not_fetch(there));
-        let (failed, staying) = (Vec::from_iter(failed.map(|there| there.peer)), self.staying(leaving));
+    async fn add_holders(&self, status: GlobalPinStatus, leaving: PeerId) -> Result<bool, ApiError> {
+        let Some((mut pin, etag)) = self.pinset.pin_of(status.pin.key()).await? else { return Ok(true) };
+        let failed =
+            status.peers.iter().filter(|on_peer| on_peer.peer != leaving && could_not_fetch(on_peer));
+        let (failed, staying) = (Vec::from_iter(failed.map(|on_peer| on_peer.peer)), self.staying(leaving));
         let others = staying.iter().filter(|peer| !pin.is_remote_for(peer) && !failed.contains(peer));
         let lacking = pin.options.replication.needed().saturating_sub(others.count());
         if lacking == 0 || pin.is_everywhere() {
             return Ok(lacking == 0);
         }
-        let mut fresh = self.candidates(&[], &pin.allocations);
+        let mut fresh = self.pinning.candidates(&[], &pin.allocations);
         fresh.retain(|peer| staying.contains(peer));
         let Some(fresh) = fresh.get(..lacking) else { return Ok(false) };
         pin.allocations.retain(|peer| !failed.contains(peer));
         pin.allocations.extend(fresh);
-        let kind = OperationKind::Pin(Box::new(pin));
-        match self
-            .submit(Operation { precondition: Precondition::IfMatch(etag), ..Operation::new(kind) })
-            .await
-        {
+        match self.pinning.store_if_unchanged(pin, etag).await {
             // The pin has just changed or expired. The next count sees that.
-            Ok(_) | Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(true),
+            Ok(()) | Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(true),
             Err(error) => Err(error),
         }
     }

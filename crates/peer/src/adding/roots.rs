@@ -1,18 +1,17 @@
 //! Pins the root CIDs of an upload.
 
-use crate::Peer;
+use super::Adding;
 use cid::Cid;
 use cluster_core::{
     PeerId, Pin, PinDepth, PinKey,
     ports::{
-        ClusterApi,
         add_api::AddWish,
         cluster_api::ApiError,
         consensus::{Operation, OperationKind, Precondition},
     },
 };
 
-impl Peer {
+impl Adding {
     /// Pins the upload's roots with the options in `wish`, on the peers that received the blocks. On failure, rolls
     /// back the pins made so far, except for roots that were already pinned before the upload.
     pub(super) async fn pin_roots(
@@ -24,10 +23,10 @@ impl Peer {
         let mut new: Vec<PinKey> = Vec::new();
         for root in roots {
             let key = PinKey::from_cid(root);
-            let was_pinned = roots.len() == 1 || self.pin_of(key.clone()).await?.is_some();
+            let was_pinned = roots.len() == 1 || self.pinset.pin_of(key.clone()).await?.is_some();
             if let Err(error) = self.pin_root(*root, wish, allocations).await {
                 for key in new {
-                    if let Err(error) = ClusterApi::unpin(self, key.clone(), Precondition::None, None).await {
+                    if let Err(error) = self.pinning.unpin(key.clone(), Precondition::None, None).await {
                         tracing::warn!(
                             target: "adder", cid = %key, %error,
                             "cannot remove a pin left behind by a failed upload; remove it with `cluster-ctl pin rm`"
@@ -48,6 +47,6 @@ impl Peer {
         pin.depth = PinDepth::RECURSIVE;
         pin.allocations = allocations.to_vec();
         let kind = OperationKind::Pin(Box::new(pin));
-        self.submit(Operation { expires_in: wish.expires_in, ..Operation::new(kind) }).await.map(drop)
+        self.pinning.submit(Operation { expires_in: wish.expires_in, ..Operation::new(kind) }).await.map(drop)
     }
 }

@@ -5,15 +5,15 @@
 //! merges two changes of one pin at the same moment, it may end with the wrong value, or keep or lose the pin, because
 //! each merge reads the old state first and writes later.
 
-use super::Peer;
+use super::GoRepair;
 use crate::{
-    gather::{Source, merge},
+    gather::{Source, merge, template},
     status::is_in_pinset,
 };
 use cluster_core::{
     PeerId, PinKey, PinKindFilter, StatusFilter, UnixSeconds,
     ports::{
-        BoxStream, ClusterApi,
+        BoxStream,
         cluster_api::{ApiError, GlobalPinStatus},
         rpc::CallError,
     },
@@ -100,7 +100,7 @@ impl Step {
     }
 }
 
-impl Peer {
+impl GoRepair {
     /// Compares the pins of each Go peer that connects with the local pinset, and republishes the changes it missed.
     ///
     /// `interval` is the rebroadcast interval of the DAG heads. The first comparison runs after two intervals, and at
@@ -135,11 +135,7 @@ impl Peer {
     /// Compares a peer's pinset with ours, republishing pins if necessary. If a follow-up comparison is needed, returns
     /// the updated `Progress` and the delay as a multiple of `interval`.
     async fn compare(&self, peer: PeerId, progress: Progress, interval: Duration) -> Option<(Progress, u32)> {
-        let parts = self.parts();
-        if parts.network.runs_this_suite(&peer) != Some(false)
-            || !parts.trust.is_trusted(&peer)
-            || !self.has_least_id()
-        {
+        if !self.is_trusted_go_peer(&peer) || !self.has_lowest_id() {
             return None;
         }
         let seen = match self.difference(peer, interval).await {
@@ -182,7 +178,7 @@ impl Peer {
             }
             Step::Republish => {
                 let pins = seen.lacking.iter().chain(&seen.kept).cloned().collect();
-                let republished = match parts.consensus.republish(pins).await {
+                let republished = match self.consensus.republish(pins).await {
                     // Nothing was republished, so we have no record of the Go peer's extra pins. They are not missed
                     // removals, but new pins that have yet to reach us.
                     Ok(0) if lacks == 0 => return None,
@@ -206,39 +202,31 @@ impl Peer {
         }
     }
 
-    /// Says whether this is the peer with the lowest ID among those that run ipfs-cluster-rs.
-    pub(super) fn has_least_id(&self) -> bool {
-        let parts = self.parts();
-        let me = self.config().id;
-        let ours = |peer: &PeerId| parts.network.runs_this_suite(peer) == Some(true);
-        !parts.consensus.members().iter().any(|peer| *peer < me && ours(peer))
-    }
-
     /// Fetches a peer's list of pins and compares it with our pinset, ignoring pins created within the last `interval`.
     async fn difference(&self, peer: PeerId, interval: Duration) -> Result<Difference, ApiError> {
         // Capture any stream error and return it. Otherwise a truncated listing would look like missing pins.
         let broken = Arc::new(OnceLock::new());
         let note = broken.clone();
-        let statuses = self.calls(peer).status_all(StatusFilter::ALL).inspect(move |page| {
+        let statuses = self.roster.calls(peer).status_all(StatusFilter::ALL).inspect(move |page| {
             if let Err(error) = page {
                 _ = note.set(error.clone());
             }
         });
         let source = Source {
-            template: self.template(peer),
+            template: template(peer, String::new(), None),
             is_member: true,
             ordered: false,
             statuses: statuses.boxed(),
             stand_in: None,
         };
         let mut theirs = TheirPins {
-            pages: merge(vec![source], self.config().scratch.clone()),
+            pages: merge(vec![source], self.scratch.clone()),
             ahead: VecDeque::new(),
             others: BTreeSet::new(),
         };
         let recent = now();
         let mut seen = Difference::default();
-        let mut ours = ClusterApi::allocations(self, PinKindFilter::ALL);
+        let mut ours = self.pinset.pins(PinKindFilter::ALL);
         while let Some(page) = ours.next().await {
             for pin in page? {
                 let key = pin.key();
@@ -350,7 +338,7 @@ mod tests {
             let key = keys(&[name]).pop_first().unwrap();
             let mut pin = crate::status::bare(&key);
             pin.timestamp = Some(UnixSeconds(made));
-            let mut on_peer = crate::gather::template(PeerId::random(), String::new(), None);
+            let mut on_peer = template(PeerId::random(), String::new(), None);
             on_peer.status = on;
             GlobalPinStatus { pin, created: now(), peers: vec![on_peer] }
         };

@@ -1,0 +1,90 @@
+//! Changes who belongs to the cluster (reference/behaviour.md#joining-and-removing-peers).
+
+mod forgetting;
+mod joining;
+mod pins_at_risk;
+mod removing;
+
+pub(crate) use pins_at_risk::PinsAtRisk;
+
+use crate::{
+    MetricsBoard, Pinning,
+    roster::{Roster, call_failed},
+};
+use cluster_core::{
+    Multiaddr, PeerId,
+    ports::{
+        Members, Network,
+        cluster_api::{ApiError, PeerInfo},
+        consensus::MembershipError,
+        members::MemberChange,
+        rpc::CallError,
+    },
+    trust::TrustSet,
+};
+use std::{sync::Arc, time::Duration};
+
+/// Joins a cluster, and adds, removes and forgets peers.
+pub struct Membership {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) pins_at_risk: PinsAtRisk,
+    /// The list of members; `None` with the Merkle-CRDT.
+    pub(crate) members: Option<Arc<dyn Members>>,
+    pub(crate) trust: Arc<TrustSet>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) repinning: bool,
+    pub(crate) ping_interval: Duration,
+}
+
+impl Membership {
+    /// Adds a peer because a client asks for it. This readmits a forgotten peer.
+    pub(crate) async fn add(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerInfo, ApiError> {
+        if peer != self.roster.local {
+            self.readmit(peer).await?;
+            self.connect_and_remember(peer, addresses).await?;
+            self.add_to_list(peer).await?;
+        }
+        Ok(self.describe_joiner(peer).await?)
+    }
+
+    /// Adds a peer because a peer asks for it. This does not readmit a forgotten peer.
+    pub(crate) async fn accept(&self, joiner: PeerId) -> Result<PeerInfo, CallError> {
+        if self.trust.is_forgotten(&joiner) {
+            return Err(CallError::Refused { method: "Cluster.PeerAdd" });
+        }
+        self.add_to_list(joiner).await.map_err(call_failed)?;
+        self.describe_joiner(joiner).await
+    }
+
+    /// Adds `peer` to the list of members, if there is one.
+    pub(crate) async fn add_to_list(&self, peer: PeerId) -> Result<(), MembershipError> {
+        let Some(members) = &self.members else { return Ok(()) };
+        members.change(MemberChange::Add(peer)).await
+    }
+
+    /// Takes `peer` off the list of members because a peer asks for it. Its pins stay as they are.
+    pub(crate) async fn remove_from_list(&self, peer: PeerId) -> Result<(), CallError> {
+        let Some(members) = &self.members else { return Err(call_failed(ApiError::CannotRemovePeers)) };
+        members.change(MemberChange::Remove(peer)).await.map_err(call_failed)
+    }
+
+    pub(crate) async fn set_voter(&self, peer: PeerId, votes: bool) -> Result<(), ApiError> {
+        let Some(members) = &self.members else {
+            return Err(ApiError::Unsupported { what: "voting on a peer that uses a Merkle-CRDT" });
+        };
+        let change = if votes { MemberChange::Promote(peer) } else { MemberChange::Demote(peer) };
+        Ok(members.change(change).await?)
+    }
+
+    /// Fetches the `PeerInfo` of a joining peer. Adds the local peer to the member list in the result, because the
+    /// newcomer may not know about it yet.
+    async fn describe_joiner(&self, peer: PeerId) -> Result<PeerInfo, CallError> {
+        let mut info = self.roster.calls(peer).id().await?;
+        if !info.cluster_peers.contains(&self.roster.local) {
+            info.cluster_peers.push(self.roster.local);
+        }
+        Ok(info)
+    }
+}

@@ -1,0 +1,101 @@
+//! Changes the pinset: pins, unpins, and chooses the peers that hold a pin.
+
+mod complete_copies;
+mod placing;
+mod reallocating;
+mod removals;
+mod repinning;
+
+pub(crate) use complete_copies::CompleteCopies;
+pub(crate) use reallocating::Loss;
+
+use crate::{MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::{
+    Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
+    ports::{
+        Consensus, Network,
+        cluster_api::{ApiError, PinWish},
+        consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
+    },
+};
+use removals::Removals;
+use std::sync::Arc;
+
+/// Number of pins whose allocations are changed at the same time, so that they share a write to the disk.
+pub(crate) const CHANGED_AT_ONCE: usize = 64;
+
+/// Submits changes of the pinset to the consensus.
+pub struct Pinning {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) replication: ReplicationFactors,
+    pub(crate) allocate_by: Vec<String>,
+    pub(crate) copies: Arc<CompleteCopies>,
+    pub(crate) removals: Removals,
+}
+
+impl Pinning {
+    pub(crate) fn pin(&self, mut wish: PinWish) -> impl Future<Output = Result<(Pin, Etag), ApiError>> {
+        let kind = match wish.pin.options.pin_update {
+            Some(from) if from != wish.pin.cid => OperationKind::PinUpdate { pin: Box::new(wish.pin), from },
+            same => {
+                wish.pin.options.pin_update = wish.replaces.or(same);
+                OperationKind::Pin(Box::new(wish.pin))
+            }
+        };
+        self.submit(Operation {
+            precondition: wish.precondition,
+            request_id: wish.request_id,
+            expires_in: wish.expires_in,
+            ..Operation::new(kind)
+        })
+    }
+
+    pub(crate) async fn unpin(
+        &self,
+        key: PinKey,
+        precondition: Precondition,
+        request_id: Option<RequestId>,
+    ) -> Result<Pin, ApiError> {
+        let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
+        Ok(self.submit(operation).await?.0)
+    }
+
+    /// Stores `pin`, unless the pin has changed since it was read with `etag`.
+    pub(crate) async fn store_if_unchanged(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
+        let kind = OperationKind::Pin(Box::new(pin));
+        self.submit(Operation { precondition: Precondition::IfMatch(etag), ..Operation::new(kind) })
+            .await
+            .map(drop)
+    }
+
+    /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
+    pub(crate) async fn submit(&self, operation: Operation) -> Result<(Pin, Etag), ApiError> {
+        if self.roster.is_follower {
+            return Err(ApiError::FollowerMode);
+        }
+        let applied = match &operation.kind {
+            OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {
+                Box::pin(self.submit_placed(&pin.clone(), operation)).await?
+            }
+            // These operations need no candidate peers: the pin is on every peer or names its allocations, an update copies
+            // the existing allocations, and an unpin drops them.
+            OperationKind::Pin(_) | OperationKind::PinUpdate { .. } | OperationKind::Unpin(_) => {
+                self.consensus.submit(operation).await?
+            }
+        };
+        Ok((applied.pin, applied.etag))
+    }
+
+    /// Returns the replication factors of a pin with these options: its own, or else this peer's defaults.
+    pub(crate) fn factors(&self, options: &PinOptions) -> ReplicationFactors {
+        options.replication.or(self.replication)
+    }
+
+    fn is_everywhere(&self, pin: &Pin) -> bool {
+        matches!(self.factors(&pin.options).policy(), Ok(ReplicationPolicy::Everywhere))
+    }
+}

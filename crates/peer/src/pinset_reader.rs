@@ -1,0 +1,109 @@
+//! Reads the pinset from the store.
+
+mod changes;
+
+use crate::{
+    PeerParts,
+    pages::{FIRST_PAGE, PAGE, read_store, stream},
+};
+use cluster_core::{
+    Pin, PinKey, PinKindFilter,
+    pinset::read,
+    ports::{
+        BoxStream, Consensus, Datastore, HeadsExchange,
+        cluster_api::ApiError,
+        consensus::Etag,
+        datastore::{Cursor, Tree},
+    },
+};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// This peer's copy of the pinset, for reading.
+pub(crate) struct PinsetReader {
+    pub(crate) store: Arc<dyn Datastore>,
+    consensus: Arc<dyn Consensus>,
+    heads: Arc<dyn HeadsExchange>,
+    ready: watch::Receiver<bool>,
+    batches: watch::Receiver<u64>,
+}
+
+impl PinsetReader {
+    pub(crate) fn new(parts: &PeerParts) -> Self {
+        Self {
+            store: parts.store.clone(),
+            consensus: parts.consensus.clone(),
+            heads: parts.heads.clone(),
+            ready: parts.ready.clone(),
+            batches: parts.batches.clone(),
+        }
+    }
+
+    pub(crate) fn is_readable(&self) -> bool {
+        *self.ready.borrow()
+    }
+
+    pub(crate) async fn read_barrier(&self) -> Result<(), ApiError> {
+        Ok(self.consensus.read_barrier().await?)
+    }
+
+    /// Returns the number of the last batch that was committed to the store.
+    pub(crate) fn newest_batch(&self) -> u64 {
+        *self.batches.borrow()
+    }
+
+    /// Runs a store read on the blocking thread pool.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        read_store(&self.store, read).await
+    }
+
+    /// Reads the pin under a key, if there is one.
+    pub(crate) async fn pin_of(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
+        // Clients mostly ask for a pin that they have just made. Then the trip to another thread and back can be saved.
+        let recent = || read::recent_pin(&*self.store, &key);
+        if let Some(found) = recent() {
+            return Ok(Some(found));
+        }
+        let wanted = key.clone();
+        if let Some(found) = self.read(move |store| Ok(read::pin(&*store.snapshot()?, &wanted)?)).await? {
+            return Ok(Some(found));
+        }
+        // If they made it on another peer, it arrives at about the same time as their request.
+        self.heads.until_merged().await;
+        Ok(recent())
+    }
+
+    /// Streams the pins in key order. Each page shows the pinset as it is when the page is read.
+    pub(crate) fn pins(&self, kinds: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+        let (store, mut cursor, mut limit) = (self.store.clone(), Cursor::all(Tree::Pins), FIRST_PAGE);
+        stream(move || {
+            if cursor.is_done() {
+                return Ok(None);
+            }
+            let rows = cursor.next_page(&*store, std::mem::replace(&mut limit, PAGE))?;
+            Ok(Some(read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind)).collect()))
+        })
+    }
+
+    /// Like [`PinsetReader::pins`], but all pages come from one snapshot of the store.
+    pub(crate) fn pins_at_once(
+        &self,
+        kinds: PinKindFilter,
+    ) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
+        let (store, mut cursor, mut snapshot) = (self.store.clone(), Cursor::all(Tree::Pins), None);
+        stream(move || {
+            let snapshot = match &snapshot {
+                Some(taken) => taken,
+                None => snapshot.insert(store.long_snapshot()?),
+            };
+            if cursor.is_done() {
+                return Ok(None);
+            }
+            let rows = cursor.next_page_of(&**snapshot, PAGE)?;
+            Ok(Some(read::decode_pins(rows).into_iter().filter(|pin| kinds.matches(pin.kind)).collect()))
+        })
+    }
+}

@@ -1,0 +1,127 @@
+//! Who the peers of the cluster are, what each may do, and how to call them.
+
+use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
+use cluster_core::{
+    PeerId,
+    ports::{Consensus, Network, PeerCalls, PeerSet, Rpc, consensus::RaftRole, rpc::CallError},
+    trust::TrustSet,
+};
+use std::sync::{Arc, Weak};
+
+/// This peer's view of the cluster's peers, itself included.
+pub(crate) struct Roster {
+    pub(crate) local: PeerId,
+    pub(crate) is_follower: bool,
+    place_on: PlaceOn,
+    /// Whether the consensus keeps a list of members, as Raft does.
+    has_list: bool,
+    consensus: Arc<dyn Consensus>,
+    trust: Arc<TrustSet>,
+    network: Arc<dyn Network>,
+    metrics: MetricsBoard,
+    rpc: Arc<dyn Rpc>,
+    /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
+    own_calls: Weak<dyn PeerCalls>,
+}
+
+impl Roster {
+    pub(crate) fn new(config: &PeerConfig, parts: &PeerParts, own_calls: Weak<dyn PeerCalls>) -> Self {
+        Self {
+            local: config.id,
+            is_follower: config.follower,
+            place_on: config.place_on,
+            has_list: parts.members.is_some(),
+            consensus: parts.consensus.clone(),
+            trust: parts.trust.clone(),
+            network: parts.network.clone(),
+            metrics: parts.metrics.clone(),
+            rpc: parts.rpc.clone(),
+            own_calls,
+        }
+    }
+
+    /// Returns a handle for calls to a peer. Calls to this peer itself do not use the network.
+    pub(crate) fn calls(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
+        let own = if peer == self.local { self.own_calls.upgrade() } else { None };
+        own.unwrap_or_else(|| self.rpc.peer(peer))
+    }
+
+    /// Returns the members. With Raft, these include peers that are down.
+    pub(crate) fn members(&self) -> Vec<PeerId> {
+        self.consensus.members()
+    }
+
+    /// Returns Raft's voters; none with the Merkle-CRDT.
+    pub(crate) fn voters(&self) -> Vec<PeerId> {
+        let members = self.consensus.raft_health().into_iter().flat_map(|health| health.members);
+        members.filter(|member| member.role == RaftRole::Voter).map(|member| member.peer).collect()
+    }
+
+    /// Returns this peer, and the peers whose last ping has not expired.
+    pub(crate) fn heard(&self) -> Vec<PeerId> {
+        self.metrics.members()
+    }
+
+    /// Returns what `peer` said of itself in its last ping.
+    pub(crate) fn last_ping(&self, peer: &PeerId) -> PingValue {
+        self.metrics.ping_value(peer).unwrap_or_default()
+    }
+
+    /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower
+    /// (reference/behaviour.md#followers).
+    pub(crate) fn peers_to_call(&self) -> Vec<PeerId> {
+        if self.is_follower { vec![self.local] } else { self.members() }
+    }
+
+    /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.
+    pub(crate) fn is_rust_peer(&self, peer: &PeerId) -> bool {
+        *peer == self.local || self.network.runs_this_suite(peer) == Some(true)
+    }
+
+    /// Returns whether `peer` is known to run something else. A peer that is not connected is of neither kind.
+    pub(crate) fn is_go_peer(&self, peer: &PeerId) -> bool {
+        self.network.runs_this_suite(peer) == Some(false)
+    }
+
+    pub(crate) fn is_trusted(&self, peer: &PeerId) -> bool {
+        self.trust.is_trusted(peer)
+    }
+
+    pub(crate) fn is_forgotten(&self, peer: &PeerId) -> bool {
+        self.trust.is_forgotten(peer)
+    }
+
+    /// Returns the test for whether a peer is in the list of members. Without such a list, every peer passes it.
+    pub(crate) fn listed(&self) -> impl Fn(&PeerId) -> bool {
+        let list = self.has_list.then(|| self.members());
+        move |peer| list.as_ref().is_none_or(|members| members.contains(peer))
+    }
+
+    /// Returns whether `peer` has not been removed.
+    pub(crate) fn is_admitted(&self, peer: &PeerId) -> bool {
+        !self.is_forgotten(peer) && self.listed()(peer)
+    }
+
+    /// Returns the test for whether pins may be allocated to a peer, be it full or away. A removed peer gets none, even if
+    /// it broadcasts metrics.
+    pub(crate) fn may_hold(&self) -> impl Fn(&PeerId) -> bool {
+        let is_listed = self.listed();
+        move |peer| match self.place_on {
+            _ if self.is_forgotten(peer) || !is_listed(peer) => false,
+            PlaceOn::All => true,
+            PlaceOn::Trusted => self.is_trusted(peer),
+            PlaceOn::Untrusted => !self.is_trusted(peer),
+        }
+    }
+
+    /// Returns whether a confirmation from `peer` counts. Otherwise any follower could make trusted peers drop their copies.
+    pub(crate) fn may_confirm(&self, peer: &PeerId) -> bool {
+        let any_may = self.is_follower || self.place_on == PlaceOn::Untrusted;
+        self.is_admitted(peer) && (any_may || self.is_trusted(peer))
+    }
+}
+
+/// Makes the error with which a call between peers is answered.
+pub(crate) fn call_failed(error: impl std::fmt::Display) -> CallError {
+    CallError::Failed { message: error.to_string() }
+}
