@@ -64,7 +64,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Version => peers::version(session).await,
         Command::Health(command) => health::health(session, command).await,
         Command::Ipfs(IpfsCommand::Gc { local }) => {
-            session.output.progress().says("collecting garbage");
+            session.output.progress().set_message("collecting garbage");
             health::collect_garbage(session, scope(local)).await
         }
         Command::Manuals(_) | Command::Commands => Ok(()),

@@ -72,7 +72,7 @@ impl Failure {
 /// Returns the error object to print, with a troubleshooting hint appended to the message if there is one.
 fn error_object(error: &ClientError) -> Error {
     let Error { code, message } = error.to_object();
-    Error { code, message: message + remedy::on_the_way(error).unwrap_or_default() }
+    Error { code, message: message + remedy::for_connection(error).unwrap_or_default() }
 }
 
 /// Writes a line to standard error. Ignores errors, because there is nowhere to report them.

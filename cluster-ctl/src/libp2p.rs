@@ -51,7 +51,7 @@ impl AnyConnector {
         };
         let deadline = Instant::now() + self.limit;
         let opened = timeout(OPEN_LIMIT, self.libp2p.open(**peer, address.clone())).await;
-        let stream = opened.map_err(|_| late())?.map_err(TransportError::new)?;
+        let stream = opened.map_err(|_| timed_out())?.map_err(TransportError::new)?;
         let io = TokioIo::new(stream.compat());
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(io).await.map_err(TransportError::new)?;
@@ -62,12 +62,12 @@ impl AnyConnector {
             request.headers_mut().insert(http::header::HOST, name);
         }
         let answered = timeout_at(deadline, sender.send_request(request)).await;
-        let response = answered.map_err(|_| late())?.map_err(TransportError::new)?;
+        let response = answered.map_err(|_| timed_out())?.map_err(TransportError::new)?;
         Ok(response.map(|body| {
             let frames = futures_util::stream::unfold(BodyStream::new(body), move |mut body| async move {
                 let frame = match timeout_at(deadline, body.next()).await {
                     Ok(frame) => frame?.map_err(TransportError::new),
-                    Err(_) => Err(late()),
+                    Err(_) => Err(timed_out()),
                 };
                 Some((frame, body))
             });
@@ -76,7 +76,7 @@ impl AnyConnector {
     }
 }
 
-fn late() -> TransportError {
+fn timed_out() -> TransportError {
     TransportError::new("the peer did not answer in time")
 }
 

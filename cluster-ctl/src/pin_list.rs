@@ -9,7 +9,7 @@ mod table;
 pub(crate) use entry::Entries;
 
 use cluster_client::api_types::core::text::TextReader;
-use entry::{NotInList, is_comment};
+use entry::{ListFormatError, is_comment};
 use std::io::{self, BufRead, BufReader, Read};
 
 /// Detects the format and the encoding of a list, and returns its entries.
@@ -36,7 +36,7 @@ pub(crate) fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> 
     }
     match table::separator(&first) {
         Some(separator) => table::entries(whole, separator),
-        None => Err(io::Error::new(io::ErrorKind::InvalidData, NotInList::Line { line: before })),
+        None => Err(io::Error::new(io::ErrorKind::InvalidData, ListFormatError::Line { line: before })),
     }
 }
 

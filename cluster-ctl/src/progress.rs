@@ -45,7 +45,7 @@ impl Progress {
     }
 
     /// Sets the message that tells the user what the command is waiting for.
-    pub(crate) fn says(&self, text: impl Into<String>) {
+    pub(crate) fn set_message(&self, text: impl Into<String>) {
         self.bar.set_style(style(WAITING));
         self.bar.set_message(text.into());
     }

@@ -3,7 +3,7 @@
 use cluster_client::{ClientError, ContactProblem, Host, TlsProblem};
 
 /// Returns a hint to append to the message of a connection or TLS error.
-pub(crate) fn on_the_way(error: &ClientError) -> Option<&'static str> {
+pub(crate) fn for_connection(error: &ClientError) -> Option<&'static str> {
     match error.tls_problem() {
         Some(TlsProblem::PlainHttp) => {
             return Some(" (leave out --https; with --basic-auth add --force-http)");

@@ -20,7 +20,8 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option
             continue;
         };
         for entry in selection.walk(path) {
-            match entry.map_err(|error| text(path, &error)).and_then(|entry| look_at(&entry, selection)) {
+            match entry.map_err(|error| text(path, &error)).and_then(|entry| checked_size(&entry, selection))
+            {
                 Ok(bytes) => total = total.map(|total| total + bytes),
                 Err(problem) => problems.push(problem),
             }
@@ -42,7 +43,7 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option
 }
 
 /// Checks that `entry` can be uploaded. Returns its size if it is a file, and 0 for a folder or symbolic link.
-fn look_at(entry: &DirEntry, selection: &Selection) -> Result<u64, String> {
+fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> {
     let (path, kind) = (entry.path().display(), entry.file_type());
     if kind.is_dir() {
         if selection.is_recursive() {

@@ -31,7 +31,7 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
         args.paths.iter().map(|path| Source::parse(path, &args.selection.stdin_name)).collect();
     let sources = sources?;
 
-    session.output.progress().says("checking the files");
+    session.output.progress().set_message("checking the files");
     let surveyed = (sources.clone(), selection.clone());
     let surveyed = tokio::task::spawn_blocking(move || survey(&surveyed.0, &surveyed.1)).await;
     let total =

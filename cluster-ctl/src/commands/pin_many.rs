@@ -19,7 +19,7 @@ use std::{
 };
 
 /// Number of pins per request. Larger batches are no faster, and would update the progress line less often.
-const AT_ONCE: usize = 1000;
+const PINS_PER_REQUEST: usize = 1000;
 
 /// Pins every CID listed in the file `from`.
 pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddArgs) -> Result<(), Failure> {
@@ -29,7 +29,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
     let mut failures = Failures::new(from, args.failed.clone())?;
     let mut pinned = 0_u64;
     loop {
-        let batch: io::Result<Vec<BulkChange>> = list.by_ref().take(AT_ONCE).collect();
+        let batch: io::Result<Vec<BulkChange>> = list.by_ref().take(PINS_PER_REQUEST).collect();
         let mut batch = batch.map_err(reading)?;
         if batch.is_empty() {
             break;
@@ -53,7 +53,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
             let error = "the peer did not report an outcome".to_owned();
             failures.add(change, &BulkOutcome { error, ..BulkOutcome::default() })?;
         }
-        session.output.progress().says(format!("{pinned} pinned, {} failed", failures.count));
+        session.output.progress().set_message(format!("{pinned} pinned, {} failed", failures.count));
     }
     session.output.object(&format!("pinned {pinned}, failed {}", failures.count))?;
     failures.finish()
@@ -123,15 +123,15 @@ impl Failures {
     fn add(&mut self, change: &BulkChange, outcome: &BulkOutcome) -> Result<(), Failure> {
         let mut line = Vec::new();
         let written = json::to_line(&Failed { change, error: &outcome.error }, &mut line);
-        written.map_err(|error| unwritten(&self.path, &error.into()))?;
+        written.map_err(|error| write_failure(&self.path, &error.into()))?;
         let file = match &mut self.file {
             Some(file) => file,
             none => {
-                let file = File::create(&self.path).map_err(|error| unwritten(&self.path, &error))?;
+                let file = File::create(&self.path).map_err(|error| write_failure(&self.path, &error))?;
                 none.insert(BufWriter::new(file))
             }
         };
-        file.write_all(&line).map_err(|error| unwritten(&self.path, &error))?;
+        file.write_all(&line).map_err(|error| write_failure(&self.path, &error))?;
         self.count += 1;
         Ok(())
     }
@@ -139,7 +139,7 @@ impl Failures {
     /// Flushes the file of failed pins. If any pin failed, returns an error containing the file's path.
     fn finish(mut self) -> Result<(), Failure> {
         let Some(file) = &mut self.file else { return Ok(()) };
-        file.flush().map_err(|error| unwritten(&self.path, &error))?;
+        file.flush().map_err(|error| write_failure(&self.path, &error))?;
         let path = self.path.display();
         let text = format!(
             "{} failed; {path} lists them with the reasons, and can be given to --from again",
@@ -149,6 +149,6 @@ impl Failures {
     }
 }
 
-fn unwritten(path: &Path, error: &io::Error) -> Failure {
+fn write_failure(path: &Path, error: &io::Error) -> Failure {
     Failure::client("writing the failed pins", format!("{}: {error}", path.display()))
 }

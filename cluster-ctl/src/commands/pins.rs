@@ -5,7 +5,7 @@ use super::{
     pin_many::pin_many,
     pin_options::{add_options, update_options},
     search,
-    settle::Afterwards,
+    settle::WaitOptions,
 };
 use crate::{cli::PinCommand, failure::Failure, session::Session};
 use cluster_client::{IpfsPath, PinKindFilter, TrackerStatus};
@@ -17,21 +17,21 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
                 return pin_many(session, from, &args).await;
             }
             let path = parse_path(args.path.as_deref().unwrap_or_default())?;
-            let afterwards = Afterwards::parse(&args.wait, TrackerStatus::Pinned)?;
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
             let pin = session.client.pin(&path, &add_options(&args)?).await?;
-            afterwards.finish(session, &pin).await
+            waiting.finish(session, &pin).await
         }
         PinCommand::Rm(args) => {
             let path = parse_path(&args.path)?;
-            let afterwards = Afterwards::parse(&args.wait, TrackerStatus::Unpinned)?;
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Unpinned)?;
             let pin = session.client.unpin(&path).await?;
-            afterwards.finish(session, &pin).await
+            waiting.finish(session, &pin).await
         }
         PinCommand::Update(args) => {
             let path = parse_path(&args.to)?;
-            let afterwards = Afterwards::parse(&args.wait, TrackerStatus::Pinned)?;
+            let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
             let pin = session.client.pin(&path, &update_options(&args)?).await?;
-            afterwards.finish(session, &pin).await
+            waiting.finish(session, &pin).await
         }
         PinCommand::Ls { cid: Some(cid), .. } => {
             let pin = session.client.allocation(&parse_cid(&cid)?).await?;

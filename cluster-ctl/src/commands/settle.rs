@@ -20,19 +20,19 @@ const SETTLE_POLL: Duration = Duration::from_millis(100);
 
 /// The parsed flags that control waiting and output after a pin or unpin request. Build this before sending the
 /// request, so that an invalid flag leaves the pinset unchanged.
-pub(super) struct Afterwards {
+pub(super) struct WaitOptions {
     target: TrackerStatus,
     no_status: bool,
     wait: bool,
     limit: i64,
-    bound: Duration,
+    time_limit: Duration,
 }
 
-impl Afterwards {
+impl WaitOptions {
     /// Parses `--wait` and related flags. `target` is the pin status to wait for.
     pub(super) fn parse(args: &WaitArgs, target: TrackerStatus) -> Result<Self, Failure> {
-        let bound = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
-        Ok(Self { target, no_status: args.no_status, wait: args.wait, limit: args.wait_limit, bound })
+        let time_limit = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
+        Ok(Self { target, no_status: args.no_status, wait: args.wait, limit: args.wait_limit, time_limit })
     }
 
     /// Waits if requested, then prints the pin or its status.
@@ -54,25 +54,25 @@ impl Afterwards {
             (0, TrackerStatus::Pinned) => i64::from(pin.options.replication_factor_min),
             (limit, _) => limit,
         };
-        wait_for(session, WaitFor::new(cid, self.target), limit, self.bound).await
+        wait_for(session, WaitFor::new(cid, self.target), limit, self.time_limit).await
     }
 }
 
-/// Waits until `limit` peers (all peers if `limit <= 0`) report the status `wanted`. Times out after `bound`, unless
-/// `bound` is zero.
+/// Waits until `limit` peers (all peers if `limit <= 0`) report the status `wanted`. Times out after `time_limit`, unless
+/// `time_limit` is zero.
 pub(super) async fn wait_for(
     session: &mut Session,
     wanted: WaitFor,
     limit: i64,
-    bound: Duration,
+    time_limit: Duration,
 ) -> Result<GlobalPinInfo, Failure> {
     let wanted = WaitFor { limit: usize::try_from(limit).unwrap_or(0), ..wanted };
     let Session { client, output } = session;
-    let waiting = client.wait_and_tell(&wanted, |look| output.progress().says(summary(look)));
-    let outcome = if bound.is_zero() {
+    let waiting = client.wait_and_tell(&wanted, |look| output.progress().set_message(summary(look)));
+    let outcome = if time_limit.is_zero() {
         waiting.await
     } else {
-        timeout(bound, waiting).await.map_err(|_| Failure::Deadline { doing: WAITING })?
+        timeout(time_limit, waiting).await.map_err(|_| Failure::Deadline { doing: WAITING })?
     };
     outcome.map_err(|e| Failure::client(WAITING, e))
 }

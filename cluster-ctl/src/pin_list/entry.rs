@@ -5,7 +5,7 @@ use std::io;
 
 /// An error detecting the format of a pin list file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NotInList {
+pub(crate) enum ListFormatError {
     /// The format is unknown.
     #[error("cannot read the list of pins: line {line} is not a CID, JSON or a table header")]
     Line {

@@ -1,6 +1,6 @@
 //! Reads tables with a header, as spreadsheets export them.
 
-use super::entry::{Entries, NotInList, pin};
+use super::entry::{Entries, ListFormatError, pin};
 use cluster_client::parse_cid;
 use csv::{ReaderBuilder, StringRecord, Trim};
 use std::io::{self, Read};
@@ -33,7 +33,7 @@ pub(super) fn entries(input: impl Read + Send + 'static, separator: u8) -> io::R
         _ => None,
     };
     let cid = column(&header, &CID_COLUMNS).or_else(shown);
-    let cid = cid.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, NotInList::NoColumn))?;
+    let cid = cid.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, ListFormatError::NoColumn))?;
     let name = column(&header, &NAME_COLUMNS).filter(|name| *name != cid);
     Ok(Box::new(rows.filter_map(move |row| match row {
         Err(error) => Some(Err(error.into())),

@@ -50,7 +50,7 @@ impl Manuals {
                 Ok(String::from_utf8_lossy(&script).into_owned())
             }
             Self::Man(ManArgs { folder }) => {
-                fs::create_dir_all(folder).map_err(|error| naming(folder, &error))?;
+                fs::create_dir_all(folder).map_err(|error| with_path(folder, &error))?;
                 let mut written = String::new();
                 write_pages(command, command.get_name(), folder, &mut written)?;
                 Ok(written)
@@ -65,7 +65,7 @@ fn write_pages(command: &Command, name: &str, folder: &Path, written: &mut Strin
     // `Man` ignores the command's help template: a manual page has sections of its own.
     Man::new(command.clone().display_name(name)).title(name.to_owned()).render(&mut page)?;
     let path = folder.join(format!("{name}.1"));
-    fs::write(&path, page).map_err(|error| naming(&path, &error))?;
+    fs::write(&path, page).map_err(|error| with_path(&path, &error))?;
     *written += &format!("{}\n", path.display());
     for sub in command.get_subcommands() {
         write_pages(sub, &format!("{name}-{}", sub.get_name()), folder, written)?;
@@ -73,6 +73,6 @@ fn write_pages(command: &Command, name: &str, folder: &Path, written: &mut Strin
     Ok(())
 }
 
-fn naming(path: &Path, error: &io::Error) -> io::Error {
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("cannot write {}: {error}", path.display()))
 }

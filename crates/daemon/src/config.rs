@@ -2,8 +2,8 @@
 //! variables. All mistakes are reported at once (reference/configuration.md).
 //!
 //! How to add a key; `enable_port_mapping` is an example:
-//! 1. Declare it as a field in the `keys!` of its section, in a file below `config/`. Its comment is what people read
-//!    in their file and in the manual. Mark it `.ours()` if Go IPFS Cluster does not know it.
+//! 1. Add a field to the struct of its section, in a file below `config/`. Its doc comment is what people read in their
+//!    file and in the manual. Its attributes are listed below.
 //! 2. Add a field to the configuration struct of the part that needs the value (third column below).
 //! 3. Copy the value there (second column), and test that it arrives.
 //! 4. Use it in that part.
@@ -23,12 +23,23 @@
 //! | background jobs | `daemon/background_jobs.rs` | the job's own, below `peer/src/` |
 //! | pinset's writer | `state/opened.rs` | `WriterConfig`, `core/src/pinset/writer.rs` |
 //!
+//! | attribute of the field | meaning |
+//! |---|---|
+//! | `#[default(…)]` | the default, unless it is that of the type |
+//! | `#[serde(with = "…")]` | a notation from `notation.rs`; whole numbers, durations, addresses and secrets need one |
+//! | `#[schemars(extend("ours" = true))]` | Go IPFS Cluster does not know the key |
+//! | `#[schemars(extend("hidden" = true))]` | the key is written to files only if it is changed |
+//! | `#[schemars(extend("missing_in_json" = …))]` | what Go IPFS Cluster assumes without the key |
+//!
+//! If the comment starts with "Without effect: ", the rest of it is logged when somebody changes the key. A rule that
+//! involves several keys belongs in `rules.rs`.
+//!
 //! Then regenerate the manual: `cargo test -p cluster-daemon --lib -- --ignored write_the_keys`. Some keys need a
 //! sample value in `config/tests.rs`; if yours does, a test fails and names it.
 //!
-//! A file is read in three steps: `toml_text` or `json_text` parses it into a tree, `document` merges the tree and the
-//! environment variables into one value per key, and the visitor in `walk` stores these values in the settings structs.
-//! The same visitor lists the keys for writing files, for `config check` and for the manual. Missing keys get their
+//! A file is read in three steps: `syntax` parses it, `document` merges it with the environment variables into one value
+//! per key, and `validation` has serde turn these values into the structs. `table` lists the keys from the structs' JSON
+//! Schema, for reading and writing files, for `config check` and for the manual. Missing keys get their
 //! defaults. Without `trusted_peers`, a peer trusts only itself, so that nobody is trusted by accident. `init` writes
 //! `"*"`, which trusts everyone.
 
@@ -37,9 +48,7 @@ mod byte_size;
 mod cluster;
 mod consensus;
 mod convert;
-mod credentials;
 mod datastore;
-mod declaration;
 mod document;
 mod embedded;
 mod environment;
@@ -47,23 +56,16 @@ mod error;
 mod file;
 mod format;
 mod gateway;
-mod given_addresses;
 mod go_stores;
 mod http_api;
 mod informers;
 mod initial;
 mod ipfs_http;
-mod json_text;
 mod json_writer;
-mod key;
-mod key_type;
-mod key_value;
 mod kind;
-mod layers;
-mod lines;
 mod loading;
 mod mistake;
-mod node;
+mod notation;
 mod observations;
 mod open_api;
 mod peer_id;
@@ -71,21 +73,22 @@ mod proxy;
 mod random_ports;
 mod report;
 mod rewrite;
+mod rules;
 mod secret_file;
 mod secret_text;
 mod sections;
 mod source;
 mod suggestion;
+mod syntax;
 mod table;
-mod toml_text;
 mod toml_writer;
 mod tracker;
+mod validation;
 mod variable;
-mod walk;
 mod without_effect;
 
 pub use byte_size::ByteSize;
-pub use cluster::{ClusterConfig, ConnectionManagerConfig, PinOnlyOn, PubsubConfig, ResourceManagerConfig};
+pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig, TrustedPeers};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;
@@ -95,11 +98,10 @@ pub use error::ConfigError;
 pub use file::ConfigFiles;
 pub use format::ConfigFormat;
 pub use gateway::GatewayConfig;
-pub use given_addresses::GivenAddresses;
-pub use http_api::{CorsConfig, HttpApiConfig, HttpLimits, TlsFiles};
-pub use informers::{DiskConfig, DiskMetric, InformersConfig, PinqueueConfig, TagsConfig};
+pub use http_api::{HttpApiConfig, HttpLimits};
+pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
-pub use mistake::{Mistake, Origin, Problem, SyntaxMistake};
+pub use mistake::{Mistake, Origin, SyntaxMistake};
 pub use observations::{MetricsConfig, TracingConfig};
 pub use open_api::OpenApiError;
 pub use proxy::ProxyConfig;

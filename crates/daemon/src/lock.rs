@@ -1,6 +1,7 @@
 //! The lock file `cluster.lock`, which lets only one process at a time use a base folder
 //! (reference/cluster-service.md#the-lock).
 
+use parking_lot::Mutex;
 use rustix::{
     fs::{FlockOperation, fcntl_lock},
     process::{Flock, FlockType, Pid, fcntl_getlk},
@@ -11,7 +12,6 @@ use std::{
     io,
     os::unix::fs::{MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
-    sync::{Mutex, PoisonError},
 };
 
 const FILE: &str = "cluster.lock";
@@ -98,7 +98,7 @@ impl ExecutionLock {
         })?;
         let held_as = folder.join(FILE);
         // Hold the `HELD` mutex until the file lock is acquired, so that no other thread opens the lock file meanwhile.
-        let mut held = HELD.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = HELD.lock();
         if held.contains(&held_as) {
             return Err(LockCause::Held);
         }
@@ -134,7 +134,7 @@ impl Drop for ExecutionLock {
         // Remove the file while still holding the lock. Otherwise we could delete a file that another process has just
         // locked.
         let _ = fs::remove_file(&self.path);
-        HELD.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.held_as);
+        HELD.lock().remove(&self.held_as);
     }
 }
 

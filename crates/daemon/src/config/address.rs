@@ -1,6 +1,7 @@
 //! Validates configured multiaddresses, and checks whether other machines can reach them.
 
-use cluster_core::Multiaddr;
+use super::mistake::{quote, wrong};
+use cluster_core::{Multiaddr, Named};
 use multiaddr::Protocol;
 use std::net::Ipv4Addr;
 
@@ -18,22 +19,18 @@ pub(crate) enum AddressUse {
 }
 
 impl AddressUse {
-    /// Returns whether `address` is valid for this purpose.
-    pub(crate) fn allows(self, address: &Multiaddr) -> bool {
-        match self {
-            Self::Any | Self::Peers => true,
-            Self::Tcp => tcp_or_unix(address),
-            Self::Collector => udp_or_tcp(address),
+    /// Parses an address that is valid for this purpose, or says what is wrong with it.
+    pub(crate) fn read(self, text: &str) -> Result<Multiaddr, String> {
+        let (is_valid, expected): (fn(&Multiaddr) -> bool, _) = match self {
+            Self::Any | Self::Peers => (|_| true, "a multiaddress such as \"/ip4/0.0.0.0/tcp/9096\""),
+            Self::Tcp => (tcp_or_unix, "the multiaddress of a TCP port such as \"/ip4/127.0.0.1/tcp/9094\""),
+            Self::Collector => (udp_or_tcp, "the multiaddress of a port such as \"/ip4/127.0.0.1/tcp/4318\""),
+        };
+        let address = parse(text).filter(is_valid).ok_or_else(|| wrong(quote(text), expected))?;
+        if self == Self::Peers && Named::by(&address).is_none() {
+            return Err(wrong(quote(&address.to_string()), Named::EXPECTED));
         }
-    }
-
-    /// Describes a valid address, for use in error messages.
-    pub(crate) fn expected(self) -> &'static str {
-        match self {
-            Self::Any | Self::Peers => "a multiaddress such as \"/ip4/0.0.0.0/tcp/9096\"",
-            Self::Tcp => "the multiaddress of a TCP port such as \"/ip4/127.0.0.1/tcp/9094\"",
-            Self::Collector => "the multiaddress of a port such as \"/ip4/127.0.0.1/tcp/4318\"",
-        }
+        Ok(address)
     }
 }
 

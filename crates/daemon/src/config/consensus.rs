@@ -4,27 +4,33 @@ mod raft;
 
 pub use raft::RaftConfig;
 
-use super::{
-    declaration::{group, keys},
-    key::{HOUR, MINUTE, key},
-    key_type::{KeyType, Wrong, each, wrong},
-    key_value::KeyValue,
-    kind::Kind,
-    node::quote,
-    peer_id::peer_id,
-    walk::{HasKeys, Walk},
-};
+use super::notation::{AnyDuration, AtLeast, HOUR, MINUTE, OptionalDuration, PeersOrStar, PositiveDuration};
 use cluster_core::PeerId;
-use serde_json::Value;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use smart_default::SmartDefault;
 use std::time::Duration;
 
 /// The consensus protocol that this peer uses, with its settings.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(from = "ConsensusSections", into = "ConsensusSections")]
 pub enum ConsensusConfig {
     /// Merkle-CRDT.
+    #[default]
     Crdt(CrdtConfig),
     /// Raft.
     Raft(RaftConfig),
+}
+
+/// The consensus is selected by which of these sections the file has.
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct ConsensusSections {
+    /// How peers agree on the pinset: by a Merkle-CRDT.
+    #[serde(rename = "consensus.crdt")]
+    crdt: Option<CrdtConfig>,
+    /// How peers agree on the pinset: by Raft, where a majority of them stores each change.
+    #[serde(rename = "consensus.raft")]
+    raft: Option<RaftConfig>,
 }
 
 /// The two kinds of consensus, without their settings.
@@ -37,42 +43,55 @@ pub enum ConsensusKind {
     Raft,
 }
 
-keys! {
-    /// Settings of the Merkle-CRDT.
-    pub struct CrdtConfig {
-        /// Name of the cluster. Peers with the same secret but different names connect to each other, yet keep
-        /// separate pinsets.
-        cluster_name: String = key("ipfs-cluster".to_owned()),
-        /// IDs of the peers whose changes of the pinset are accepted; "*" means all. Empty or missing: only this
-        /// peer.
-        trusted_peers: TrustedPeers = key(TrustedPeers::Only(Vec::new())),
-        /// How often to search the pinset's history for missing blocks; 0s means never.
-        repair_interval: Option<Duration> = key(Some(HOUR)),
-        /// How often this peer announces the heads of the pinset's history again.
-        rebroadcast_interval: Duration = key(MINUTE).hidden(),
-        /// Without effect: the metric ping always decides which peers are members.
-        peerset_metric: String = key("ping".to_owned())
-            .hidden()
-            .without_effect("the metric ping always decides which peers are members"),
-        /// Without effect: only the store of Go IPFS Cluster puts this prefix before its keys.
-        datastore_namespace: String = key("/c".to_owned())
-            .hidden()
-            .without_effect("the store names its keys differently, and peers do not exchange this prefix"),
-        /// When changes are collected before they are announced.
-        batching: BatchingConfig = group("batching.", Default::default()),
-    }
+/// Settings of the Merkle-CRDT.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct CrdtConfig {
+    /// Name of the cluster. Peers with the same secret but different names connect to each other, yet keep
+    /// separate pinsets.
+    #[default("ipfs-cluster")]
+    pub cluster_name: String,
+    /// IDs of the peers whose changes of the pinset are accepted; "*" means all. Empty or missing: only this
+    /// peer.
+    #[default(TrustedPeers::Only(Vec::new()))]
+    #[serde(with = "PeersOrStar")]
+    pub trusted_peers: TrustedPeers,
+    /// How often to search the pinset's history for missing blocks; 0s means never.
+    #[default(Some(HOUR))]
+    #[serde(with = "OptionalDuration")]
+    pub repair_interval: Option<Duration>,
+    /// How often this peer announces the heads of the pinset's history again.
+    #[default(MINUTE)]
+    #[serde(with = "PositiveDuration")]
+    #[schemars(extend("hidden" = true))]
+    pub rebroadcast_interval: Duration,
+    /// Without effect: the metric ping always decides which peers are members.
+    #[default("ping")]
+    #[schemars(extend("hidden" = true))]
+    pub peerset_metric: String,
+    /// Without effect: only the store of Go IPFS Cluster puts this prefix before its keys.
+    #[default("/c")]
+    #[schemars(extend("hidden" = true))]
+    pub datastore_namespace: String,
+    /// When changes are collected before they are announced.
+    pub batching: BatchingConfig,
 }
 
-keys! {
-    /// Whether changes are collected and announced together, instead of one by one.
-    pub struct BatchingConfig {
-        /// Collect changes, and announce them together once there are this many. 0 turns collecting off.
-        max_batch_size: u64 = key(0).at_least(0),
-        /// Announce collected changes after this time at the latest. 0s turns collecting off.
-        max_batch_age: Duration = key(Duration::ZERO).or_zero(),
-        /// Without effect: changes wait on the disk, without a limit.
-        max_queue_size: u64 = key(50_000).hidden().without_effect("changes wait on the disk, without a limit"),
-    }
+/// Whether changes are collected and announced together, instead of one by one.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct BatchingConfig {
+    /// Collect changes, and announce them together once there are this many. 0 turns collecting off.
+    #[serde(with = "AtLeast::<0>")]
+    pub max_batch_size: u64,
+    /// Announce collected changes after this time at the latest. 0s turns collecting off.
+    #[serde(with = "AnyDuration")]
+    pub max_batch_age: Duration,
+    /// Without effect: changes wait on the disk, without a limit.
+    #[default(50_000)]
+    #[serde(with = "AtLeast::<1>")]
+    #[schemars(extend("hidden" = true))]
+    pub max_queue_size: u64,
 }
 
 /// Which peers may change the pinset.
@@ -122,27 +141,15 @@ impl ConsensusConfig {
     }
 }
 
-/// The consensus is selected by which section the file has: `consensus.crdt` or `consensus.raft`.
-impl HasKeys for ConsensusConfig {
-    fn keys(&mut self, walk: &mut Walk<'_>) {
-        let (mut crdt, mut raft) = match std::mem::take(self) {
-            Self::Crdt(crdt) => (Some(crdt), None),
-            Self::Raft(raft) => (None, Some(raft)),
-        };
-        let about = "How peers agree on the pinset: by a Merkle-CRDT.";
-        walk.optional_section(ConsensusKind::Crdt.section(), about, &mut crdt, CrdtConfig::default());
-        let about = "How peers agree on the pinset: by Raft, where a majority of them stores each change.";
-        walk.optional_section(ConsensusKind::Raft.section(), about, &mut raft, RaftConfig::default());
-        *self = match raft {
-            Some(raft) => Self::Raft(raft),
-            None => Self::Crdt(crdt.unwrap_or_default()),
-        };
+impl From<ConsensusSections> for ConsensusConfig {
+    fn from(ConsensusSections { crdt, raft }: ConsensusSections) -> Self {
+        raft.map_or_else(|| Self::Crdt(crdt.unwrap_or_default()), Self::Raft)
     }
 }
 
-impl Default for ConsensusConfig {
-    fn default() -> Self {
-        Self::Crdt(CrdtConfig::default())
+impl From<ConsensusConfig> for ConsensusSections {
+    fn from(config: ConsensusConfig) -> Self {
+        Self { crdt: config.crdt().cloned(), raft: config.raft().cloned() }
     }
 }
 
@@ -160,29 +167,6 @@ impl ConsensusKind {
         match self {
             Self::Crdt => "consensus.crdt",
             Self::Raft => "consensus.raft",
-        }
-    }
-}
-
-impl KeyType for TrustedPeers {
-    const KIND: Kind = Kind::Texts;
-    type Rule = ();
-    const RULE: () = ();
-
-    fn read(value: &Value, (): ()) -> Result<Self, Vec<Wrong>> {
-        let peers = each(value, |text| match peer_id(text) {
-            _ if text == "*" => Ok(None),
-            Some(peer) => Ok(Some(peer)),
-            None => wrong(quote(text), format!("{}, or \"*\"", Kind::PeerId.expected())),
-        })?;
-        // A `*` entry was parsed as `None`. If the list has one, all peers are trusted.
-        Ok(peers.into_iter().collect::<Option<_>>().map_or(Self::Everyone, Self::Only))
-    }
-
-    fn write(&self) -> KeyValue {
-        match self {
-            Self::Everyone => vec!["*"].into(),
-            Self::Only(peers) => peers.write(),
         }
     }
 }

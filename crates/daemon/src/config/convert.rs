@@ -1,8 +1,12 @@
 //! Converts a configuration from TOML to JSON and back.
 
 use super::{
-    environment::Environment, error::ConfigError, format::ConfigFormat, go_stores::GO_STORES,
-    sections::Config, table, walk::Section,
+    environment::Environment,
+    error::ConfigError,
+    format::ConfigFormat,
+    go_stores::GO_STORES,
+    sections::Config,
+    table::{self, Section},
 };
 use std::path::PathBuf;
 use zeroize::Zeroizing;
@@ -127,7 +131,7 @@ fn differences(one: &Config, other: &Config) -> Vec<String> {
         let mut keys = sections.iter().flat_map(|section| &section.keys);
         keys.find(|key| key.path == path).map(|key| key.value.clone()).unwrap_or_default()
     };
-    let sections = table::SECTIONS.iter().map(|section| section.path);
+    let sections = table::SECTIONS.iter().map(|section| section.path.as_str());
     let sections = sections.filter(|path| has(&one, path) != has(&other, path)).map(str::to_owned);
     let keys = table::keys().map(|key| &key.path);
     let keys = keys.filter(|path| value(&one, path) != value(&other, path)).cloned();

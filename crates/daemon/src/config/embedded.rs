@@ -2,14 +2,12 @@
 
 use super::{
     byte_size::ByteSize,
-    declaration::keys,
-    key::{HOUR, key},
-    key_type::{KeyType, Wrong, each, text, wrong},
-    key_value::KeyValue,
-    kind::Kind,
+    notation::{GatewayUrls, HOUR, OptionalDuration, SpaceLimit},
 };
-use cluster_ipfs::{BadGatewayUrl, GatewayUrl};
-use serde_json::Value;
+use cluster_ipfs::GatewayUrl;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use smart_default::SmartDefault;
 use std::{path::PathBuf, str::FromStr, time::Duration};
 
 /// What holds a peer's content.
@@ -33,53 +31,23 @@ impl FromStr for IpfsKind {
     }
 }
 
-keys! {
-    /// Settings of the embedded IPFS node.
-    pub struct EmbeddedConfig {
-        /// Folder of the content, relative to the folder of this file. It may be on another disk.
-        folder: PathBuf = key("blocks".into()),
-        /// Space that the folder may take, such as "500GB". With "0B", it may fill the disk, except for a reserve.
-        storage_max: Option<ByteSize> = key(None),
-        /// Trustless gateways, such as "https://gateway.example". They are asked, in this order, for blocks of pins
-        /// that no peer has.
-        gateways: Vec<GatewayUrl> = key(Vec::new()),
-        /// Within this time, every stored block is read and checked once. With 0s, a block is checked only when it is
-        /// used.
-        verify_interval: Option<Duration> = key(Some(30 * 24 * HOUR)),
-    }
-}
-
-/// A limit on space; zero means none.
-impl KeyType for Option<ByteSize> {
-    const KIND: Kind = Kind::Size;
-    type Rule = ();
-    const RULE: () = ();
-
-    fn read(value: &Value, (): ()) -> Result<Self, Vec<Wrong>> {
-        match ByteSize::parse(text(value)).map(ByteSize::bytes) {
-            Some(0) => Ok(None),
-            _ => ByteSize::read(value, ByteSize::mebibytes(64)).map(Some),
-        }
-    }
-
-    fn write(&self) -> KeyValue {
-        self.unwrap_or(ByteSize::mebibytes(0)).write()
-    }
-}
-
-impl KeyType for Vec<GatewayUrl> {
-    const KIND: Kind = Kind::Texts;
-    type Rule = ();
-    const RULE: () = ();
-
-    fn read(value: &Value, (): ()) -> Result<Self, Vec<Wrong>> {
-        // A refused URL may hold a password.
-        each(value, |text| {
-            text.parse().or_else(|error: BadGatewayUrl| wrong("another text (not shown)", error.to_string()))
-        })
-    }
-
-    fn write(&self) -> KeyValue {
-        self.iter().map(ToString::to_string).collect::<Vec<_>>().into()
-    }
+/// Settings of the embedded IPFS node.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct EmbeddedConfig {
+    /// Folder of the content, relative to the folder of this file. It may be on another disk.
+    #[default("blocks")]
+    pub folder: PathBuf,
+    /// Space that the folder may take, such as "500GB". With "0B", it may fill the disk, except for a reserve.
+    #[serde(with = "SpaceLimit")]
+    pub storage_max: Option<ByteSize>,
+    /// Trustless gateways, such as "https://gateway.example". They are asked, in this order, for blocks of pins
+    /// that no peer has.
+    #[serde(with = "GatewayUrls")]
+    pub gateways: Vec<GatewayUrl>,
+    /// Within this time, every stored block is read and checked once. With 0s, a block is checked only when it is
+    /// used.
+    #[default(Some(30 * 24 * HOUR))]
+    #[serde(with = "OptionalDuration")]
+    pub verify_interval: Option<Duration>,
 }

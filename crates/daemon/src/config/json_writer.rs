@@ -1,15 +1,9 @@
 //! Writes a configuration as Go IPFS Cluster's `service.json` (reference/configuration.md#the-file).
 
-use super::{key_value::KeyValue, kind::Kind, sections::Config, table, walk::FoundKey};
-use serde_json::Value;
+use super::{kind::Kind, sections::Config, table::Key};
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
 use zeroize::Zeroizing;
-
-/// A JSON object being built. Its plain values are written before its nested objects, each in insertion order.
-#[derive(Default)]
-struct Table {
-    values: Vec<(String, KeyValue)>,
-    tables: Vec<(String, Table)>,
-}
 
 impl Config {
     /// Writes the configuration as a `service.json` with a section for `datastore`. Go IPFS Cluster needs the section
@@ -17,74 +11,47 @@ impl Config {
     /// Keys marked `hidden` or `ours` are written only if they differ from their defaults. The text contains the
     /// secrets.
     pub fn to_json(&self, datastore: &str) -> Zeroizing<String> {
-        let mut root = Table::default();
         let store = format!("datastore.{datastore}");
-        for section in self.sections() {
-            // A missing datastore section implies fjall with default settings, so omit a section that says only that.
-            let is_usual = section.path == "datastore.fjall" && section.path != store;
-            if is_usual && section.keys.iter().all(table::has_default) {
-                continue;
-            }
-            for key in &section.keys {
-                let may_miss = key.marks.hidden || key.marks.ours;
-                if may_miss && (key.value.is_empty() || table::has_default(key)) {
-                    continue;
-                }
-                let (table, name) = key.path.rsplit_once('.').unwrap_or(("", &key.path));
-                root.table(table).values.push((name.to_owned(), shape(key)));
-            }
+        let mut sections = self.sections();
+        // A missing datastore section implies fjall with default settings, so omit a section that says only that.
+        sections.retain(|it| {
+            it.path != "datastore.fjall" || it.path == store || !it.keys.iter().all(Key::has_default)
+        });
+        let keys = sections.iter().flat_map(|section| &section.keys);
+        let keys = keys.filter(|key| !((key.hidden || key.ours) && key.may_be_omitted()));
+        let mut values: Vec<_> = keys.map(|key| (key.path.as_str(), shape(key))).collect();
+        if sections.iter().all(|section| section.path != store) {
+            values.push((&store, json!({})));
         }
-        root.table(&store);
-        let mut text = Zeroizing::new(String::new());
-        root.print(1, &mut text);
-        text
+        Zeroizing::new(serde_json::to_string_pretty(&Nested(values)).unwrap_or_default())
     }
 }
 
-impl Table {
-    /// Returns the table at a dotted path, creating it and its parents if necessary.
-    fn table(&mut self, path: &str) -> &mut Self {
-        let Some((first, rest)) = path.split_once('.').or((!path.is_empty()).then_some((path, ""))) else {
-            return self;
-        };
-        let place = self.tables.iter().position(|(name, _)| name == first).unwrap_or_else(|| {
-            self.tables.push((first.to_owned(), Self::default()));
-            self.tables.len() - 1
-        });
-        self.tables[place].1.table(rest)
-    }
+/// Values by dotted path, serialised as nested objects in the given order. A `Value` would sort them by name.
+struct Nested<'a>(Vec<(&'a str, Value)>);
 
-    fn print(&self, depth: usize, text: &mut String) {
-        let indent = "  ".repeat(depth);
-        let mut separator = '{';
-        let mut name_next = |name: &str, text: &mut String| {
-            text.push(separator);
-            separator = ',';
-            text.push_str(&format!("\n{indent}{}: ", Value::from(name)));
-        };
-        for (name, value) in &self.values {
-            name_next(name, text);
-            let shown = Zeroizing::new(format!("{:#}", **value));
-            text.push_str(&shown.replace('\n', &format!("\n{indent}")));
+impl Serialize for Nested<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        fn split(path: &str) -> (&str, &str) {
+            path.split_once('.').unwrap_or((path, ""))
         }
-        for (name, table) in &self.tables {
-            name_next(name, text);
-            table.print(depth + 1, text);
+        if let [("", value)] = &self.0[..] {
+            return value.serialize(serializer);
         }
-        if self.values.is_empty() && self.tables.is_empty() {
-            text.push_str("{}");
-        } else {
-            text.push_str(&format!("\n{}}}", "  ".repeat(depth - 1)));
-        }
+        let groups = self.0.chunk_by(|one, other| split(one.0).0 == split(other.0).0);
+        serializer.collect_map(groups.map(|group| {
+            let inner = group.iter().map(|(path, value)| (split(path).1, value.clone()));
+            (split(group[0].0).0, Nested(inner.collect()))
+        }))
     }
 }
 
 /// Converts a value to the form that Go expects: a list with a single address becomes a plain string, except in
 /// `peer_addresses`, where Go accepts only a list.
-fn shape(key: &FoundKey) -> KeyValue {
-    match (&*key.value, key.kind) {
+fn shape(key: &Key) -> Value {
+    match (&key.value, key.kind) {
         (Value::Array(items), Kind::Multiaddrs) if items.len() == 1 && key.name != "peer_addresses" => {
-            items[0].clone().into()
+            items[0].clone()
         }
         (Value::Null, Kind::Secret) => "".into(),
         _ => key.value.clone(),

@@ -1,15 +1,18 @@
 //! The value types of configuration keys.
+//!
+//! Types are checked here and not by serde, whose errors quote the value even if it is a secret, and which would refuse
+//! what people paste, such as a number in quotes (`tests/pasted.rs`).
 
-use super::node::{Node, NodeValue};
 use cluster_core::pasted::bare;
-use serde_json::{Map, Value};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 /// 2^53: an `f64` can represent every integer up to this value exactly.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
 /// The type of a key's value in the file or the environment. The content of strings is validated later, by
-/// `KeyType::read`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// the key's notation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Kind {
     Bool,
     Integer,
@@ -31,6 +34,19 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
+    /// Returns the `kind` that a key's schema names, or else the one that fits its JSON type.
+    pub(crate) fn of(schema: &Value) -> Self {
+        Self::deserialize(&schema["kind"]).unwrap_or(match schema["type"].as_str() {
+            Some("boolean") => Self::Bool,
+            Some("integer") => Self::Integer,
+            Some("number") => Self::Float,
+            Some("array") => Self::Texts,
+            Some("object") if schema["additionalProperties"]["type"] == "array" => Self::ListMap,
+            Some("object") => Self::Map,
+            _ => Self::Text,
+        })
+    }
+
     /// Returns whether values of this kind are secrets, which must be kept out of messages.
     pub(crate) fn is_secret(self) -> bool {
         matches!(self, Self::Secret | Self::SecretMap)
@@ -71,54 +87,41 @@ impl Kind {
     }
 
     /// Converts a value from a file into a JSON value of this kind; `None` if that is impossible.
-    pub(crate) fn shape(self, node: &Node) -> Option<Value> {
-        match (self, &node.value) {
-            (Self::Bool, NodeValue::Bool(value)) => Some(Value::from(*value)),
-            (Self::Integer, NodeValue::Integer(value)) => Some(Value::from(*value)),
+    pub(crate) fn shape(self, value: &Value) -> Option<Value> {
+        match (self, value) {
+            (Self::Bool, Value::Bool(_)) | (Self::Label | Self::Text | Self::Secret, Value::String(_)) => {
+                Some(value.clone())
+            }
+            (Self::Integer, Value::Number(number)) if number.is_i64() => Some(value.clone()),
             #[expect(clippy::cast_possible_truncation, reason = "a whole number within bounds")]
             // Some programs write whole numbers with a decimal point.
-            (Self::Integer, NodeValue::Float(value)) if value.fract() == 0.0 && value.abs() < EXACT => {
-                Some(Value::from(*value as i64))
+            (Self::Integer, Value::Number(number)) => {
+                number.as_f64().filter(|n| n.fract() == 0.0 && n.abs() < EXACT).map(|n| Value::from(n as i64))
             }
-            (Self::Float, NodeValue::Float(value)) => Some(Value::from(*value)),
-            #[expect(clippy::cast_precision_loss, reason = "a probability or ratio: whole numbers are small")]
-            (Self::Float, NodeValue::Integer(value)) => Some(Value::from(*value as f64)),
+            (Self::Float, Value::Number(number)) => number.as_f64().map(Value::from),
             // Accept quoted numbers and booleans too.
-            (Self::Bool | Self::Integer | Self::Float, NodeValue::Text(value)) => self.plain(value),
-            (Self::Label | Self::Text | Self::Secret, NodeValue::Text(value)) => {
-                Some(Value::from(value.as_str()))
+            (Self::Bool | Self::Integer | Self::Float, Value::String(text)) => self.plain(text),
+            (Self::Duration | Self::Size | Self::Multiaddr | Self::PeerId, Value::String(text)) => {
+                Some(Value::from(bare(text)))
             }
-            (Self::Duration | Self::Size | Self::Multiaddr | Self::PeerId, NodeValue::Text(value)) => {
-                Some(Value::from(bare(value)))
+            (Self::Multiaddrs, _) => Self::Multiaddr.one_or_more(value),
+            (Self::Texts, Value::Array(_)) => Self::Text.one_or_more(value),
+            (Self::Map | Self::SecretMap, Value::Object(entries)) => {
+                entries.values().all(Value::is_string).then(|| value.clone())
             }
-            (Self::Multiaddrs, NodeValue::Text(value)) if value.is_empty() => Some(Value::Array(Vec::new())),
-            (Self::Multiaddrs, NodeValue::Text(value)) => Some(Value::from(vec![bare(value)])),
-            (Self::Multiaddrs, NodeValue::List(items)) => shapes(Self::Multiaddr, items),
-            (Self::Texts, NodeValue::List(items)) => shapes(Self::Text, items),
-            (Self::Map | Self::SecretMap, NodeValue::Table(entries)) => entries
-                .iter()
-                .map(|(name, entry)| Some((name.clone(), Self::Text.shape(&entry.node)?)))
-                .collect::<Option<Map<_, _>>>()
-                .map(Value::Object),
-            (Self::ListMap, NodeValue::Table(entries)) => entries
-                .iter()
-                .map(|(name, entry)| Some((name.clone(), one_or_more(&entry.node)?)))
-                .collect::<Option<Map<_, _>>>()
-                .map(Value::Object),
+            (Self::ListMap, Value::Object(entries)) => {
+                entries.iter().map(|(name, list)| Some((name, Self::Text.one_or_more(list)?))).collect()
+            }
             _ => None,
         }
     }
-}
 
-fn shapes(kind: Kind, items: &[Node]) -> Option<Value> {
-    items.iter().map(|item| kind.shape(item)).collect::<Option<Vec<_>>>().map(Value::Array)
-}
-
-/// Reads a list of strings. A bare string is treated as a one-element list, and an empty string as an empty list.
-fn one_or_more(node: &Node) -> Option<Value> {
-    match &node.value {
-        NodeValue::Text(value) if value.is_empty() => Some(Value::Array(Vec::new())),
-        NodeValue::Text(value) => Some(Value::from(vec![value.as_str()])),
-        _ => Kind::Texts.shape(node),
+    /// Reads a list of this kind. A bare value is treated as a one-element list, and an empty string as an empty list.
+    fn one_or_more(self, value: &Value) -> Option<Value> {
+        match value {
+            Value::Array(items) => items.iter().map(|item| self.shape(item)).collect(),
+            _ if value == "" => Some(json!([])),
+            _ => Some(json!([self.shape(value)?])),
+        }
     }
 }

@@ -2,24 +2,19 @@
 //! variables override it.
 
 use super::{
-    consensus::{ConsensusConfig, ConsensusKind},
     document::Document,
     environment::Environment,
     error::ConfigError,
     file::ConfigFiles,
     format::ConfigFormat,
-    given_addresses::GivenAddresses,
-    json_text,
-    mistake::{Mistake, Origin, Problem},
-    node::Node,
+    mistake::{Mistake, Origin, wrong},
     sections::Config,
     source::{self, Lookup, SourceError, SourceUrl},
-    toml_text,
+    syntax::{self, Entry},
 };
 use cluster_core::text;
 use std::{
     collections::BTreeMap,
-    mem,
     path::{Path, PathBuf},
 };
 use zeroize::Zeroizing;
@@ -93,9 +88,9 @@ impl Config {
     ) -> Result<(Loaded, String), ConfigError> {
         let (path, format) = Self::file(base)?;
         let place = path.display().to_string();
-        let root = read_root(&Self::read(&path)?, &place, format)?;
-        match source::find(&root) {
-            None => Ok((Self::from_root(&root, &place, format, base, environment, role)?, place)),
+        let entries = read_entries(&Self::read(&path)?, &place, format)?;
+        match source::find(&entries) {
+            None => Ok((Self::from_entries(&entries, &place, format, base, environment, role)?, place)),
             Some(Err(mistake)) => Err(ConfigError::Mistakes { place, mistakes: vec![mistake] }),
             Some(Ok((_, others))) if !others.is_empty() && format == ConfigFormat::Toml => {
                 Err(ConfigError::Mistakes { place, mistakes: others })
@@ -116,8 +111,8 @@ impl Config {
     ) -> Result<(Loaded, String), ConfigError> {
         let (text, sourced) = source::read(url, base, lookup)?;
         let (place, format) = (sourced.url.to_string(), ConfigFormat::of_text(&text));
-        let root = read_root(&text, &place, format)?;
-        let mut loaded = Self::from_root(&root, &place, format, base, environment, role)?;
+        let entries = read_entries(&text, &place, format)?;
+        let mut loaded = Self::from_entries(&entries, &place, format, base, environment, role)?;
         source::keep(&text, &sourced, base);
         loaded.config.sourced = Some(sourced);
         Ok((loaded, place))
@@ -164,59 +159,52 @@ impl Config {
         environment: &Environment,
     ) -> Result<Loaded, ConfigError> {
         let place = path.display().to_string();
-        let root = read_root(text, &place, format)?;
+        let entries = read_entries(text, &place, format)?;
         let base = path.parent().unwrap_or(Path::new("."));
-        Self::from_root(&root, &place, format, base, environment, Role::Peer)
+        Self::from_entries(&entries, &place, format, base, environment, Role::Peer)
     }
 
-    fn from_root(
-        root: &Node,
+    fn from_entries(
+        entries: &[Entry],
         place: &str,
         format: ConfigFormat,
         base: &Path,
         environment: &Environment,
         role: Role<'_>,
     ) -> Result<Loaded, ConfigError> {
-        if source::find(root).is_some() {
+        if source::find(entries).is_some() {
             return Err(SourceError::Nested { place: place.to_owned() }.into());
         }
-        let mut document = Document::of_file(root, format);
+        let mut document = Document::of_file(entries, format);
         if let Role::Follower { socket } = role {
             document.become_follower(socket);
         }
-        let missing =
-            ![ConsensusKind::Crdt, ConsensusKind::Raft].iter().any(|kind| document.has(kind.section()));
         document.overlay(environment);
-        let warnings = mem::take(&mut document.warnings);
-        let (go_folders, go_stores) =
-            (mem::take(&mut document.go_folders), mem::take(&mut document.go_stores));
-        let origins = document.layers.origins();
-        let mut result = document.check(base);
-        if missing {
-            result = Err(missing_consensus(result.err().unwrap_or_default()));
-        }
-        if let (Role::Follower { .. }, Ok(Self { consensus: ConsensusConfig::Raft(_), .. })) =
-            (&role, &result)
-        {
-            result = Err(vec![cannot_be_followed()]);
-        }
-        match result {
-            Ok(mut config) => {
-                if let Role::Follower { .. } = role {
-                    // Force these settings for a follower, overriding the file and environment variables.
-                    config.cluster.follower_mode = true;
-                    config.metrics.enable_stats = false;
-                    config.tracing.enable_tracing = false;
-                }
-                let raft = config.consensus.raft().map(|raft| PathBuf::from(&raft.data_folder));
-                let raft = raft.filter(|folder| !folder.as_os_str().is_empty());
-                config.go_stores = go_folders.into_values().chain(raft).collect();
-                config.given_addresses = GivenAddresses::among(&origins);
-                config.format = format;
-                Ok(Loaded { config, warnings, origins, go_stores })
+        let refuse = |mistakes| ConfigError::Mistakes { place: place.to_owned(), mistakes };
+        let mut config = document.check(base).map_err(refuse)?;
+        if let Role::Follower { .. } = role {
+            // Raft replicates the pinset only to members, and a follower is not a member.
+            if config.consensus.raft().is_some() {
+                let problem = wrong("raft consensus", "[consensus.crdt], the only one that can be followed");
+                return Err(refuse(vec![Mistake::new("consensus", problem, Origin::Default)]));
             }
-            Err(mistakes) => Err(ConfigError::Mistakes { place: place.to_owned(), mistakes }),
+            // Force these settings for a follower, overriding the file and environment variables.
+            config.cluster.follower_mode = true;
+            config.metrics.enable_stats = false;
+            config.tracing.enable_tracing = false;
         }
+        let Document { values, warnings, go_folders, go_stores, .. } = document;
+        let origins: BTreeMap<_, _> = values.into_iter().map(|(path, (_, origin))| (path, origin)).collect();
+        for (path, origin) in origins.iter().filter(|(path, _)| path.ends_with("listen_multiaddress")) {
+            if let Origin::Variable(name) = origin {
+                config.listen_variables.insert(path.clone(), name.clone());
+            }
+        }
+        let raft = config.consensus.raft().map(|raft| PathBuf::from(&raft.data_folder));
+        let raft = raft.filter(|folder| !folder.as_os_str().is_empty());
+        config.go_stores = go_folders.into_values().chain(raft).collect();
+        config.format = format;
+        Ok(Loaded { config, warnings, origins, go_stores })
     }
 }
 
@@ -231,12 +219,12 @@ impl Loaded {
     }
 }
 
-fn read_root(text: &str, place: &str, format: ConfigFormat) -> Result<Node, ConfigError> {
-    let root = match format {
-        ConfigFormat::Toml => toml_text::read(text),
-        ConfigFormat::Json => json_text::read(text),
-    };
-    root.map_err(|mistakes| ConfigError::Syntax { place: place.to_owned(), format, mistakes })
+fn read_entries(text: &str, place: &str, format: ConfigFormat) -> Result<Vec<Entry>, ConfigError> {
+    syntax::read(text, format).map_err(|mistakes| ConfigError::Syntax {
+        place: place.to_owned(),
+        format,
+        mistakes,
+    })
 }
 
 /// Logs a warning for each ignored configuration key.
@@ -244,27 +232,4 @@ fn log_mistakes(warnings: &[Mistake], place: &str) {
     for warning in warnings {
         tracing::warn!(target: "config", "ignoring a setting in {place}: {warning}");
     }
-}
-
-/// Returns the error for trying to follow a Raft cluster. Raft replicates the pinset only to members, and a follower is
-/// not a member.
-fn cannot_be_followed() -> Mistake {
-    let (found, expected) =
-        ("raft consensus".to_owned(), "[consensus.crdt], the only one that can be followed".to_owned());
-    Mistake {
-        key: "consensus".to_owned(),
-        problem: Problem::Value { found, expected },
-        origin: Origin::Default,
-    }
-}
-
-fn missing_consensus(mut mistakes: Vec<Mistake>) -> Vec<Mistake> {
-    // Do not report the `consensus` section as missing if it was already reported as misspelt or invalid.
-    if !mistakes.iter().any(|mistake| mistake.key.starts_with("consensus")) {
-        let (found, expected) =
-            ("no consensus section".to_owned(), "[consensus.crdt] or [consensus.raft]".to_owned());
-        let problem = Problem::Value { found, expected };
-        mistakes.push(Mistake { key: "consensus".to_owned(), problem, origin: Origin::Default });
-    }
-    mistakes
 }

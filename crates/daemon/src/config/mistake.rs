@@ -1,6 +1,7 @@
 //! Syntax and validation errors in a configuration.
 
-use std::fmt;
+use serde_json::Value;
+use std::fmt::{self, Display};
 
 /// Where a value came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,32 +19,10 @@ pub enum Origin {
 pub struct Mistake {
     /// Dotted path of the key.
     pub key: String,
-    /// What is wrong with the key or its value.
-    pub problem: Problem,
+    /// What is wrong with the key or its value, and what to do. Never contains a secret's value.
+    pub problem: String,
     /// The source of the offending value, such as a line of the file or an environment variable.
     pub origin: Origin,
-}
-
-/// The ways in which a configuration key can be invalid. No variant contains a secret's value.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Problem {
-    /// There is no such key.
-    Unknown {
-        /// The known key with the most similar name, if any.
-        suggestion: Option<String>,
-    },
-    /// The key's value is invalid.
-    Value {
-        /// The value, or a description of it.
-        found: String,
-        /// What a valid value looks like.
-        expected: String,
-    },
-    /// The key or section is not allowed in this file.
-    Refused {
-        /// Why the key is rejected, and what the user should do instead.
-        reason: &'static str,
-    },
 }
 
 /// One syntax error of a file.
@@ -57,15 +36,15 @@ pub struct SyntaxMistake {
     pub message: String,
 }
 
-impl fmt::Display for Mistake {
+impl Mistake {
+    pub(super) fn new(key: &str, problem: impl Display, origin: Origin) -> Self {
+        Self { key: key.to_owned(), problem: problem.to_string(), origin }
+    }
+}
+
+impl Display for Mistake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", self.key)?;
-        match &self.problem {
-            Problem::Unknown { suggestion: Some(known) } => write!(f, "unknown key; did you mean {known}?")?,
-            Problem::Unknown { suggestion: None } => write!(f, "unknown key; remove it")?,
-            Problem::Value { found, expected } => write!(f, "found {found}; expected {expected}")?,
-            Problem::Refused { reason } => write!(f, "{reason}")?,
-        }
+        write!(f, "{}: {}", self.key, self.problem)?;
         match &self.origin {
             Origin::Line(line) => write!(f, " (line {line})"),
             Origin::Variable(name) => write!(f, " (environment variable {name})"),
@@ -74,8 +53,37 @@ impl fmt::Display for Mistake {
     }
 }
 
-impl fmt::Display for SyntaxMistake {
+impl Display for SyntaxMistake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}, column {}: {}", self.line, self.column, self.message)
     }
+}
+
+/// Describes an invalid value, for [`Mistake::problem`].
+pub(super) fn wrong(found: impl Display, expected: impl Display) -> String {
+    format!("found {found}; expected {expected}")
+}
+
+/// Describes a value for an error message. If `hide` is set, omits any content that could be a secret.
+pub(super) fn describe(value: &Value, hide: bool) -> String {
+    match value {
+        Value::Bool(_) | Value::Number(_) if hide => "a value that is not a text".to_owned(),
+        Value::String(_) if hide => "a text (not shown)".to_owned(),
+        Value::Bool(value) => value.to_string(),
+        Value::Number(value) => format!("the number {value}"),
+        Value::String(value) => quote(value),
+        Value::Array(_) => "a list".to_owned(),
+        Value::Object(_) => "a table".to_owned(),
+        Value::Null => "a value that no key takes, such as a date or a number out of range".to_owned(),
+    }
+}
+
+/// Quotes a value for an error message, escaping control characters and truncating long values.
+pub(super) fn quote(value: &str) -> String {
+    const SHOWN: usize = 80;
+    let mut shown: String = value.chars().take(SHOWN).collect();
+    if shown.len() < value.len() {
+        shown.push('…');
+    }
+    format!("{shown:?}")
 }

@@ -48,7 +48,7 @@ impl Config {
         let mut open = open.map(|(key, listen)| OpenApiError {
             section,
             listen: listen.clone(),
-            variable: self.given_addresses.variable(&format!("{section}.{key}")).cloned(),
+            variable: self.listen_variables.get(&format!("{section}.{key}")).cloned(),
         });
         // Prefer to report an address from the file over one from the environment, because only the former may be
         // exposed by accident (see `is_meant_to_be_open`).

@@ -53,7 +53,7 @@ fn write(loaded: &Loaded) -> String {
         let _ = writeln!(text, "# The settings of the file come from {}.", sourced.url);
     }
     for section in table::SECTIONS.iter() {
-        let path = section.path;
+        let path = section.path.as_str();
         let separator = if text.is_empty() { "" } else { "\n" };
         let Some(section) = there.iter().find(|section| section.path == path) else {
             // Do not list unused engine and consensus sections as absent: a peer only ever has one of each.

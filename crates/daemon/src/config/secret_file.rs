@@ -1,7 +1,8 @@
 //! Reads a secret from a separate file.
 
+use super::{mistake::wrong, secret_text::SecretText, variable};
 use cluster_core::text::{self, NotText};
-use std::{fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
+use std::{collections::BTreeMap, fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
 use zeroize::Zeroizing;
 
 /// Maximum size of a secret file, in bytes. A larger file was almost certainly named by mistake.
@@ -50,4 +51,21 @@ pub(crate) fn read(path: &Path) -> Result<Zeroizing<String>, SecretFileError> {
         return Err(SecretFileError::Empty);
     }
     Ok(text)
+}
+
+/// Parses a file of passwords: either `user:password` lines, or a JSON object as in `service.json`. Errors never quote
+/// `text`.
+pub(super) fn passwords(text: &str) -> Result<BTreeMap<String, SecretText>, String> {
+    let expected = "lines of user:password without quotes, or JSON such as {\"user\": \"password\"}";
+    if text.trim_start().starts_with('{') {
+        return serde_json::from_str(text).map_err(|error| {
+            wrong(format!("no valid JSON table of texts, on its line {}", error.line()), expected)
+        });
+    }
+    let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
+    let user = |(number, line)| match variable::pair(line) {
+        Some((user, password)) => Ok((user.to_owned(), SecretText::new(password))),
+        None => Err(wrong(format!("no user:password on its line {}", number + 1), expected)),
+    };
+    lines.map(user).collect()
 }

@@ -3,11 +3,10 @@
 use super::{
     cluster::ClusterConfig,
     consensus::ConsensusConfig,
-    datastore::DatastoreConfig,
+    datastore::{DatastoreConfig, EngineSections},
     embedded::EmbeddedConfig,
     format::ConfigFormat,
     gateway::GatewayConfig,
-    given_addresses::GivenAddresses,
     http_api::HttpApiConfig,
     informers::InformersConfig,
     ipfs_http::IpfsHttpConfig,
@@ -15,99 +14,78 @@ use super::{
     proxy::ProxyConfig,
     source::Sourced,
     tracker::{AllocatorConfig, MonitorConfig, TrackerConfig},
-    walk::{HasKeys, Section, Walk},
 };
-use std::{mem, path::PathBuf};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use smart_default::SmartDefault;
+use std::{collections::BTreeMap, path::PathBuf};
 
-/// The validated configuration of a peer. An optional section is `None` if its component is disabled.
-#[derive(Debug, Clone, PartialEq, Default)]
+/// The validated configuration of a peer. An optional section is `None` if its component is disabled. `Debug` hides the
+/// secrets, but `Serialize` does not.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
 pub struct Config {
-    /// General settings, such as the peer's name and the cluster secret.
+    /// The peer itself: its name, its private network, and the defaults for pins.
     pub cluster: ClusterConfig,
     /// How the peers agree on the pinset.
+    #[serde(flatten)]
     pub consensus: ConsensusConfig,
-    /// REST API.
+    /// The REST API, which cluster-ctl and scripts use. Without this section it is off.
+    #[serde(rename = "api.restapi")]
     pub restapi: Option<HttpApiConfig>,
-    /// Pinning Service API.
+    /// The Pinning Service API. Without this section it is off.
+    #[serde(rename = "api.pinsvcapi")]
+    #[schemars(extend("defaults" = HttpApiConfig::on_port(9097)))]
     pub pinsvcapi: Option<HttpApiConfig>,
-    /// The IPFS proxy.
+    /// The IPFS proxy: the API of an IPFS daemon, but pins go to the cluster. Without this section it is off.
+    #[serde(rename = "api.ipfsproxy")]
+    #[schemars(extend("defaults" = ProxyConfig::default()))]
     pub ipfsproxy: Option<ProxyConfig>,
-    /// The gateway.
+    /// The gateway, which serves the cluster's content over HTTP. Without this section it is off.
+    #[serde(rename = "api.gateway")]
     pub gateway: Option<GatewayConfig>,
-    /// The connection to the IPFS daemon.
+    /// The IPFS daemon that holds the content.
+    #[serde(rename = "ipfs_connector.ipfshttp")]
     pub ipfshttp: IpfsHttpConfig,
-    /// The embedded IPFS node. If this is set, the peer uses no IPFS daemon.
+    /// The IPFS node inside the peer. With this section, it holds the content, and only pin_timeout, unpin_disable and
+    /// informer_trigger_interval of ipfs_connector.ipfshttp apply.
+    #[serde(rename = "ipfs_connector.embedded")]
     pub embedded: Option<EmbeddedConfig>,
-    /// The pin tracker.
+    /// The tracker, which makes the IPFS daemon hold this peer's share of the pinset.
+    #[serde(rename = "pin_tracker.stateless")]
     pub tracker: TrackerConfig,
-    /// The monitor, which watches for expired peer metrics.
+    /// The monitor, which watches the metrics of all peers.
+    #[serde(rename = "monitor.pubsubmon")]
     pub monitor: MonitorConfig,
-    /// The allocator, which chooses the peers that hold each pin.
+    /// The allocator, which chooses the peers that hold a pin.
+    #[default(AllocatorConfig::without_section())]
+    #[serde(rename = "allocator.balanced")]
+    #[schemars(with = "Option<AllocatorConfig>")]
     pub allocator: AllocatorConfig,
     /// The informers, which broadcast this peer's metrics.
+    #[serde(flatten)]
     pub informers: InformersConfig,
-    /// Prometheus metrics.
+    /// Metrics for Prometheus.
+    #[serde(rename = "observations.metrics")]
     pub metrics: MetricsConfig,
-    /// Request tracing.
+    /// Traces of requests and of the tracker's work.
+    #[serde(rename = "observations.tracing")]
     pub tracing: TracingConfig,
     /// The on-disk datastore.
+    #[serde(flatten, deserialize_with = "EngineSections::read", serialize_with = "EngineSections::write")]
+    #[schemars(with = "EngineSections")]
     pub datastore: DatastoreConfig,
     /// Format of the file that the settings were read from.
+    #[serde(skip)]
     pub format: ConfigFormat,
     /// Folders that are configured for Go IPFS Cluster's datastores, relative to the base folder.
+    #[serde(skip)]
     pub go_stores: Vec<PathBuf>,
-    /// Which listen addresses were set by environment variables.
-    pub given_addresses: GivenAddresses,
+    /// The environment variables that set listen addresses, by the path of the key. If such an address exposes an API
+    /// to the network, that is assumed to be intentional.
+    #[serde(skip)]
+    pub listen_variables: BTreeMap<String, String>,
     /// Set if the settings came from the file's `source` URL rather than from the file itself.
+    #[serde(skip)]
     pub sourced: Option<Sourced>,
-}
-
-impl HasKeys for Config {
-    fn keys(&mut self, walk: &mut Walk<'_>) {
-        let about = "The peer itself: its name, its private network, and the defaults for pins.";
-        walk.section("cluster", about, &mut self.cluster);
-        self.consensus.keys(walk);
-
-        let about = "The REST API, which cluster-ctl and scripts use. Without this section it is off.";
-        walk.optional_section("api.restapi", about, &mut self.restapi, HttpApiConfig::on_port(9094));
-        let about = "The Pinning Service API. Without this section it is off.";
-        walk.optional_section("api.pinsvcapi", about, &mut self.pinsvcapi, HttpApiConfig::on_port(9097));
-        let about = "The IPFS proxy: the API of an IPFS daemon, but pins go to the cluster. Without this section it is off.";
-        walk.optional_section("api.ipfsproxy", about, &mut self.ipfsproxy, ProxyConfig::default());
-        let about =
-            "The gateway, which serves the cluster's content over HTTP. Without this section it is off.";
-        walk.optional_section("api.gateway", about, &mut self.gateway, GatewayConfig::default());
-
-        let about = "The IPFS daemon that holds the content.";
-        walk.section("ipfs_connector.ipfshttp", about, &mut self.ipfshttp);
-        let about = "The IPFS node inside the peer. With this section, it holds the content, and only pin_timeout, unpin_disable and informer_trigger_interval of ipfs_connector.ipfshttp apply.";
-        walk.optional_section(
-            "ipfs_connector.embedded",
-            about,
-            &mut self.embedded,
-            EmbeddedConfig::default(),
-        );
-        let about = "The tracker, which makes the IPFS daemon hold this peer's share of the pinset.";
-        walk.section("pin_tracker.stateless", about, &mut self.tracker);
-        let about = "The monitor, which watches the metrics of all peers.";
-        walk.section("monitor.pubsubmon", about, &mut self.monitor);
-        let mut allocator = Some(mem::take(&mut self.allocator));
-        let about = "The allocator, which chooses the peers that hold a pin.";
-        walk.optional_section("allocator.balanced", about, &mut allocator, AllocatorConfig::default());
-        self.allocator = allocator.unwrap_or_else(AllocatorConfig::without_section);
-        self.informers.keys(walk);
-
-        walk.section("observations.metrics", "Metrics for Prometheus.", &mut self.metrics);
-        let about = "Traces of requests and of the tracker's work.";
-        walk.section("observations.tracing", about, &mut self.tracing);
-        self.datastore.keys(walk);
-    }
-}
-
-impl Config {
-    /// Lists the sections that are present, with the values of their keys.
-    pub(super) fn sections(&self) -> Vec<Section> {
-        // Clone because `Walk` takes the settings by `&mut`, even when it only lists them.
-        Walk::write(&mut self.clone())
-    }
 }

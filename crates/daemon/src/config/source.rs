@@ -10,8 +10,8 @@ pub use url::{SourceUrl, SourceUrlError};
 
 use super::{
     format::ConfigFormat,
-    mistake::{Mistake, Origin, Problem},
-    node::{Node, NodeValue},
+    mistake::{Mistake, Origin, wrong},
+    syntax::Entry,
 };
 use cluster_core::go_duration;
 use copy::KeptCopy;
@@ -72,33 +72,21 @@ pub(crate) enum Lookup {
 
 /// Returns the file's `source` URL, if it has one, along with a `Mistake` for every other top-level key, since those
 /// have no effect.
-pub(super) fn find(root: &Node) -> Option<Result<(SourceUrl, Vec<Mistake>), Mistake>> {
-    let NodeValue::Table(entries) = &root.value else { return None };
-    let entry = entries.get(KEY)?;
-    let url = match &entry.node.value {
-        NodeValue::Text(text) if text.is_empty() => return None,
-        NodeValue::Text(text) => SourceUrl::parse(text).map_err(|error| error.to_string()),
-        _ => Err("not a text".to_owned()),
+pub(super) fn find(entries: &[Entry]) -> Option<Result<(SourceUrl, Vec<Mistake>), Mistake>> {
+    let entry = entries.iter().find(|entry| entry.path == KEY && entry.value != "")?;
+    let url = match entry.value.as_str() {
+        Some(text) => SourceUrl::parse(text).map_err(|error| error.to_string()),
+        None => Err("not a text".to_owned()),
     };
-    let url = match url {
-        Ok(url) => url,
-        Err(reason) => {
-            let problem = Problem::Value {
-                found: format!("no valid URL ({reason})"),
-                expected: "a URL such as \"https://example.org/service.json\"".to_owned(),
-            };
-            let origin = Origin::Line(entry.name_line);
-            return Some(Err(Mistake { key: KEY.to_owned(), problem, origin }));
-        }
-    };
-    let others = entries.iter().filter(|(name, _)| *name != KEY).map(|(name, entry)| Mistake {
-        key: name.clone(),
-        problem: Problem::Refused {
-            reason: "has no effect beside source, whose URL serves all settings: remove either this key or source",
-        },
-        origin: Origin::Line(entry.name_line),
+    let url = url.map_err(|reason| {
+        let expected = "a URL such as \"https://example.org/service.json\"";
+        Mistake::new(KEY, wrong(format!("no valid URL ({reason})"), expected), Origin::Line(entry.line))
     });
-    Some(Ok((url, others.collect())))
+    let problem =
+        "has no effect beside source, whose URL serves all settings: remove either this key or source";
+    let others = entries.iter().filter(|entry| entry.depth == 1 && entry.path != KEY);
+    let others = others.map(|entry| Mistake::new(&entry.path, problem, Origin::Line(entry.line)));
+    Some(url.map(|url| (url, others.collect())))
 }
 
 /// Fetches the configuration from `url`, or reads the copy cached in `base`.

@@ -2,6 +2,7 @@
 
 use super::table;
 use std::collections::BTreeSet;
+use strsim::osa_distance;
 
 /// Returns the known key or section most similar to `path`, for a "did you mean" hint; `None` if none is close.
 pub(crate) fn closest(path: &str) -> Option<String> {
@@ -18,14 +19,14 @@ pub(crate) fn closest(path: &str) -> Option<String> {
     let siblings = known().filter(|other| split(other).0 == parent);
     let elsewhere = || known().filter(|other| split(other).1 == name);
     let near = siblings
-        .map(|other| (distance(name, split(&other).1), other))
+        .map(|other| (osa_distance(name, split(&other).1), other))
         .filter(|(distance, _)| *distance <= (name.chars().count() / 3).max(2))
         .min();
     match near {
         Some((_, other)) => Some(other),
         None => elsewhere().next().or_else(|| {
             known()
-                .map(|other| (distance(path, &other), other))
+                .map(|other| (osa_distance(path, &other), other))
                 .filter(|(distance, _)| *distance <= (path.chars().count() / 4).max(2))
                 .min()
                 .map(|(_, other)| other)
@@ -35,25 +36,6 @@ pub(crate) fn closest(path: &str) -> Option<String> {
 
 fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('.').unwrap_or(("", path))
-}
-
-/// Returns the edit distance between two words, counting a swap of adjacent characters as one edit.
-fn distance(from: &str, to: &str) -> usize {
-    let (from, to): (Vec<char>, Vec<char>) = (from.chars().collect(), to.chars().collect());
-    let mut rows = vec![(0..=to.len()).collect::<Vec<_>>()];
-    for (i, a) in from.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, b) in to.iter().enumerate() {
-            let replaced = rows[i][j] + usize::from(a != b);
-            let mut best = replaced.min(rows[i][j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && *a == to[j - 1] && from[i - 1] == *b {
-                best = best.min(rows[i - 1][j - 1] + 1);
-            }
-            row.push(best);
-        }
-        rows.push(row);
-    }
-    rows[from.len()][to.len()]
 }
 
 #[cfg(test)]
@@ -71,7 +53,5 @@ mod tests {
             "cluster.connection_manager.high_water"
         );
         assert_eq!(closest("cluster.nonsense_that_is_nothing"), None);
-        assert_eq!(distance("ab", "ba"), 1);
-        assert_eq!(distance("", "abc"), 3);
     }
 }

@@ -41,11 +41,11 @@ fn mistakes(text: &str) -> Vec<String> {
 fn effective(config: &Config, path: &str) -> Value {
     let sections = config.sections();
     if let Some(section) = sections.iter().find(|section| section.path == path) {
-        let values = section.keys.iter().map(|key| (key.name.clone(), (*key.value).clone()));
+        let values = section.keys.iter().map(|key| (key.name.clone(), key.value.clone()));
         return Value::Object(values.collect::<Map<_, _>>());
     }
     let mut keys = sections.iter().flat_map(|section| &section.keys);
-    keys.find(|key| key.path == path).map_or(Value::Null, |key| (*key.value).clone())
+    keys.find(|key| key.path == path).map_or(Value::Null, |key| key.value.clone())
 }
 
 #[test]

@@ -1,6 +1,6 @@
-//! Writes a configuration as a commented `service.toml`.
+//! Writes a configuration as a commented `service.toml`. The crate `toml` writes the values, but cannot write comments.
 
-use super::{kind::Kind, sections::Config, table};
+use super::{kind::Kind, sections::Config};
 use serde_json::Value;
 use zeroize::Zeroizing;
 
@@ -19,7 +19,7 @@ impl Config {
             text.push_str(&format!("\n# {}\n[{}]\n", section.about, section.path));
             let mut group = "";
             for key in &section.keys {
-                if key.marks.hidden && (key.value.is_empty() || table::has_default(key)) {
+                if key.hidden && key.may_be_omitted() {
                     continue;
                 }
                 let (parent, name) = key.name.rsplit_once('.').unwrap_or(("", &key.name));
@@ -30,7 +30,7 @@ impl Config {
                 for line in key.about.lines() {
                     text.push_str(&format!("# {line}\n"));
                 }
-                match (&*key.value, key.kind) {
+                match (&key.value, key.kind) {
                     (Value::Null, Kind::SecretMap) => {
                         text.push_str(&format!("# {name} = {{ user = \"password\" }}\n"))
                     }
@@ -46,23 +46,11 @@ impl Config {
     }
 }
 
-/// Formats a value as a single line of TOML.
+/// Formats a value as TOML.
 pub(super) fn show(value: &Value, kind: Kind) -> String {
     match (value, kind) {
         // A single address is written as a string, several as an array (reference/configuration.md#the-file).
         (Value::Array(items), Kind::Multiaddrs) if items.len() == 1 => show(&items[0], Kind::Multiaddr),
-        (Value::Array(items), _) => {
-            let items: Vec<String> = items.iter().map(|item| show(item, Kind::Text)).collect();
-            format!("[{}]", items.join(", "))
-        }
-        (Value::Object(entries), _) if entries.is_empty() => "{}".to_owned(),
-        (Value::Object(entries), _) => {
-            let entry = |(name, value): (&String, &Value)| {
-                format!("{} = {}", toml::Value::String(name.clone()), show(value, Kind::Texts))
-            };
-            format!("{{ {} }}", entries.iter().map(entry).collect::<Vec<_>>().join(", "))
-        }
-        (Value::String(text), _) => toml::Value::String(text.clone()).to_string(),
-        (other, _) => other.to_string(),
+        _ => toml::Value::try_from(value).map(|value| value.to_string()).unwrap_or_default(),
     }
 }

@@ -1,44 +1,52 @@
 //! The `pin_tracker.stateless`, `monitor.pubsubmon` and `allocator.balanced` sections
 //! (reference/configuration.md#all-keys).
 
-use super::{
-    declaration::keys,
-    key::{HOUR, SECOND, key},
-    walk::Walk,
-};
+use super::notation::{AtLeast, HOUR, PositiveDuration, SECOND};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use smart_default::SmartDefault;
 use std::time::Duration;
 
-keys! {
-    /// Settings of the pin tracker.
-    pub struct TrackerConfig {
-        /// Without effect: pins wait on the disk, without a limit.
-        max_pin_queue_size: usize = key(1_000_000)
-            .hidden()
-            .without_effect("pins wait on the disk, without a limit"),
-        /// How many pins the IPFS daemon works on at the same time.
-        concurrent_pins: usize = key(10),
-        /// Pins younger than this go first, unless they failed more than priority_pin_max_retries times.
-        priority_pin_max_age: Duration = key(24 * HOUR),
-        /// How often a young pin may fail and still go first.
-        priority_pin_max_retries: u32 = key(5),
-    }
+/// Settings of the pin tracker.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct TrackerConfig {
+    /// Without effect: pins wait on the disk, without a limit.
+    #[default(1_000_000)]
+    #[serde(with = "AtLeast::<1>")]
+    #[schemars(extend("hidden" = true))]
+    pub max_pin_queue_size: usize,
+    /// How many pins the IPFS daemon works on at the same time.
+    #[default(10)]
+    #[serde(with = "AtLeast::<1>")]
+    pub concurrent_pins: usize,
+    /// Pins younger than this go first, unless they failed more than priority_pin_max_retries times.
+    #[default(24 * HOUR)]
+    #[serde(with = "PositiveDuration")]
+    pub priority_pin_max_age: Duration,
+    /// How often a young pin may fail and still go first.
+    #[default(5)]
+    #[serde(with = "AtLeast::<1>")]
+    pub priority_pin_max_retries: u32,
 }
 
-keys! {
-    /// Settings of the monitor.
-    pub struct MonitorConfig {
-        /// How often to look for metrics that have expired.
-        check_interval: Duration = key(15 * SECOND),
-    }
+/// Settings of the monitor.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct MonitorConfig {
+    /// How often to look for metrics that have expired.
+    #[default(15 * SECOND)]
+    #[serde(with = "PositiveDuration")]
+    pub check_interval: Duration,
 }
 
-keys! {
-    /// Settings of the allocator.
-    pub struct AllocatorConfig {
-        /// Metrics that decide which peers get a pin, the most important one first.
-        allocate_by: Vec<String> = key(vec!["tag:group".to_owned(), "freespace".to_owned()]),
-    }
-    rules Self::check;
+/// Settings of the allocator.
+#[derive(Debug, Clone, PartialEq, SmartDefault, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct AllocatorConfig {
+    /// Metrics that decide which peers get a pin, the most important one first.
+    #[default(vec!["tag:group".to_owned(), "freespace".to_owned()])]
+    pub allocate_by: Vec<String>,
 }
 
 impl AllocatorConfig {
@@ -46,11 +54,5 @@ impl AllocatorConfig {
     /// (reference/cluster-service.md#daemon).
     pub(super) fn without_section() -> Self {
         Self { allocate_by: vec!["freespace".to_owned()] }
-    }
-
-    fn check(&self, walk: &mut Walk<'_>) {
-        if self.allocate_by.is_empty() {
-            walk.reject("allocate_by", "an empty list", "at least one metric such as \"freespace\"");
-        }
     }
 }

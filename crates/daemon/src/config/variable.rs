@@ -1,9 +1,10 @@
 //! Parses the values of environment variables (reference/configuration.md#variables). Tolerates values pasted from a
 //! file: they may have stray quotes, commas or newlines, or be JSON as in a `service.json`.
 //!
-//! A quoted value is rejected if it is unclear whether the quotes are part of the value.
+//! A quoted value is rejected if it is unclear whether the quotes are part of the value. No library for environment
+//! variables does this, or knows the `name:value` lists of Go IPFS Cluster.
 
-use super::{json_text, kind::Kind};
+use super::{kind::Kind, syntax};
 use cluster_core::pasted::{bare, unquoted};
 use serde_json::{Map, Value};
 
@@ -25,7 +26,7 @@ pub(super) fn read(kind: Kind, text: &str) -> Option<Value> {
         Kind::Multiaddrs | Kind::Texts | Kind::Map | Kind::SecretMap | Kind::ListMap => {
             let text = bare(text);
             if text.starts_with(['{', '[']) {
-                return kind.shape(&json_text::read(text).ok()?);
+                return kind.shape(&syntax::json_value(text)?);
             }
             match kind {
                 Kind::Multiaddrs | Kind::Texts => {

@@ -10,10 +10,8 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_peer::{Informers, MetricsBoard};
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, PoisonError},
-};
+use parking_lot::Mutex;
+use std::{collections::BTreeSet, sync::Arc};
 use tokio::sync::mpsc;
 
 /// Receives the swarm's events.
@@ -39,12 +37,12 @@ pub(super) struct UntrustedPeers(Mutex<BTreeSet<PeerId>>);
 impl UntrustedPeers {
     /// Maximum number of peers to log, so that an attacker cannot flood the log by announcing heads under fresh peer
     /// IDs.
-    const MOST: usize = 100;
+    const MAX_LOGGED: usize = 100;
 
     /// Logs `peer` unless it was already logged or the limit is reached. Returns whether a line was logged.
     fn note(&self, peer: PeerId) -> bool {
-        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_new = logged.len() < Self::MOST && logged.insert(peer);
+        let mut logged = self.0.lock();
+        let is_new = logged.len() < Self::MAX_LOGGED && logged.insert(peer);
         if is_new {
             tracing::info!(
                 target: "cluster", %peer,
@@ -66,7 +64,7 @@ impl ForeignPeers {
     /// Updates the set of connected peers that run another implementation. Returns `Some(true)` if the set just became
     /// non-empty, `Some(false)` if it just became empty, and `None` otherwise.
     fn on_peer(&self, event: PeerEvent) -> Option<bool> {
-        let mut peers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = self.0.lock();
         let before = peers.is_empty();
         match event {
             PeerEvent::Identified { peer, runs_this_suite: false } => drop(peers.insert(peer)),
@@ -128,7 +126,7 @@ mod tests {
         let (untrusted, peer) = (UntrustedPeers::default(), PeerId::random());
         assert!(untrusted.note(peer) && !untrusted.note(peer));
         let named = (0..1000).filter(|_| untrusted.note(PeerId::random())).count();
-        assert_eq!(named, UntrustedPeers::MOST - 1);
+        assert_eq!(named, UntrustedPeers::MAX_LOGGED - 1);
     }
 
     #[test]

@@ -25,7 +25,8 @@ pub(super) async fn with_libp2p(
     api: &HttpApiConfig,
     tasks: &Tasks,
 ) -> Result<HttpServer, DaemonError> {
-    let Some(identity) = api.identity.as_ref().filter(|_| !api.libp2p_listen_multiaddress.is_empty()) else {
+    let Some(identity) = api.private_key.as_ref().filter(|_| !api.libp2p_listen_multiaddress.is_empty())
+    else {
         return Ok(server);
     };
     let (sender, incoming) = mpsc::channel::<Box<dyn ByteStream>>(WAITING_STREAMS);
@@ -39,24 +40,22 @@ pub(super) async fn with_libp2p(
 
 /// Builds an HTTP server's settings and connection limits from `api`, resolving file paths against `base`.
 pub(super) fn server_config(api: &HttpApiConfig, base: &Path) -> (ServerConfig, ConnectionLimits) {
+    let tls = api.ssl_cert_file.as_ref().zip(api.ssl_key_file.as_ref());
     let settings = ServerConfig {
         listen: api.http_listen_multiaddress.clone(),
-        tls: api
-            .tls
-            .as_ref()
-            .map(|files| TlsFiles { cert: base.join(&files.cert), key: base.join(&files.key) }),
+        tls: tls.map(|(cert, key)| TlsFiles { cert: base.join(cert), key: base.join(key) }),
         read_header_timeout: head_timeout(&api.limits),
         max_header_bytes: api.limits.max_header_bytes,
         credentials: credentials(api.basic_auth_credentials.as_ref()),
         log_file: api.http_log_file.as_ref().map(|file| base.join(file)),
         headers: api.headers.clone(),
         cors: CorsRules {
-            allowed_origins: api.cors.allowed_origins.clone(),
-            allowed_methods: api.cors.allowed_methods.clone(),
-            allowed_headers: api.cors.allowed_headers.clone(),
-            exposed_headers: api.cors.exposed_headers.clone(),
-            allow_credentials: api.cors.allow_credentials,
-            max_age: api.cors.max_age,
+            allowed_origins: api.cors_allowed_origins.clone(),
+            allowed_methods: api.cors_allowed_methods.clone(),
+            allowed_headers: api.cors_allowed_headers.clone(),
+            exposed_headers: api.cors_exposed_headers.clone(),
+            allow_credentials: api.cors_allow_credentials,
+            max_age: api.cors_max_age,
         },
     };
     (settings, connection_limits(&api.limits))

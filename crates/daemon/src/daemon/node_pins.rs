@@ -31,7 +31,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 const STEADY_FOR: Duration = Duration::from_secs(2);
 
 /// How long a peer that still has its own pinset waits for the others. A crash must not stop collections for good.
-const PATIENCE: Duration = Duration::from_mins(10);
+const WAIT_FOR_OTHERS: Duration = Duration::from_mins(10);
 
 /// How long collections wait for the peer to catch up after its start, before they fail.
 const GRACE: Duration = Duration::from_secs(10);
@@ -55,7 +55,7 @@ pub(super) struct NodePins {
 
 /// Why the pinset cannot be relied on yet.
 #[derive(Debug, thiserror::Error)]
-enum Doubt {
+enum NotReady {
     #[error("this peer has not caught up with the other peers")]
     Behind,
     #[error(
@@ -82,8 +82,9 @@ impl NodePins {
             let looked = Instant::now();
             let Err(why) = self.try_adopt(began).await else { return };
             // A peer that joins has an empty pinset at first.
-            deferral
-                .take_if(|_| began.elapsed() >= GRACE || (self.is_alone() && !matches!(why, Doubt::Behind)));
+            deferral.take_if(|_| {
+                began.elapsed() >= GRACE || (self.is_alone() && !matches!(why, NotReady::Behind))
+            });
             if deferral.is_none() && looked >= next_warning {
                 next_warning = looked + WARN_EVERY;
                 tracing::warn!(
@@ -97,15 +98,15 @@ impl NodePins {
         }
     }
 
-    async fn try_adopt(&self, began: Instant) -> Result<(), Doubt> {
+    async fn try_adopt(&self, began: Instant) -> Result<(), NotReady> {
         let id = self.read(pin_adoption::pinset_id).await?;
         if let Some(UnknownPins { since, pinset }) = self.node.unknown_pins().await? {
             let is_same = pinset == Some(id);
-            if !(is_same && began.elapsed() >= PATIENCE) {
+            if !(is_same && began.elapsed() >= WAIT_FOR_OTHERS) {
                 self.check_caught_up().await?;
             }
             if !is_same && !self.read(move |store| has_pin_from_before(store, since)).await? {
-                return Err(Doubt::Unrelated);
+                return Err(NotReady::Unrelated);
             }
             if !is_same {
                 self.find_surplus_copies().await?;
@@ -116,7 +117,7 @@ impl NodePins {
 
     /// Makes a surplus copy of each pin that is allocated to other peers, but whose root is here. A new store does not know
     /// that this peer held it, perhaps as the only one.
-    async fn find_surplus_copies(&self) -> Result<(), Doubt> {
+    async fn find_surplus_copies(&self) -> Result<(), NotReady> {
         let mut cursor = TrackedCursor::of(&[TrackedState::Remote], BTreeSet::new());
         loop {
             let page;
@@ -133,7 +134,7 @@ impl NodePins {
             }
             // A row that has changed meanwhile, or a failed write, is seen in the next attempt.
             if join_all(found).await.contains(&TrackerOutcome::Ignored) {
-                return Err(Doubt::Behind);
+                return Err(NotReady::Behind);
             }
         }
     }
@@ -163,13 +164,13 @@ impl NodePins {
         !self.joins && self.network.known_peers().is_empty()
     }
 
-    async fn check_caught_up(&self) -> Result<(), Doubt> {
+    async fn check_caught_up(&self) -> Result<(), NotReady> {
         let is_alone = self.is_alone();
         let is_caught_up = async || match self.consensus.crdt_health().await? {
-            Some(crdt) if crdt.missing + crdt.walks > 0 => Err(Doubt::Behind),
+            Some(crdt) if crdt.missing + crdt.walks > 0 => Err(NotReady::Behind),
             Some(_) if is_alone || self.consensus.members().len() > 1 => Ok(()),
-            None if *self.ready.borrow() => self.consensus.read_barrier().await.or(Err(Doubt::Behind)),
-            _ => Err(Doubt::Behind),
+            None if *self.ready.borrow() => self.consensus.read_barrier().await.or(Err(NotReady::Behind)),
+            _ => Err(NotReady::Behind),
         };
         if !is_alone {
             is_caught_up().await?;

@@ -1,7 +1,7 @@
 //! Converts the configuration into each component's settings. The HTTP servers' settings are in the `listen` module.
 
 use crate::{
-    config::{Config, ConsensusConfig, CrdtConfig, DiskMetric, PinOnlyOn, RaftConfig, TrustedPeers},
+    config::{Config, ConsensusConfig, CrdtConfig, RaftConfig, TrustedPeers},
     prepared::Prepared,
 };
 use cluster_consensus::crdt::{Batching, EngineConfig};
@@ -29,7 +29,7 @@ pub(super) fn engine(crdt: &CrdtConfig) -> EngineConfig {
 pub(super) fn raft(prepared: &Prepared, raft: &RaftConfig) -> cluster_consensus::raft::RaftConfig {
     cluster_consensus::raft::RaftConfig {
         local: prepared.identity.id(),
-        replication: prepared.config.cluster.replication,
+        replication: prepared.config.cluster.replication(),
         heartbeat: raft.heartbeat_timeout / HEARTBEATS,
         // Before starting an election, a peer waits for the leader's lease to expire (`election_max`), and then for a
         // random time between `election` and `election_max`. Halve both values, so that the total is at most
@@ -72,13 +72,13 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf) -> PeerConf
         peername: cluster.peername.clone(),
         version: env!("CARGO_PKG_VERSION"),
         follower: cluster.follower_mode,
-        replication: cluster.replication,
+        replication: cluster.replication(),
         repinning: !cluster.disable_repinning,
         allocate_by: prepared.config.allocator.allocate_by.clone(),
-        place_on: match cluster.pin_only_on {
-            PinOnlyOn::AllPeers => PlaceOn::All,
-            PinOnlyOn::TrustedPeers => PlaceOn::Trusted,
-            PinOnlyOn::UntrustedPeers => PlaceOn::Untrusted,
+        place_on: match (cluster.pin_only_on_trusted_peers, cluster.pin_only_on_untrusted_peers) {
+            (true, _) => PlaceOn::Trusted,
+            (_, true) => PlaceOn::Untrusted,
+            _ => PlaceOn::All,
         },
         ping_interval: cluster.monitor_ping_interval,
         scratch,
@@ -90,13 +90,10 @@ pub(super) fn informers(config: &Config) -> InformersConfig {
     InformersConfig {
         peername: config.cluster.peername.clone(),
         ping_interval: config.cluster.monitor_ping_interval,
-        disk: informers.disk.as_ref().map(|disk| DiskInformer {
-            metric_ttl: disk.metric_ttl,
-            metric: match disk.metric_type {
-                DiskMetric::FreeSpace => cluster_peer::DiskMetric::FreeSpace,
-                DiskMetric::RepoSize => cluster_peer::DiskMetric::RepoSize,
-            },
-        }),
+        disk: informers
+            .disk
+            .as_ref()
+            .map(|disk| DiskInformer { metric_ttl: disk.metric_ttl, metric: disk.metric_type }),
         tags: informers
             .tags
             .as_ref()

@@ -3,7 +3,7 @@
 use crate::config::{Config, ConsensusConfig, TrustedPeers};
 
 pub(super) fn log(config: &Config) {
-    let replication = config.cluster.replication;
+    let replication = config.cluster.replication();
     match &config.consensus {
         ConsensusConfig::Crdt(crdt) => {
             let trusted = match &crdt.trusted_peers {

@@ -9,7 +9,7 @@ pub const DEFAULT_GATEWAY: &str = "http://127.0.0.1:8080";
 
 /// Where a configuration is fetched from.
 #[derive(Debug, PartialEq)]
-pub(super) struct Place {
+pub(super) struct ConfigLocation {
     pub(super) url: SourceUrl,
     /// Whether the user gave an IPNS name or IPFS path, in which case the URL points to a gateway.
     pub(super) by_gateway: bool,
@@ -17,7 +17,7 @@ pub(super) struct Place {
 
 /// Resolves `text` to the URL of a configuration. Accepts an HTTP URL, an IPNS name with an optional path
 /// (`example.org`, `/ipns/example.org`, `ipns://example.org`), or an IPFS path (`/ipfs/…`, `ipfs://…`).
-pub(super) fn resolve(text: &str, gateway: &str) -> Result<Place, FollowError> {
+pub(super) fn resolve(text: &str, gateway: &str) -> Result<ConfigLocation, FollowError> {
     let text = text.trim();
     if text.is_empty() {
         return Err(FollowError::NoUrl);
@@ -26,7 +26,7 @@ pub(super) fn resolve(text: &str, gateway: &str) -> Result<Place, FollowError> {
     let refused = |reason| FollowError::Url { what: "the configuration's URL", reason, expected };
     if text.starts_with("http://") || text.starts_with("https://") {
         let url = SourceUrl::parse(text).map_err(refused)?;
-        return Ok(Place { url, by_gateway: false });
+        return Ok(ConfigLocation { url, by_gateway: false });
     }
     let path = match text.split_once("://") {
         Some((scheme @ ("ipns" | "ipfs"), name)) => format!("/{scheme}/{name}"),
@@ -43,7 +43,7 @@ pub(super) fn resolve(text: &str, gateway: &str) -> Result<Place, FollowError> {
     let url = SourceUrl::parse(&format!("{}{path}", gateway.trim_end_matches('/')));
     let expected = DEFAULT_GATEWAY;
     let url = url.map_err(|reason| FollowError::Url { what: "the gateway", reason, expected })?;
-    Ok(Place { url, by_gateway: true })
+    Ok(ConfigLocation { url, by_gateway: true })
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
     write!(output, "Enter cluster secret (32-byte hex string): ")?;
     output.flush()?;
     let mut line = Zeroizing::new(String::new());
-    let hidden = Hidden::begin();
+    let hidden = EchoOff::begin();
     let read = io::stdin().lock().read_line(&mut line)?;
     if hidden.is_some() {
         writeln!(output)?;
@@ -71,9 +71,9 @@ pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
 }
 
 /// A guard that disables terminal echo until it is dropped.
-struct Hidden(rustix::termios::Termios);
+struct EchoOff(rustix::termios::Termios);
 
-impl Hidden {
+impl EchoOff {
     fn begin() -> Option<Self> {
         let stdin = io::stdin();
         if !isatty(&stdin) {
@@ -89,7 +89,7 @@ impl Hidden {
     }
 }
 
-impl Drop for Hidden {
+impl Drop for EchoOff {
     fn drop(&mut self) {
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
     }

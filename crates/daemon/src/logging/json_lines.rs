@@ -112,10 +112,11 @@ impl<M: SerializeMap> Visit for Fields<M> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use parking_lot::Mutex;
     use serde_json::{Value, json};
     use std::{
         io::{self, Write},
-        sync::{Arc, Mutex},
+        sync::Arc,
     };
 
     #[derive(Clone, Default)]
@@ -123,7 +124,7 @@ mod tests {
 
     impl Write for Sink {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().write(bytes)
+            self.0.lock().write(bytes)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -145,7 +146,7 @@ mod tests {
             tracing::warn!(target: "service", done = true, "x");
             tracing::trace!(target: "service", "y");
         });
-        let text = String::from_utf8(sink.0.lock().unwrap().clone()).unwrap();
+        let text = String::from_utf8(sink.0.lock().clone()).unwrap();
         let mut lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         let first = text.lines().next().unwrap();
         assert!(first.starts_with("{\"level\":\"info\",\"ts\":\"2"), "{first}");

@@ -1,8 +1,9 @@
 //! Buffers log lines in order to write them to standard error in batches.
 
+use parking_lot::{Condvar, Mutex};
 use std::{
     io::{self, Write},
-    sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     thread,
     time::Duration,
 };
@@ -15,7 +16,7 @@ const WAIT: Duration = Duration::from_millis(25);
 
 /// Buffer capacity in bytes. A thread that overfills the buffer flushes it itself, blocking if necessary, so no line is
 /// ever dropped.
-const ROOM: usize = 256 * 1024;
+const CAPACITY: usize = 256 * 1024;
 
 /// Buffers log lines for the output `O`. Warnings and errors are flushed immediately, other lines within [`WAIT`].
 #[derive(Debug)]
@@ -52,8 +53,7 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
 
     fn run(&self) {
         loop {
-            let waiting = self.more.wait_while(lock(&self.waiting), |waiting| waiting.is_empty());
-            drop(waiting.unwrap_or_else(PoisonError::into_inner));
+            self.more.wait_while(&mut self.waiting.lock(), |waiting| waiting.is_empty());
             thread::sleep(WAIT);
             self.flush();
         }
@@ -62,8 +62,8 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
     /// Writes out all buffered lines.
     pub(super) fn flush(&self) {
         // Lock the output before taking the lines, so that concurrent flushes cannot reorder them.
-        let mut output = lock(&self.output);
-        let mut lines = std::mem::take(&mut *lock(&self.waiting));
+        let mut output = self.output.lock();
+        let mut lines = std::mem::take(&mut *self.waiting.lock());
         if lines.is_empty() {
             return;
         }
@@ -77,16 +77,16 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
     /// Sets the status line shown below the log; an empty `text` removes it. The output must be a terminal, and `text`
     /// must fit on one line.
     pub(super) fn show_status(&self, text: &str) {
-        let mut output = lock(&self.output);
+        let mut output = self.output.lock();
         text.clone_into(&mut output.status);
         output.write(format!("{ERASE_LINE}{text}").as_bytes());
     }
 
     pub(super) fn push(&self, line: &[u8], at_once: bool) {
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting.lock();
         let was_empty = waiting.is_empty();
         waiting.extend_from_slice(line);
-        let full = waiting.len() > ROOM;
+        let full = waiting.len() > CAPACITY;
         drop(waiting);
         if at_once || full {
             self.flush();
@@ -101,10 +101,6 @@ impl<O: Write> Output<O> {
         // Ignore errors: there is nowhere to report a failure to write the log.
         let _ = self.inner.write_all(bytes).and_then(|()| self.inner.flush());
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Adapts a `LineBuffer` for use as the `tracing` subscriber's writer.
@@ -182,8 +178,8 @@ mod tests {
         buffer.push(b"error\n", true);
         let all: String = written.try_iter().collect();
         assert_eq!(all, "one\nerror\n");
-        buffer.push(&vec![b'x'; ROOM + 1], false);
-        assert_eq!(written.try_iter().map(|text| text.len()).sum::<usize>(), ROOM + 1);
+        buffer.push(&vec![b'x'; CAPACITY + 1], false);
+        assert_eq!(written.try_iter().map(|text| text.len()).sum::<usize>(), CAPACITY + 1);
     }
     /// Returns the text left visible on a terminal after printing `bytes`.
     fn shown(bytes: &str) -> String {

@@ -2,7 +2,7 @@
 
 use super::{
     BackupError, BesideGo, OpenedState, StateError,
-    backup_files::{FORMAT, MANIFEST, Manifest, ManifestFile, ROWS, Summed, write_row},
+    backup_files::{Checksummed, FORMAT, MANIFEST, Manifest, ManifestFile, ROWS, write_row},
     progress::Progress,
 };
 use crate::prepared::Prepared;
@@ -57,7 +57,7 @@ pub(super) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> 
 fn write_rows(store: &dyn Datastore, path: &Path) -> Result<(u64, ManifestFile), StateError> {
     let failed = |source: io::Error| StateError::File { action: "write", path: path.to_owned(), source };
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
-    let mut out = Summed::new(BufWriter::with_capacity(BUFFER, file));
+    let mut out = Checksummed::new(BufWriter::with_capacity(BUFFER, file));
     let progress = Progress::of_rows("backing up");
     let snapshot = store.long_snapshot()?;
     let mut count = 0;

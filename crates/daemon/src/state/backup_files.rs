@@ -88,7 +88,7 @@ impl Backup {
             let path = self.path(file)?;
             let opened = File::open(&path).map_err(|source| unreadable(&path, source))?;
             let progress = Progress::of_file("checking", &opened);
-            let mut bytes = Summed::new(progress.reading(opened));
+            let mut bytes = Checksummed::new(progress.reading(opened));
             io::copy(&mut bytes, &mut io::sink()).map_err(|source| unreadable(&path, source))?;
             bytes.compare(file, &path)?;
         }
@@ -105,7 +105,7 @@ impl Backup {
             let path = self.path(file)?;
             let opened = File::open(&path).map_err(|source| unreadable(&path, source))?;
             let progress = Progress::of_file("restoring", &opened);
-            let mut bytes = Summed::new(BufReader::with_capacity(BUFFER, progress.reading(opened)));
+            let mut bytes = Checksummed::new(BufReader::with_capacity(BUFFER, progress.reading(opened)));
             loop {
                 match read_row(&mut bytes) {
                     Ok(Some((tree, row))) => take(tree, row)?,
@@ -171,13 +171,13 @@ fn read_row(input: &mut impl Read) -> io::Result<Option<(Tree, Row)>> {
 }
 
 /// Wraps a reader or writer, counting and hashing the bytes that pass through.
-pub(super) struct Summed<T> {
+pub(super) struct Checksummed<T> {
     inner: T,
     hash: Sha256,
     size: u64,
 }
 
-impl<T> Summed<T> {
+impl<T> Checksummed<T> {
     pub(super) fn new(inner: T) -> Self {
         Self { inner, hash: Sha256::new(), size: 0 }
     }
@@ -216,7 +216,7 @@ impl<T> Summed<T> {
     }
 }
 
-impl<T: Write> Write for Summed<T> {
+impl<T: Write> Write for Checksummed<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.note(&bytes[..written]);
@@ -228,7 +228,7 @@ impl<T: Write> Write for Summed<T> {
     }
 }
 
-impl<T: Read> Read for Summed<T> {
+impl<T: Read> Read for Checksummed<T> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(bytes)?;
         self.note(&bytes[..read]);

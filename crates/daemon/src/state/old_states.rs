@@ -9,11 +9,11 @@ use std::{
 };
 
 /// How many replaced stores to keep as backups if `consensus.raft.backups_rotate` is not configured.
-const KEEP: u32 = 6;
+const DEFAULT_BACKUPS: u32 = 6;
 
 /// Rotates the `store.old.<n>` folders, deleting any beyond the limit. Returns the freed path, `store.old.0`.
 pub(super) fn make_room(prepared: &Prepared) -> Result<PathBuf, StateError> {
-    let keep = prepared.config.consensus.raft().map_or(KEEP, |raft| raft.backups_rotate);
+    let keep = prepared.config.consensus.raft().map_or(DEFAULT_BACKUPS, |raft| raft.backups_rotate);
     let store = prepared.base.join(&prepared.config.datastore.folder);
     shift(&store, keep).map_err(|source| StateError::File {
         action: "move the kept states beside",

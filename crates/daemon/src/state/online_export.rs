@@ -21,12 +21,12 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 const SILENCE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The address at which this machine can reach the running peer's REST API.
-enum Place {
+enum ApiAddress {
     Port(SocketAddr),
     Socket(PathBuf),
 }
 
-impl Place {
+impl ApiAddress {
     fn of(rest: &HttpApiConfig) -> Option<Self> {
         rest.http_listen_multiaddress.iter().find_map(Self::parse)
     }
@@ -50,7 +50,7 @@ impl Place {
     }
 }
 
-impl std::fmt::Display for Place {
+impl std::fmt::Display for ApiAddress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Port(address) => write!(f, "{address}"),
@@ -64,7 +64,8 @@ impl std::fmt::Display for Place {
 /// # Errors
 /// The peer's REST API cannot be used. An existing output file is left unchanged.
 pub(crate) fn run(config: &Config, options: &StateExport) -> Result<(), StateError> {
-    let Some((rest, place)) = config.restapi.as_ref().and_then(|rest| Some((rest, Place::of(rest)?))) else {
+    let Some((rest, place)) = config.restapi.as_ref().and_then(|rest| Some((rest, ApiAddress::of(rest)?)))
+    else {
         return Err(OnlineExportError::NoApi.into());
     };
     let runtime =
@@ -78,7 +79,7 @@ pub(crate) fn run(config: &Config, options: &StateExport) -> Result<(), StateErr
 
 async fn write_pins(
     rest: &HttpApiConfig,
-    place: &Place,
+    place: &ApiAddress,
     out: &mut Output<'_>,
     progress: &Progress,
 ) -> Result<(), StateError> {
@@ -95,11 +96,11 @@ async fn write_pins(
         .tls_certs_only([])
         .tls_danger_accept_invalid_certs(true);
     let url = match place {
-        Place::Port(address) => {
-            let scheme = if rest.tls.is_some() { "https" } else { "http" };
+        ApiAddress::Port(address) => {
+            let scheme = if rest.ssl_cert_file.is_some() { "https" } else { "http" };
             format!("{scheme}://{address}/allocations?at-once=true")
         }
-        Place::Socket(path) => {
+        ApiAddress::Socket(path) => {
             client = client.unix_socket(path.clone());
             "http://localhost/allocations?at-once=true".to_owned()
         }

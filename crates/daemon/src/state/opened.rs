@@ -115,7 +115,7 @@ impl OldState {
 }
 
 /// For each consensus, the store trees that only it writes to. Used to detect which consensus a store belongs to.
-const KEPT: &[(ConsensusKind, &[Tree])] = &[
+const TREES_OF_CONSENSUS: &[(ConsensusKind, &[Tree])] = &[
     (ConsensusKind::Crdt, &[Tree::Elements, Tree::Tombstones, Tree::Heads, Tree::Frontier, Tree::Pending]),
     (ConsensusKind::Raft, &[Tree::RaftState, Tree::RaftLog]),
 ];
@@ -136,7 +136,7 @@ impl OpenedState {
     /// Returns the consensus under which the store was written, or `None` if the store is empty.
     pub(super) fn kept_by(&self) -> Result<Option<ConsensusKind>, StoreError> {
         let view = self.store.snapshot()?;
-        for (kept_by, trees) in KEPT {
+        for (kept_by, trees) in TREES_OF_CONSENSUS {
             for tree in *trees {
                 if !view.page(*tree, Bound::Unbounded, Bound::Unbounded, 1)?.is_empty() {
                     return Ok(Some(*kept_by));
@@ -174,7 +174,7 @@ pub(crate) fn writer<B: Backend>(
 ) -> Result<Writer<B>, StateError> {
     let writer = WriterConfig {
         local,
-        replication: config.cluster.replication,
+        replication: config.cluster.replication(),
         lanes: LaneRule {
             max_age: config.tracker.priority_pin_max_age,
             max_retries: config.tracker.priority_pin_max_retries,

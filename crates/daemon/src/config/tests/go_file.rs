@@ -103,7 +103,7 @@ fn unknown_keys_are_passed_over_with_a_warning() {
         tree["cluster"]["secrett"] = json!("5ec5ec");
         tree["cluster"]["gone"] = Value::Null;
     }));
-    assert_eq!(config.cluster.replication.min, -1);
+    assert_eq!(config.cluster.replication().min, -1);
     let expected = ["cluster.replication_factor", "cluster.secrett", "informer.numpin", "monitor.monbasic"];
     assert_eq!(warnings.len(), expected.len(), "{warnings:?}");
     for (warning, key) in warnings.iter().zip(expected) {
@@ -142,7 +142,7 @@ fn missing_keys_have_the_values_that_go_assumes() {
         tree["cluster"]["replication_factor_max"] = json!(0);
     });
     let (config, _) = parse(&zeros);
-    assert_eq!((config.tracker.concurrent_pins, config.cluster.replication.max), (10, -1));
+    assert_eq!((config.tracker.concurrent_pins, config.cluster.replication().max), (10, -1));
 }
 
 #[test]

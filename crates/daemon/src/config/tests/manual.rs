@@ -1,4 +1,4 @@
-//! Generates the list of configuration keys in `docs/reference/configuration.md` from the `keys!` declarations.
+//! Generates the list of configuration keys in `docs/reference/configuration.md` from the structs of the sections.
 
 use super::{effective, nothing};
 use crate::config::{Config, ConsensusKind, IpfsKind, kind::Kind, table};
@@ -56,7 +56,7 @@ fn list() -> String {
     );
     let mut text = HEADING.to_owned();
     for section in table::SECTIONS.iter() {
-        let config = if effective(&usual, section.path).is_null() { &other } else { &usual };
+        let config = if effective(&usual, &section.path).is_null() { &other } else { &usual };
         let _ = write!(
             text,
             "\n### {}\n\n{}\n\n| key | takes | default | variable | meaning |\n|---|---|---|---|---|\n",
@@ -81,8 +81,8 @@ fn list() -> String {
         "\n## Keys that a service.json leaves out\n\nA key that a `service.json` leaves out has the default above, except for these keys:\n\n| key | value if left out |\n|---|---|\n",
     );
     for key in table::keys() {
-        if let Some(value) = &key.marks.missing_in_json {
-            let _ = writeln!(text, "| `{}` | `{}` |", key.path, **value);
+        if let Some(value) = &key.missing_in_json {
+            let _ = writeln!(text, "| `{}` | `{value}` |", key.path);
         }
     }
     text

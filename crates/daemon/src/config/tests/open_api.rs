@@ -2,7 +2,7 @@
 
 use super::*;
 
-const REST: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
+const REST_ADDRESS: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
 
 fn open(listen: &str, more: &str) -> Vec<OpenApiError> {
     parse(&format!("{MINIMAL}[api.restapi]\nhttp_listen_multiaddress = \"{listen}\"\n{more}"))
@@ -42,7 +42,7 @@ fn only_a_variable_or_the_file_of_a_go_peer_decides_that_it_is_open() {
     };
     let closed = format!("{MINIMAL}[api.restapi]\n[api.pinsvcapi]\n");
     let opened = closed.replace("svcapi]", "svcapi]\nhttp_listen_multiaddress = \"/ip4/0.0.0.0/tcp/9097\"");
-    let environment = Environment::of([(REST, "/ip4/0.0.0.0/tcp/9094")]);
+    let environment = Environment::of([(REST_ADDRESS, "/ip4/0.0.0.0/tcp/9094")]);
     assert_eq!(decided(&parse(&closed).unwrap()), [false; 0]);
     assert_eq!(decided(&parse(&opened).unwrap()), [false]);
     assert_eq!(decided(&parse_with(&closed, &environment).unwrap()), [true]);

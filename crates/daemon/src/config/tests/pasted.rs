@@ -31,7 +31,7 @@ fn variables_may_be_pasted_from_files() {
     assert_eq!(config.cluster.peername, "cluster0");
     assert_eq!(config.consensus.crdt().unwrap().trusted_peers, TrustedPeers::Everyone);
     assert!(config.cluster.leave_on_shutdown && lets_in(&config, "me", "pa55,w0rd"));
-    assert_eq!(config.restapi.unwrap().identity.unwrap().id().to_string(), PEER);
+    assert_eq!(config.restapi.unwrap().private_key.unwrap().id().to_string(), PEER);
 }
 
 #[test]

@@ -240,7 +240,7 @@ fn every_key_has_the_variable_and_the_default_of_the_reference() {
             wrong.push(format!("{path} is missing"));
             continue;
         };
-        let found = (key.variable.as_str(), key.marks.hidden);
+        let found = (key.variable.as_str(), key.hidden);
         if found != (*variable, *hidden) {
             wrong.push(format!("{path}: {found:?}"));
         }
@@ -260,10 +260,10 @@ fn every_key_has_the_variable_and_the_default_of_the_reference() {
     for key in table::keys()
         .filter(|key| !written_only_if_chosen.iter().any(|section| key.path.starts_with(section)))
     {
-        let is_ours = key.marks.ours || key.marks.hidden;
+        let is_ours = key.ours || key.hidden;
         assert!(
             is_ours || known.contains(key.path.as_str()),
-            "{}: no key of the reference; declare it ours()",
+            "{}: no key of the reference; mark it as ours",
             key.path
         );
     }
