@@ -3,7 +3,8 @@
 use super::Name;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A DAG walk in progress. It ends when the replica has every block reachable from `root`.
+/// A DAG walk in progress. It ends when the replica has every block reachable from `root`. If it has met a block that
+/// another walk found, it also waits for that walk, even for blocks that are not reachable from `root`.
 #[derive(Debug, Clone, Copy)]
 struct Walk {
     root: Name,
@@ -20,7 +21,8 @@ pub(super) struct Walks {
     begun: u64,
     /// Maps each missing block to the first walk that found a link to it.
     missing: BTreeMap<Name, u64>,
-    links: BTreeMap<Name, Vec<Name>>,
+    /// For each block that has arrived, the walk that found it, and its links.
+    found: BTreeMap<Name, (u64, Vec<Name>)>,
 }
 
 impl Walks {
@@ -39,15 +41,14 @@ impl Walks {
         for link in links.iter().filter(|link| !known.contains(*link)) {
             self.missing.entry(*link).or_insert(walk);
         }
-        self.links.insert(name, links.to_vec());
+        self.found.insert(name, (walk, links.to_vec()));
         self.open.get(&walk).filter(|walk| walk.first).map(|walk| walk.root)
     }
 
     /// Removes the walks whose blocks have all arrived. Returns whether the initial fetch is still in
     /// progress.
     pub(super) fn end(&mut self, known: &BTreeSet<Name>) -> bool {
-        let ended: Vec<u64> =
-            self.open.iter().filter(|(_, walk)| self.is_whole(walk.root, known)).map(|(n, _)| *n).collect();
+        let ended: Vec<u64> = self.open.keys().copied().filter(|walk| self.is_done(*walk, known)).collect();
         self.has_heads |= !ended.is_empty();
         self.open.retain(|number, _| !ended.contains(number));
         let first = self.open.values().any(|walk| walk.first);
@@ -62,16 +63,18 @@ impl Walks {
         self.has_heads = true;
     }
 
-    /// Returns whether every block reachable from `root` is in `known`. Stops at blocks that the replica wrote itself,
-    /// because their ancestors are always known.
-    fn is_whole(&self, root: Name, known: &BTreeSet<Name>) -> bool {
-        let (mut seen, mut left) = (BTreeSet::new(), vec![root]);
-        while let Some(name) = left.pop() {
-            if !known.contains(&name) {
-                return false;
+    /// Returns whether no block is missing for `walk`, nor for any walk that it waits for.
+    fn is_done(&self, walk: u64, known: &BTreeSet<Name>) -> bool {
+        let (mut seen, mut left) = (BTreeSet::new(), vec![walk]);
+        while let Some(walk) = left.pop() {
+            if !self.open.contains_key(&walk) || !seen.insert(walk) {
+                continue;
             }
-            if seen.insert(name) {
-                left.extend(self.links.get(&name).into_iter().flatten());
+            for link in self.found.values().filter(|(by, _)| *by == walk).flat_map(|(_, links)| links) {
+                if !known.contains(link) {
+                    return false;
+                }
+                left.extend(self.found.get(link).map(|(by, _)| *by));
             }
         }
         true
