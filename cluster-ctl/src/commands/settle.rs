@@ -4,7 +4,7 @@
 use super::parse::parse_duration;
 use crate::{cli::WaitArgs, failure::Failure, session::Session};
 use cluster_client::{
-    Cid, Client, ClientError, Look, Scope, TrackerStatus, WaitFor,
+    Cid, Client, ClientError, Scope, TrackerStatus, WaitFor, WaitProgress,
     api_types::{GlobalPinInfo, Pin},
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -68,7 +68,8 @@ pub(super) async fn wait_for(
 ) -> Result<GlobalPinInfo, Failure> {
     let wanted = WaitFor { limit: usize::try_from(limit).unwrap_or(0), ..wanted };
     let Session { client, output } = session;
-    let waiting = client.wait_and_tell(&wanted, |look| output.progress().set_message(summary(look)));
+    let waiting =
+        client.wait_with_progress(&wanted, |progress| output.progress().set_message(summary(progress)));
     let outcome = if time_limit.is_zero() {
         waiting.await
     } else {
@@ -78,13 +79,13 @@ pub(super) async fn wait_for(
 }
 
 /// Formats the progress line: `waiting for pin status: 1 of 2 peers, 1 pinned, 1 pinning`.
-fn summary(look: &Look<'_>) -> String {
+fn summary(progress: &WaitProgress<'_>) -> String {
     let mut counts = BTreeMap::<_, usize>::new();
-    for (_, peer) in look.info.peers() {
+    for (_, peer) in progress.info.peers() {
         *counts.entry(peer.status.name()).or_default() += 1;
     }
     let counts: Vec<String> = counts.iter().map(|(status, peers)| format!("{peers} {status}")).collect();
-    format!("{WAITING}: {} of {} peers, {}", look.there, look.needed, counts.join(", "))
+    format!("{WAITING}: {} of {} peers, {}", progress.reached, progress.needed, counts.join(", "))
 }
 
 /// Polls until all peers have finished pinning or unpinning, or [`SETTLE_FOR`] elapses. Returns the last status.

@@ -1,5 +1,7 @@
 //! Polls a pin until it reaches a target status, such as `pinned`.
 
+pub(crate) mod earlier_names;
+
 use crate::{Cid, Client, ClientError, Scope, TrackerStatus};
 use cluster_api_types::{GlobalPinInfo, PeerText};
 use std::{collections::BTreeMap, time::Duration};
@@ -37,11 +39,11 @@ pub struct WaitFor {
 
 /// The progress of a wait, as of one poll of the pin's status.
 #[derive(Debug)]
-pub struct Look<'a> {
+pub struct WaitProgress<'a> {
     /// The status on all peers.
     pub info: &'a GlobalPinInfo,
     /// How many peers have the wanted status.
-    pub there: usize,
+    pub reached: usize,
     /// How many peers must have the wanted status.
     pub needed: usize,
 }
@@ -88,9 +90,9 @@ impl WaitFor {
         if self.limit == 0 { candidates } else { self.limit.min(candidates) }
     }
 
-    fn look<'a>(&self, info: &'a GlobalPinInfo) -> Look<'a> {
-        let there = info.peers().filter(|(_, p)| p.status == self.target).count();
-        Look { info, there, needed: self.needed(info) }
+    fn progress<'a>(&self, info: &'a GlobalPinInfo) -> WaitProgress<'a> {
+        let reached = info.peers().filter(|(_, p)| p.status == self.target).count();
+        WaitProgress { info, reached, needed: self.needed(info) }
     }
 
     fn is_error(&self, status: TrackerStatus) -> bool {
@@ -103,9 +105,9 @@ impl WaitFor {
     }
 }
 
-impl Look<'_> {
+impl WaitProgress<'_> {
     fn is_enough(&self) -> bool {
-        self.info.peers().next().is_some() && self.there >= self.needed
+        self.info.peers().next().is_some() && self.reached >= self.needed
     }
 }
 
@@ -162,26 +164,26 @@ impl Client {
     /// # Errors
     /// When a request fails, or a peer stays in an error status (see [`WaitFor`]).
     pub async fn wait(&self, wait: &WaitFor) -> Result<GlobalPinInfo, WaitError> {
-        self.wait_and_tell(wait, |_| ()).await
+        self.wait_with_progress(wait, |_| ()).await
     }
 
-    /// Like [`Client::wait`]. Also passes the result of each poll to `on_look`, to show progress.
+    /// Like [`Client::wait`]. Also passes the result of each poll to `on_progress`, to show progress.
     ///
     /// # Errors
     /// Those of [`Client::wait`].
-    pub async fn wait_and_tell(
+    pub async fn wait_with_progress(
         &self,
         wait: &WaitFor,
-        mut on_look: impl FnMut(&Look<'_>),
+        mut on_progress: impl FnMut(&WaitProgress<'_>),
     ) -> Result<GlobalPinInfo, WaitError> {
         let mut errors = Errors::default();
         let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             sleep(pauses.next().unwrap_or(POLL_EVERY)).await;
             let info = self.status(&wait.cid, wait.scope).await?;
-            let look = wait.look(&info);
-            on_look(&look);
-            if look.is_enough() {
+            let progress = wait.progress(&info);
+            on_progress(&progress);
+            if progress.is_enough() {
                 return Ok(info);
             }
             if let Some(failure) = errors.on_poll(wait, &info, Instant::now()) {

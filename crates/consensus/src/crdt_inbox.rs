@@ -130,7 +130,7 @@ impl CrdtInbox {
 
     /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and
     /// after announcing new heads. An untrusted peer can still start an exchange itself.
-    pub fn on_peer_of_this_suite(&self, peer: PeerId) {
+    pub fn on_rust_peer(&self, peer: PeerId) {
         if (self.trusted)(&peer) {
             self.send(CrdtMessage::PeerConnected(peer));
         }

@@ -77,6 +77,7 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
         println!("opened {how}, and looked up a block, in {:.2?}", began.elapsed());
         node.close()?;
     }
+    println!("the index takes {} bytes for each block", size(&folder.join("index")) / node.figures().blocks);
     drop(node);
     let node = open(folder)?;
     node.unpin(*roots.last().context("no files")?).await?;

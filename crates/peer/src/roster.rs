@@ -75,12 +75,12 @@ impl Roster {
 
     /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.
     pub(crate) fn is_rust_peer(&self, peer: &PeerId) -> bool {
-        *peer == self.local || self.network.runs_this_suite(peer) == Some(true)
+        *peer == self.local || self.network.is_rust_peer(peer) == Some(true)
     }
 
     /// Returns whether `peer` is known to run something else. A peer that is not connected is of neither kind.
     pub(crate) fn is_go_peer(&self, peer: &PeerId) -> bool {
-        self.network.runs_this_suite(peer) == Some(false)
+        self.network.is_rust_peer(peer) == Some(false)
     }
 
     pub(crate) fn is_trusted(&self, peer: &PeerId) -> bool {

@@ -47,8 +47,7 @@ impl Turns {
     ) -> Self {
         let mut others = consensus.members();
         others.retain(|peer| peer != local && consensus.is_trusted(peer));
-        let ours =
-            others.iter().copied().filter(|peer| network.runs_this_suite(peer) == Some(true)).collect();
+        let ours = others.iter().copied().filter(|peer| network.is_rust_peer(peer) == Some(true)).collect();
         Self::new(local, &others, ours, delay)
     }
 

@@ -391,7 +391,7 @@ async fn a_raft_cluster_migrates() {
 }
 
 #[test]
-fn a_folder_of_this_suite_converts_to_gos_format() {
+fn our_folder_converts_to_gos_format() {
     let lab = Lab::new();
     let mut machine = Machine::new(&lab.path("work"), &lab.programs(), "/ip4/127.0.0.1/tcp/1").unwrap();
     let (old, new) = (lab.path("old"), lab.path("new"));

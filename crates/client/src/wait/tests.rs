@@ -24,17 +24,17 @@ fn wait(target: S, limit: usize) -> WaitFor {
 
 #[test]
 fn limits_and_remote_peers() {
-    assert!(wait(S::Pinned, 0).look(&info(&[S::Pinned, S::Remote])).is_enough());
-    assert!(!wait(S::Pinned, 0).look(&info(&[S::Pinned, S::Pinning])).is_enough());
-    assert!(wait(S::Pinned, 1).look(&info(&[S::Pinned, S::PinError])).is_enough());
-    assert!(!wait(S::Pinned, 2).look(&info(&[S::Pinned, S::PinError])).is_enough());
-    assert!(wait(S::Pinned, 9).look(&info(&[S::Pinned, S::Pinned])).is_enough());
-    assert!(!wait(S::Unpinned, 0).look(&info(&[S::Unpinned, S::Remote])).is_enough());
-    assert!(!wait(S::Pinned, 0).look(&info(&[])).is_enough());
+    assert!(wait(S::Pinned, 0).progress(&info(&[S::Pinned, S::Remote])).is_enough());
+    assert!(!wait(S::Pinned, 0).progress(&info(&[S::Pinned, S::Pinning])).is_enough());
+    assert!(wait(S::Pinned, 1).progress(&info(&[S::Pinned, S::PinError])).is_enough());
+    assert!(!wait(S::Pinned, 2).progress(&info(&[S::Pinned, S::PinError])).is_enough());
+    assert!(wait(S::Pinned, 9).progress(&info(&[S::Pinned, S::Pinned])).is_enough());
+    assert!(!wait(S::Unpinned, 0).progress(&info(&[S::Unpinned, S::Remote])).is_enough());
+    assert!(!wait(S::Pinned, 0).progress(&info(&[])).is_enough());
     // The limit is capped at the number of allocated peers; otherwise the wait would never end.
-    assert!(wait(S::Pinned, 3).look(&info(&[S::Pinned, S::Remote, S::Pinned])).is_enough());
-    assert!(!wait(S::Pinned, 3).look(&info(&[S::Pinned, S::Remote, S::Pinning])).is_enough());
-    assert!(!wait(S::Unpinned, 2).look(&info(&[S::Unpinned, S::Remote])).is_enough());
+    assert!(wait(S::Pinned, 3).progress(&info(&[S::Pinned, S::Remote, S::Pinned])).is_enough());
+    assert!(!wait(S::Pinned, 3).progress(&info(&[S::Pinned, S::Remote, S::Pinning])).is_enough());
+    assert!(!wait(S::Unpinned, 2).progress(&info(&[S::Unpinned, S::Remote])).is_enough());
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub enum PeerEvent {
         peer: PeerId,
         /// Whether the peer runs ipfs-cluster-rs. Unlike Go peers, such peers support extra RPC methods and stream
         /// their results in key order.
-        runs_this_suite: bool,
+        is_rust_peer: bool,
     },
     /// The peer subscribed to metrics. It has missed all earlier broadcasts.
     ListensToMetrics(PeerId),
@@ -201,7 +201,7 @@ pub trait Network: Send + Sync + 'static {
     fn known_peers(&self) -> Vec<KnownPeer>;
 
     /// Returns whether `peer` runs ipfs-cluster-rs; `None` if it is not connected or has not identified itself yet.
-    fn runs_this_suite(&self, peer: &PeerId) -> Option<bool>;
+    fn is_rust_peer(&self, peer: &PeerId) -> Option<bool>;
 
     /// Returns the known addresses of `peer`, each ending in `/p2p/<id>`. If there are DNS addresses, returns only
     /// those.

@@ -67,8 +67,8 @@ impl ForeignPeers {
         let mut peers = self.0.lock();
         let before = peers.is_empty();
         match event {
-            PeerEvent::Identified { peer, runs_this_suite: false } => drop(peers.insert(peer)),
-            PeerEvent::Identified { peer, runs_this_suite: true } | PeerEvent::Disconnected(peer) => {
+            PeerEvent::Identified { peer, is_rust_peer: false } => drop(peers.insert(peer)),
+            PeerEvent::Identified { peer, is_rust_peer: true } | PeerEvent::Disconnected(peer) => {
                 peers.remove(&peer);
             }
             PeerEvent::Connected(_) | PeerEvent::ListensToMetrics(_) => {}
@@ -105,8 +105,8 @@ impl SwarmListener for SwarmEvents {
                 crdt.on_slow_peers(connected);
             }
             match event {
-                PeerEvent::Identified { peer, runs_this_suite: true } => crdt.on_peer_of_this_suite(peer),
-                PeerEvent::Identified { peer, runs_this_suite: false } => {
+                PeerEvent::Identified { peer, is_rust_peer: true } => crdt.on_rust_peer(peer),
+                PeerEvent::Identified { peer, is_rust_peer: false } => {
                     let _ = self.foreign_arrivals.try_send(peer);
                 }
                 PeerEvent::Disconnected(peer) => crdt.on_disconnected(peer),
@@ -133,11 +133,11 @@ mod tests {
     fn foreign_peers_are_those_connected_now() {
         let foreign = ForeignPeers::default();
         let [ours, one, two] = [PeerId::random(), PeerId::random(), PeerId::random()];
-        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: ours, runs_this_suite: true }), None);
-        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: one, runs_this_suite: false }), Some(true));
-        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, runs_this_suite: false }), None);
+        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: ours, is_rust_peer: true }), None);
+        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: one, is_rust_peer: false }), Some(true));
+        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, is_rust_peer: false }), None);
         assert_eq!(foreign.on_peer(PeerEvent::Disconnected(one)), None);
         // The last Go peer now runs ipfs-cluster-rs under the same peer ID, so no foreign peer is left.
-        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, runs_this_suite: true }), Some(false));
+        assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, is_rust_peer: true }), Some(false));
     }
 }

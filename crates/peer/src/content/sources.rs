@@ -47,7 +47,7 @@ impl ContentPeers {
             |peer: &PeerId| self.metrics.ping_value(peer).is_some_and(|ping| ping.ipfs_id == Some(*peer));
         let known = self.network.known_peers().into_iter().map(|known| known.id);
         known.filter(move |peer| {
-            self.network.runs_this_suite(peer) == Some(true) && (!only_nodes || has_node(peer))
+            self.network.is_rust_peer(peer) == Some(true) && (!only_nodes || has_node(peer))
         })
     }
 }

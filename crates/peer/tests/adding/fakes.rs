@@ -307,7 +307,7 @@ impl Network for Unused {
         unexpected()
     }
 
-    fn runs_this_suite(&self, _: &PeerId) -> Option<bool> {
+    fn is_rust_peer(&self, _: &PeerId) -> Option<bool> {
         unexpected()
     }
 

@@ -92,10 +92,10 @@ fn answer(shared: &Shared, session: &Session, dialect: Dialect, cid: Cid, due: D
         }
         return;
     }
-    let links = if session.runs_this_suite() { dag_links(&data) } else { Vec::new() };
+    let links = if session.is_rust_peer() { dag_links(&data) } else { Vec::new() };
     answers.put_block(cid, data);
     shared.counters.blocks_sent.increase();
-    if session.runs_this_suite() {
+    if session.is_rust_peer() {
         send_ahead(shared, session, cid, links, answers);
     }
 }

@@ -63,14 +63,14 @@ impl Bitswap {
     pub fn on_peer(&self, event: &PeerEvent) {
         match *event {
             PeerEvent::Connected(peer) => self.on_connected(peer),
-            PeerEvent::Identified { peer, runs_this_suite: true } => {
+            PeerEvent::Identified { peer, is_rust_peer: true } => {
                 if let Some(session) = self.shared.session(&peer) {
-                    session.set_runs_this_suite();
-                    self.shared.ledger(LedgerInput::RunsThisSuite(peer));
+                    session.mark_as_rust_peer();
+                    self.shared.ledger(LedgerInput::RustPeer(peer));
                 }
             }
             PeerEvent::Disconnected(peer) => self.shared.end_session(peer),
-            PeerEvent::Identified { runs_this_suite: false, .. } | PeerEvent::ListensToMetrics(_) => {}
+            PeerEvent::Identified { is_rust_peer: false, .. } | PeerEvent::ListensToMetrics(_) => {}
         }
     }
 

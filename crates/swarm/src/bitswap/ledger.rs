@@ -28,7 +28,7 @@ pub(super) enum LedgerInput<'a> {
     /// A peer is connected.
     Connected(PeerId),
     /// A peer runs ipfs-cluster-rs.
-    RunsThisSuite(PeerId),
+    RustPeer(PeerId),
     /// A peer is disconnected: its wants are forgotten.
     Disconnected(PeerId),
     /// A peer sent a list of wants.
@@ -98,7 +98,7 @@ impl Ledger {
             LedgerInput::Connected(peer) => {
                 self.accounts.entry(peer).or_default();
             }
-            LedgerInput::RunsThisSuite(peer) => {
+            LedgerInput::RustPeer(peer) => {
                 if let Some(account) = self.accounts.get_mut(&peer) {
                     account.read_ahead.get_or_insert_default();
                 }

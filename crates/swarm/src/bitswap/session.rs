@@ -30,7 +30,7 @@ pub(super) struct Session {
     pub(super) streams: Arc<Semaphore>,
     /// Limits the memory used by the peer's large inbound messages, with one permit per byte.
     pub(super) bytes: Arc<Semaphore>,
-    runs_this_suite: AtomicBool,
+    is_rust_peer: AtomicBool,
 }
 
 impl Session {
@@ -42,17 +42,17 @@ impl Session {
             answers_ready: Notify::new(),
             streams: Arc::new(Semaphore::new(MAX_STREAMS)),
             bytes: Arc::new(Semaphore::new(MAX_INBOUND_BYTES)),
-            runs_this_suite: AtomicBool::new(false),
+            is_rust_peer: AtomicBool::new(false),
         }
     }
 
     /// Says whether the peer is known to run ipfs-cluster-rs.
-    pub(super) fn runs_this_suite(&self) -> bool {
-        self.runs_this_suite.load(Relaxed)
+    pub(super) fn is_rust_peer(&self) -> bool {
+        self.is_rust_peer.load(Relaxed)
     }
 
     /// Records that the peer runs ipfs-cluster-rs.
-    pub(super) fn set_runs_this_suite(&self) {
-        self.runs_this_suite.store(true, Relaxed);
+    pub(super) fn mark_as_rust_peer(&self) {
+        self.is_rust_peer.store(true, Relaxed);
     }
 }

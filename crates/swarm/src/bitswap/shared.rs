@@ -98,7 +98,7 @@ impl Shared {
 
     /// Accepts verified blocks from a peer.
     pub(super) fn on_blocks(&self, session: &Session, blocks: Vec<(Cid, Vec<u8>)>) {
-        let taken = self.fetches.lock().take_blocks(session.peer, session.runs_this_suite(), blocks, now());
+        let taken = self.fetches.lock().take_blocks(session.peer, session.is_rust_peer(), blocks, now());
         self.counters.blocks_received.add(taken.wanted());
         self.counters.blocks_kept.add(taken.kept);
         self.counters.blocks_unwanted.add(taken.unwanted);

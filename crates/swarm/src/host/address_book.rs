@@ -39,7 +39,7 @@ struct Entry {
     configured: bool,
     connected: bool,
     /// Whether the peer runs ipfs-cluster-rs; `None` until it has identified itself.
-    runs_this_suite: Option<bool>,
+    is_rust_peer: Option<bool>,
     /// The value of `AddressBook::clock` when the peer was last seen.
     seen: u64,
 }
@@ -101,18 +101,16 @@ impl AddressBook {
         self.clock += 1;
         let now = self.clock;
         let Some(entry) = self.peers.get_mut(peer) else { return };
-        (entry.connected, entry.runs_this_suite, entry.seen) = (false, None, now);
+        (entry.connected, entry.is_rust_peer, entry.seen) = (false, None, now);
         if !entry.has_addresses() {
             self.peers.remove(peer);
         }
     }
 
     /// Records whether a connected peer runs ipfs-cluster-rs. Returns `true` if this is new information.
-    pub(super) fn identified(&mut self, peer: &PeerId, runs_this_suite: bool) -> bool {
+    pub(super) fn identified(&mut self, peer: &PeerId, is_rust_peer: bool) -> bool {
         match self.peers.get_mut(peer) {
-            Some(entry) if entry.connected => {
-                entry.runs_this_suite.replace(runs_this_suite) != Some(runs_this_suite)
-            }
+            Some(entry) if entry.connected => entry.is_rust_peer.replace(is_rust_peer) != Some(is_rust_peer),
             _ => false,
         }
     }
@@ -163,8 +161,8 @@ impl AddressBook {
     }
 
     /// Returns whether a connected peer runs ipfs-cluster-rs; `None` until it has identified itself.
-    pub(super) fn runs_this_suite(&self, peer: &PeerId) -> Option<bool> {
-        self.peers.get(peer)?.runs_this_suite
+    pub(super) fn is_rust_peer(&self, peer: &PeerId) -> Option<bool> {
+        self.peers.get(peer)?.is_rust_peer
     }
 
     /// Returns the addresses to dial for `peer`, without `/p2p/`. The last successful address comes first, then locally
@@ -243,7 +241,7 @@ impl AddressBook {
                     rank,
                     configured: false,
                     connected: false,
-                    runs_this_suite: None,
+                    is_rust_peer: None,
                     seen: self.clock,
                 },
             );
@@ -282,7 +280,7 @@ mod tests {
             book.dial_addresses(&peer),
             [address("/ip4/1.2.3.4/tcp/1"), address("/ip4/10.0.0.1/tcp/1")]
         );
-        assert_eq!(book.runs_this_suite(&peer), None);
+        assert_eq!(book.is_rust_peer(&peer), None);
         let stranger = PeerId::random();
         book.connected(stranger, None);
         book.disconnected(&stranger);

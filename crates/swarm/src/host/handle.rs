@@ -127,8 +127,8 @@ impl Network for Host {
         self.shared.state.lock().book.known()
     }
 
-    fn runs_this_suite(&self, peer: &PeerId) -> Option<bool> {
-        self.shared.state.lock().book.runs_this_suite(peer)
+    fn is_rust_peer(&self, peer: &PeerId) -> Option<bool> {
+        self.shared.state.lock().book.is_rust_peer(peer)
     }
 
     fn addresses_of(&self, peer: &PeerId) -> Vec<Multiaddr> {

@@ -31,10 +31,10 @@ const UNKNOWN: &[StreamProtocol] = &[StreamProtocol::new("/unknown/1")];
 #[tokio::test]
 async fn two_hosts_meet_and_open_streams_both_ways() {
     let (a, b) = (Host::start(config()).await, Host::start(config()).await);
-    assert_eq!(a.swarm.runs_this_suite(&b.id()), None);
+    assert_eq!(a.swarm.is_rust_peer(&b.id()), None);
     a.meet(&b).await;
-    assert_eq!(a.swarm.runs_this_suite(&b.id()), Some(true));
-    assert_eq!(b.swarm.runs_this_suite(&a.id()), Some(true));
+    assert_eq!(a.swarm.is_rust_peer(&b.id()), Some(true));
+    assert_eq!(b.swarm.is_rust_peer(&a.id()), Some(true));
 
     let (protocol, stream) = a.swarm.open(b.id(), RPC).await.unwrap();
     assert_eq!(protocol, OWN_RPC_PROTOCOL);

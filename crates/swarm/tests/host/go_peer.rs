@@ -97,10 +97,10 @@ async fn a_go_peer_connects_subscribes_and_broadcasts() {
         while host.swarm.connect(peer, vec![address.clone()]).await.is_err() {}
     };
     tokio::time::timeout(crate::harness::LIMIT, connecting).await.unwrap();
-    for event in [PeerEvent::Identified { peer, runs_this_suite: false }, PeerEvent::ListensToMetrics(peer)] {
+    for event in [PeerEvent::Identified { peer, is_rust_peer: false }, PeerEvent::ListensToMetrics(peer)] {
         host.heard.wait("the Go peer", |heard| *heard == Heard::Peer(event)).await;
     }
-    assert_eq!(host.swarm.runs_this_suite(&peer), Some(false));
+    assert_eq!(host.swarm.is_rust_peer(&peer), Some(false));
     // The Go peer registers its RPC protocol a little after it starts listening.
     let protocol = until("the Go peer offers its RPC", async || {
         let (protocol, _stream) = host.swarm.open(peer, RPC).await.ok()?;

@@ -201,7 +201,7 @@ impl Host {
     }
 
     pub(crate) async fn identified(&self, peer: PeerId) {
-        let event = Heard::Peer(PeerEvent::Identified { peer, runs_this_suite: true });
+        let event = Heard::Peer(PeerEvent::Identified { peer, is_rust_peer: true });
         self.heard.wait("identified", |heard| *heard == event).await;
     }
 

@@ -134,11 +134,11 @@ fn wants_for_missing_blocks_are_bounded_for_all_peers() {
 }
 
 #[test]
-fn the_latest_offer_is_sent_to_each_peer_of_this_suite() {
+fn the_latest_offer_is_sent_to_each_rust_peer() {
     let (mut ledger, ours) = connected();
     let other = PeerId::random();
     ledger.handle(LedgerInput::Connected(other));
-    ledger.handle(LedgerInput::RunsThisSuite(ours));
+    ledger.handle(LedgerInput::RustPeer(ours));
     for frame in [&b"first"[..], b"second"] {
         assert_eq!(ledger.handle(LedgerInput::Offered { frame, contained: &[cid(1)] }).ready, [ours]);
     }

@@ -338,13 +338,13 @@ async fn wants_of_the_same_moment_share_a_message() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn unrequested_blocks_are_kept_only_from_peers_of_this_suite_and_up_to_a_limit() {
+async fn unrequested_blocks_are_kept_only_from_rust_peers_and_up_to_a_limit() {
     use crate::bitswap::block_cache::MAX_CACHE;
     let network = Network::new();
     let (stranger, friend) = (network.play(), network.play());
     let (me, bitswap) = network.start(&Store::of(&[]));
     network.connect(me, stranger.me);
-    network.notify(me, stranger.me, |peer| PeerEvent::Identified { peer, runs_this_suite: false });
+    network.notify(me, stranger.me, |peer| PeerEvent::Identified { peer, is_rust_peer: false });
     network.connect_ours(me, friend.me);
     let blocks: Vec<_> = (0..40).map(|salt| block(&[], salt, 200_000)).collect();
     let fits = MAX_CACHE / 200_300;

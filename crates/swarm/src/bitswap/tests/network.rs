@@ -205,7 +205,7 @@ impl Network {
     /// Connects two peers and tells each that the other runs ipfs-cluster-rs.
     pub(super) fn connect_ours(&self, one: PeerId, other: PeerId) {
         self.connect(one, other);
-        self.notify(one, other, |peer| PeerEvent::Identified { peer, runs_this_suite: true });
+        self.notify(one, other, |peer| PeerEvent::Identified { peer, is_rust_peer: true });
     }
 
     pub(super) fn disconnect(&self, one: PeerId, other: PeerId) {

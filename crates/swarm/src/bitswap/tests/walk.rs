@@ -50,7 +50,7 @@ async fn a_chain_costs_one_want_for_each_block() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn between_peers_of_this_suite_one_want_fetches_many_blocks_of_a_chain() {
+async fn between_rust_peers_one_want_fetches_many_blocks_of_a_chain() {
     let network = Network::new();
     let blocks = chain(2000, 200);
     let (peer, server) = network.start(&Store::of(&blocks));
@@ -67,7 +67,7 @@ async fn between_peers_of_this_suite_one_want_fetches_many_blocks_of_a_chain() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn blocks_are_sent_ahead_only_to_a_peer_of_this_suite_that_walks() {
+async fn blocks_are_sent_ahead_only_to_a_rust_peer_that_walks() {
     let network = Network::new();
     let blocks = chain(300, 200);
     let (me, server) = network.start(&Store::of(&blocks));

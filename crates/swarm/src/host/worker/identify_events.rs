@@ -26,13 +26,13 @@ impl Worker {
         let on_this_machine = routing::is_loopback(&connection.remote);
         let mut addresses = routing::usable(&info.listen_addrs, on_this_machine);
         addresses.truncate(MAX_ADDRESSES);
-        let runs_this_suite = info.protocols.contains(&OWN_RPC_PROTOCOL);
+        let is_rust_peer = info.protocols.contains(&OWN_RPC_PROTOCOL);
         let (was_unknown, is_new) = {
             let mut state = self.shared.state.lock();
             if state.forgotten.contains(&peer) {
                 return;
             }
-            (state.book.set_advertised(peer, &addresses), state.book.identified(&peer, runs_this_suite))
+            (state.book.set_advertised(peer, &addresses), state.book.identified(&peer, is_rust_peer))
         };
         let peer_address = if connection.inbound { addresses.first() } else { Some(&connection.remote) };
         let peer_address = peer_address.map(without_peer).filter(|address| !routing::is_relayed(address));
@@ -59,7 +59,7 @@ impl Worker {
             self.save_peers();
         }
         if is_new {
-            self.listener.on_peer(PeerEvent::Identified { peer, runs_this_suite });
+            self.listener.on_peer(PeerEvent::Identified { peer, is_rust_peer });
         }
     }
 }
