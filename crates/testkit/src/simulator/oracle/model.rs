@@ -70,12 +70,30 @@ impl Model {
     /// Returns whether any local change has yet to be published in a block. A pending removal does not count if all the
     /// additions that it cancels are already gone.
     pub(in crate::simulator) fn waits(&self) -> bool {
-        self.waiting.iter().any(|(key, waiting)| match waiting {
-            Waiting::Add(_) => true,
-            Waiting::Remove(removal) => {
-                removal.observed.iter().any(|block| !self.tombstones.contains(&(key.clone(), *block)))
-            }
-        })
+        self.waiting.iter().any(|(key, waiting)| !self.is_empty_removal(key, waiting))
+    }
+
+    fn is_empty_removal(&self, key: &[u8], waiting: &Waiting) -> bool {
+        let is_gone = |block: &Name| self.tombstones.contains(&(key.to_vec(), *block));
+        matches!(waiting, Waiting::Remove(removal) if removal.observed.iter().all(is_gone))
+    }
+
+    /// Returns the keys of the pending removals whose additions are all gone. No block shows when such a removal is
+    /// packed, so the caller has to find that out, and then call [`Model::finish_removal`].
+    pub(in crate::simulator) fn empty_removals(&self) -> Vec<Vec<u8>> {
+        let empty = self.waiting.iter().filter(|(key, waiting)| self.is_empty_removal(key, waiting));
+        empty.map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Records that the pending removal of `key` was packed. Returns the additions that it observed.
+    pub(in crate::simulator) fn finish_removal(&mut self, key: &[u8]) -> Result<BTreeSet<Name>> {
+        let Some(Waiting::Remove(Removal { observed, roots })) = self.waiting.remove(key) else {
+            bail!("a block removes {key:?}, but nobody asked for it")
+        };
+        if self.walks.is_first_from(&roots) {
+            self.open.insert(key.to_vec(), roots);
+        }
+        Ok(observed)
     }
 
     /// Returns the value that a reader must see for a key.
@@ -175,12 +193,7 @@ impl Model {
             ensure!(is_new, "a block repeats a tombstone");
         }
         for (key, blocks) in removed {
-            let Some(Waiting::Remove(Removal { mut observed, roots })) = self.waiting.remove(key) else {
-                bail!("a block removes {key:?}, but nobody asked for it")
-            };
-            if self.walks.is_first_from(&roots) {
-                self.open.insert(key.clone(), roots);
-            }
+            let mut observed = self.finish_removal(key)?;
             observed.retain(|block| !self.tombstones.contains(&(key.clone(), *block)));
             ensure!(blocks == observed, "a block removes {key:?}, but not exactly what was observed");
         }

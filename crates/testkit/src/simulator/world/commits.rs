@@ -182,6 +182,12 @@ impl World {
             self.summary.blocks += 1;
             self.blocks.insert(name, block);
         }
+        let replica = &mut self.replicas[peer];
+        for key in replica.model.empty_removals() {
+            if replica.store.snapshot()?.get(Tree::Pending, &key)?.is_none() {
+                replica.model.finish_removal(&key)?;
+            }
+        }
         Ok(())
     }
 
