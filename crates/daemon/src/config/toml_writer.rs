@@ -51,6 +51,16 @@ pub(super) fn show(value: &Value, kind: Kind) -> String {
     match (value, kind) {
         // A single address is written as a string, several as an array (reference/configuration.md#the-file).
         (Value::Array(items), Kind::Multiaddrs) if items.len() == 1 => show(&items[0], Kind::Multiaddr),
+        // `toml` would quote only keys that need it. Scripts that edit the file look for quoted ones.
+        (Value::Object(entries), _) if !entries.is_empty() => {
+            let entry = |(key, value): (&String, _)| format!("{} = {}", quoted(key), show(value, kind));
+            format!("{{ {} }}", Vec::from_iter(entries.iter().map(entry)).join(", "))
+        }
         _ => toml::Value::try_from(value).map(|value| value.to_string()).unwrap_or_default(),
     }
+}
+
+/// Quotes a key. TOML has the escapes of JSON, but needs one for the character DEL too.
+fn quoted(key: &str) -> String {
+    Value::from(key).to_string().replace('\x7f', "\\u007f")
 }
