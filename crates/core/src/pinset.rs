@@ -12,6 +12,7 @@ pub mod format;
 pub mod indexing;
 mod input;
 pub mod mutation;
+pub mod newly_queued;
 mod ownership;
 pub mod plan;
 mod position;

@@ -8,7 +8,7 @@ use super::{
     fingerprint::Fingerprint,
     indexing::{self, IndexState},
     mutation::peer_key,
-    read, requests,
+    newly_queued, read, requests,
     search_index::{self, SearchIndex},
     stored_pin,
 };
@@ -174,6 +174,7 @@ impl Checker<'_> {
     }
 
     fn tracker(&mut self) -> Result<(), StoreError> {
+        let newly_queued = newly_queued::read(self.snapshot)?;
         self.each(Tree::Tracker, |c, key, row| {
             let (Ok(key), Some(row)) = (PinKey::from_bytes(key), TrackerRow::decode(row)) else {
                 c.report.add(Tree::Tracker, key, "the row cannot be read");
@@ -181,7 +182,9 @@ impl Checker<'_> {
             };
             c.report.tracked += 1;
             c.counted.add(Counter::State(row.state), 1);
-            c.expect(Tree::ByStatus, &TrackerRow::status_key(row.state, &key))?;
+            if row.state != newly_queued::STATE || !newly_queued.contains(&key) {
+                c.expect(Tree::ByStatus, &TrackerRow::status_key(row.state, &key))?;
+            }
             if let Some(at) = row.next_attempt {
                 c.expect(Tree::ByNextAttempt, &TrackerRow::time_key(at.0, &key))?;
             }

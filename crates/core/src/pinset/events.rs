@@ -162,7 +162,7 @@ pub fn batches(
 
 /// Prunes the oldest event batches to enforce [`MAX_AGE`] and [`MAX_CHANGES`], and returns the number of changes
 /// deleted. `total` is the number of changes stored. The scan starts at batch number `oldest`, which is advanced so
-/// that the next call resumes where this one stopped.
+/// that the next call resumes where this one stopped. Batches after `newest` are kept.
 ///
 /// # Errors
 /// When the store fails.
@@ -170,6 +170,7 @@ pub fn trim(
     staged: &mut Staged,
     mut total: u64,
     oldest: &mut u64,
+    newest: u64,
     now: UnixMillis,
 ) -> Result<u64, StoreError> {
     let mut gone = 0;
@@ -177,7 +178,7 @@ pub fn trim(
         let Some((key, row)) = first_from(staged, *oldest)? else { break };
         let (time, count) = EventBatch::head(&row).unwrap_or_default();
         *oldest = super::row_codec::read_be(&key).unwrap_or(*oldest);
-        if total <= MAX_CHANGES && now.since(time) <= MAX_AGE {
+        if *oldest > newest || (total <= MAX_CHANGES && now.since(time) <= MAX_AGE) {
             break;
         }
         staged.put(Tree::Meta, TRIMMED.to_vec(), key.clone());

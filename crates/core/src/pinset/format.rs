@@ -5,11 +5,10 @@ pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 use super::{
     Staged, TrackedState, TrackerRow,
     counters::{Counter, Counters},
-    events::{self, ChangeKind},
-    indexing, position, read,
+    indexing, read,
     row_codec::{RowReader, RowWriter},
 };
-use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, StoreError, Tree};
+use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
 use std::{ops::Bound, path::Path};
 
 /// The store format version that this release writes.
@@ -19,14 +18,13 @@ use std::{ops::Bound, path::Path};
 /// * 3: all counters share one row, except for the per-peer pin counts. No search indexes.
 /// * 4: search indexes, each with a row that says how far it is built. They are built while the store is in use
 ///   (`indexing`).
-/// * 5: `by-status` may lack the pins that were queued last. A new fjall store shortens its keys.
+/// * 5: `by-status` may lack the pins that were queued last (`newly_queued`). A new fjall store shortens its keys.
 /// * 6: the tracker's states `Surplus` and `Replaced`, and the lists of `successors`.
-/// * 7: `by-status` has every tracker row again.
-pub const FORMAT: u32 = 7;
+pub const FORMAT: u32 = 6;
 
 const VERSION: u8 = 1;
 const FORMAT_KEY: &[u8] = b"format";
-const MIGRATION_KEY: &[u8] = b"migration";
+const POSITION_KEY: &[u8] = b"migration";
 
 /// Number of rows that one step of a migration handles.
 const STEP: usize = 1024;
@@ -38,7 +36,7 @@ pub type MigrationStep =
 
 /// The migrations between consecutive format versions, starting with 1 → 2.
 const MIGRATIONS: &[MigrationStep] =
-    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies, index_queued_pins];
+    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
     let row = store.snapshot()?.get(Tree::Meta, key)?;
@@ -78,14 +76,14 @@ pub fn ensure(store: &dyn Datastore, path: &Path) -> Result<Option<u32>, StoreEr
 }
 
 fn migrate(store: &dyn Datastore, from: u32, step: MigrationStep) -> Result<(), StoreError> {
-    let mut after = store.snapshot()?.get(Tree::Meta, MIGRATION_KEY)?;
+    let mut after = store.snapshot()?.get(Tree::Meta, POSITION_KEY)?;
     loop {
         let mut batch = Batch::new();
         after = step(store, after, &mut batch)?;
         match &after {
-            Some(key) => batch.put(Tree::Meta, MIGRATION_KEY, key.clone()),
+            Some(key) => batch.put(Tree::Meta, POSITION_KEY, key.clone()),
             None => {
-                batch.delete(Tree::Meta, MIGRATION_KEY);
+                batch.delete(Tree::Meta, POSITION_KEY);
                 stamp(&mut batch, from + 1);
             }
         }
@@ -161,29 +159,4 @@ fn keep_surplus_copies(
     counters.stage(&mut staged);
     *batch = staged.take();
     Ok(page.last().map(|(index, _)| index.clone()))
-}
-
-/// Format 6 → 7: adds the rows that `by-status` lacks. In formats 5 and 6, a third number in the row `position` is the
-/// batch up to which the index has all pins that are queued with priority. The change feed names the later ones.
-fn index_queued_pins(
-    store: &dyn Datastore,
-    _: Option<Vec<u8>>,
-    batch: &mut Batch,
-) -> Result<Option<Vec<u8>>, StoreError> {
-    const QUEUED: TrackedState = TrackedState::PinQueuedPriority;
-    let view = store.snapshot()?;
-    let position = view.get(Tree::Meta, position::POSITION)?.unwrap_or_default();
-    let indexed =
-        RowReader::new(&position, VERSION).and_then(|mut row| std::iter::from_fn(|| row.int()).nth(2));
-    let Some(indexed) = indexed else { return Ok(None) };
-    // One page is enough: these formats wrote the missing rows after 4,096 changes at the latest.
-    let batches = events::batches(&*view, indexed.saturating_add(1), u64::MAX, MAX_PAGE)?;
-    for change in batches.into_iter().flat_map(|(_, row)| row.changes) {
-        if change.kind == ChangeKind::Status(QUEUED)
-            && read::tracker_row(&*view, &change.key)?.is_some_and(|row| row.state == QUEUED)
-        {
-            batch.put(Tree::ByStatus, TrackerRow::status_key(QUEUED, &change.key), Vec::new());
-        }
-    }
-    Ok(None)
 }

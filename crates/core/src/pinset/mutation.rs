@@ -4,6 +4,7 @@ use super::{
     counters::{Counter, Counters},
     events::{Change, ChangeKind},
     fingerprint::Fingerprint,
+    newly_queued::NewlyQueued,
     search_index,
     staged::Staged,
     stored_pin,
@@ -59,6 +60,8 @@ pub struct Mutation<'a> {
     pub changes: &'a mut Vec<Change>,
     /// Changed tracker rows. The tracker learns of them when the batch is durable.
     pub signals: &'a mut Vec<TrackerSignal>,
+    /// The queued pins that the index `by-status` lacks.
+    pub(super) newly_queued: &'a mut NewlyQueued,
     /// Time of the change.
     pub now: UnixMillis,
 }
@@ -234,7 +237,7 @@ impl Mutation<'_> {
         }
         if old.is_none_or(|o| o.state != row.state) {
             self.counters.add(Counter::State(row.state), 1);
-            self.staged.put(Tree::ByStatus, TrackerRow::status_key(row.state, key), Vec::new());
+            self.newly_queued.enter(self.staged, row.state, key);
             self.changes.push(Change { key: key.clone(), kind: ChangeKind::Status(row.state) });
         }
         if let Some(at) = row.next_attempt {
@@ -263,7 +266,7 @@ impl Mutation<'_> {
     fn unindex_tracker(&mut self, key: &PinKey, old: &TrackerRow, new: Option<&TrackerRow>) {
         if new.is_none_or(|n| n.state != old.state) {
             self.counters.sub(Counter::State(old.state), 1);
-            self.staged.delete(Tree::ByStatus, TrackerRow::status_key(old.state, key));
+            self.newly_queued.leave(self.staged, old.state, key);
         }
         if let Some(at) = old.next_attempt {
             self.staged.delete(Tree::ByNextAttempt, TrackerRow::time_key(at.0, key));

@@ -7,7 +7,7 @@ use super::{
 use crate::ports::datastore::{Snapshot, StoreError, Tree};
 
 const VERSION: u8 = 1;
-pub(super) const POSITION: &[u8] = b"position";
+const POSITION: &[u8] = b"position";
 
 /// The writer's sequence counters for batches and for tracker row revisions, persisted with every commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -16,6 +16,8 @@ pub(super) struct Position {
     pub(super) batch: u64,
     /// The most recent revision number assigned to a tracker row.
     pub(super) revision: u64,
+    /// The index `by-status` has all pins that were queued up to this batch; see [`newly_queued`](super::newly_queued).
+    pub(super) indexed: u64,
 }
 
 impl Position {
@@ -27,14 +29,16 @@ impl Position {
         let row = snapshot.get(Tree::Meta, POSITION)?;
         let read = row.as_deref().and_then(|row| {
             let mut reader = RowReader::new(row, VERSION)?;
-            Some(Self { batch: reader.int()?, revision: reader.int()? })
+            let (batch, revision) = (reader.int()?, reader.int()?);
+            // Up to format 4 the row ends here, and the index is always complete.
+            Some(Self { batch, revision, indexed: reader.int().unwrap_or(batch) })
         });
         Ok(read.unwrap_or_default())
     }
 
     /// Writes the counters to `staged`, to be persisted by the next commit.
     pub(super) fn stage(self, staged: &mut Staged) {
-        let row = RowWriter::new(VERSION).int(self.batch).int(self.revision).finish();
+        let row = RowWriter::new(VERSION).int(self.batch).int(self.revision).int(self.indexed).finish();
         staged.put(Tree::Meta, POSITION.to_vec(), row);
     }
 }

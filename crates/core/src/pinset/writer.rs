@@ -30,6 +30,7 @@ use super::{
     indexing,
     input::{Outcome, Ticket},
     mutation::{LaneRule, Mutation},
+    newly_queued::NewlyQueued,
     position::Position,
     search_index::SearchIndex,
     staged::Staged,
@@ -74,6 +75,7 @@ pub struct Writer<B: Backend> {
     counters: Counters,
     fingerprint: Fingerprint,
     position: Position,
+    newly_queued: NewlyQueued,
     /// Change feed events for the uncommitted batch.
     changes: Vec<Change>,
     /// Tracker rows changed by the uncommitted batch.
@@ -117,6 +119,7 @@ impl<B: Backend> Writer<B> {
             counters: Counters::default(),
             fingerprint: Fingerprint::default(),
             position: Position::default(),
+            newly_queued: NewlyQueued::default(),
             changes: Vec::new(),
             signals: Vec::new(),
             outcomes: Vec::new(),
@@ -146,6 +149,7 @@ impl<B: Backend> Writer<B> {
         self.counters = Counters::load(&*snapshot)?;
         self.fingerprint = Fingerprint::load(&*snapshot)?;
         self.position = Position::load(&*snapshot)?;
+        self.newly_queued = NewlyQueued::load(&*snapshot)?;
         self.unfinished = indexing::unfinished(&self.staged)?;
         self.backend.reload(&self.staged, &self.counters)?;
         self.stale = None;
@@ -229,6 +233,7 @@ impl<B: Backend> Writer<B> {
                 revision: &mut self.position.revision,
                 changes: &mut self.changes,
                 signals: &mut self.signals,
+                newly_queued: &mut self.newly_queued,
                 now,
             },
             &mut self.backend,

@@ -25,7 +25,7 @@ fn feed(numbers: impl IntoIterator<Item = u64>) -> MemoryStore {
 /// Prunes once. Returns the number of changes deleted, the last batch deleted, and the first batch kept.
 fn trim(store: &MemoryStore, total: u64, oldest: &mut u64, now: UnixMillis) -> (u64, u64, Option<u64>) {
     let mut staged = Staged::new(store.snapshot().unwrap());
-    let gone = events::trim(&mut staged, total, oldest, now).unwrap();
+    let gone = events::trim(&mut staged, total, oldest, u64::MAX, now).unwrap();
     store.commit(staged.take(), Durability::Lazy).unwrap();
     let view = store.snapshot().unwrap();
     let first = events::batches(&*view, 0, u64::MAX, 1).unwrap().pop().map(|(number, _)| number);

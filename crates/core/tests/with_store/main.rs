@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod change_feed;
+mod newly_queued;
 mod pinset;
-mod queued_pins;
 mod search;
 mod staging;
 mod tracker;

@@ -113,7 +113,6 @@ fn an_add_fills_in_defaults_and_writes_every_derived_row() {
     assert_eq!(f.state(&cid(1)), Some(TrackedState::PinQueuedPriority));
     assert_eq!(f.rows(Tree::ByPeer, &peer_prefix(&f.local)), 1);
     assert_eq!(f.rows(Tree::ByExpiry, &1_800_000_000u64.to_be_bytes()), 1);
-    assert_eq!(f.rows(Tree::ByStatus, &[TrackedState::PinQueuedPriority.number()]), 1);
     assert_eq!(f.rows(Tree::Events, &[]), 1);
     let counters = Counters::load(&*f.store.snapshot().unwrap()).unwrap();
     assert_eq!(counters.pins(), 1);

@@ -171,7 +171,7 @@ fn every_pin_gets_one_request_and_no_more_run_at_once_than_allowed() {
 }
 
 #[test]
-fn pins_that_overflow_during_a_sweep_are_found() {
+fn pins_that_overflow_during_a_sweep_are_found_before_the_index_has_them() {
     let mut w = World::new();
     w.submit((0..5_000).map(add));
     let mut pinned = 0;

@@ -6,7 +6,7 @@ use crate::{
     pinset::{
         TrackedState, TrackerRow,
         counters::{Counter, Counters},
-        stored_pin,
+        newly_queued, stored_pin,
     },
     ports::datastore::{Cursor, Datastore, MAX_PAGE, Snapshot, StoreError, Tree},
 };
@@ -72,7 +72,11 @@ impl TrackedCursor {
         let snapshot = &*store.snapshot()?;
         let limit = limit.clamp(1, MAX_PAGE);
         let Some(wanted) = &mut self.wanted else { return scan(snapshot, &mut self.last, limit) };
-        if !std::mem::take(&mut wanted.were_few) && wanted.are_many(snapshot)? {
+        let are_many = match wanted.are_many {
+            Some(known) => known,
+            None => wanted.begin(snapshot)?,
+        };
+        if !std::mem::take(&mut wanted.were_few) && are_many {
             let mut page = scan(snapshot, &mut self.last, limit)?;
             page.retain(|tracked| wanted.matches(tracked));
             wanted.were_few = page.len() * LOOK_UP_COST < limit;
@@ -134,9 +138,10 @@ impl Wanted {
         self.has_state(tracked.row.state) || self.more.contains(&tracked.key)
     }
 
-    fn are_many(&mut self, snapshot: &dyn Snapshot) -> Result<bool, StoreError> {
-        if let Some(known) = self.are_many {
-            return Ok(known);
+    /// Prepares the first read, and returns whether a large share of all pins is wanted.
+    fn begin(&mut self, snapshot: &dyn Snapshot) -> Result<bool, StoreError> {
+        if self.has_state(newly_queued::STATE) {
+            self.more.append(&mut newly_queued::read(snapshot)?);
         }
         let (mut wanted, mut all) = (0, 0);
         for state in TrackedState::ALL {
@@ -206,7 +211,10 @@ impl StateRange {
         }
         // Request no more rows than there are: to find out that no other follows, the engine would step over
         // the deletion markers of all deleted rows. These are numerous if many pins left this state recently.
-        let total = Counters::read(snapshot, Counter::State(self.state))?;
+        let mut total = Counters::read(snapshot, Counter::State(self.state))?;
+        if self.state == newly_queued::STATE {
+            total = total.saturating_sub(newly_queued::read(snapshot)?.len() as u64);
+        }
         let limit = usize::try_from(total).unwrap_or(AHEAD).min(AHEAD);
         let rows = if limit == 0 { Vec::new() } else { cursor.next_page_of(snapshot, limit)? };
         self.is_done = rows.len() < AHEAD;

@@ -63,6 +63,7 @@ impl<B: Backend> Writer<B> {
         // The backend adds its rows when it is sealed. Sealing it again adds nothing.
         let (mut mutation, backend) = self.mutation(now);
         backend.seal(&mut mutation)?;
+        self.newly_queued.index_all(&mut self.staged);
         let rows = trees.iter().map(|tree| self.staged.take_rows(*tree)).collect();
         self.commit_unsynced(now).map_err(|failed| failed.error)?;
         Ok(rows)
@@ -102,6 +103,7 @@ impl<B: Backend> Writer<B> {
             return Ok((outputs, true));
         }
         self.position.batch += 1;
+        self.newly_queued.seal(&mut self.staged, &mut self.position, self.changes.len());
         if !self.changes.is_empty() {
             let changes = std::mem::take(&mut self.changes);
             self.counters.add(Counter::Changes, changes.len() as u64);
@@ -109,7 +111,8 @@ impl<B: Backend> Writer<B> {
             self.staged.put(Tree::Events, events::key(self.position.batch), row);
             let total = self.counters.get(Counter::Changes);
             if total > events::MAX_CHANGES || self.position.batch.is_multiple_of(1024) {
-                let gone = events::trim(&mut self.staged, total, &mut self.oldest_event, now)?;
+                let (oldest, newest) = (&mut self.oldest_event, self.position.indexed);
+                let gone = events::trim(&mut self.staged, total, oldest, newest, now)?;
                 self.counters.sub(Counter::Changes, gone);
             }
         }
