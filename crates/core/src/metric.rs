@@ -7,6 +7,12 @@ use libp2p_identity::PeerId;
 /// Name of the heartbeat metric. With the Merkle-CRDT, a peer is a cluster member as long as its latest ping is valid.
 pub const PING: &str = "ping";
 
+/// Name of the metric for the bytes that a peer can still store.
+pub const FREE_SPACE: &str = "freespace";
+
+/// Name of the metric for the bytes that a peer stores.
+pub const REPO_SIZE: &str = "reposize";
+
 /// Nanoseconds since the Unix epoch, the timestamp format used in metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct UnixNanos(pub i64);

@@ -10,7 +10,7 @@ pub use entry::{ENTRY_LEN, MAX_NAME_LEN, MAX_NAMES, MAX_PEERS, MAX_TOTAL_LEN, MA
 
 use crate::{
     Metric, UnixMillis,
-    metric::{PING, UnixNanos},
+    metric::{FREE_SPACE, PING, REPO_SIZE, UnixNanos},
     ports::cluster_api::Alert,
 };
 use entry::Entry;
@@ -98,7 +98,7 @@ impl Monitor {
         let failed_checks = if metric.counts_at(now) { 0 } else { old.map_or(0, |old| old.failed_checks) };
         self.total_len = total_len;
         let names = self.peers.entry(metric.peer).or_default();
-        names.insert(metric.name.clone(), Entry { metric, failed_checks });
+        names.insert(metric.name.clone(), Entry { metric, failed_checks, allocated: 0 });
         Ok(taken)
     }
 
@@ -119,12 +119,31 @@ impl Monitor {
 
     /// Returns each peer's latest `name` metric, sorted by binary peer ID. Skips invalid and expired metrics.
     pub fn latest(&self, name: &str, now: UnixMillis) -> Vec<Metric> {
-        self.counting(name, now).cloned().collect()
+        self.counting(name, now).map(|entry| entry.metric.clone()).collect()
+    }
+
+    /// Like [`Monitor::latest`], but the weights of disk metrics are lowered by what [`Monitor::allocate`] has counted.
+    pub fn for_ranking(&self, name: &str, now: UnixMillis) -> Vec<Metric> {
+        let weighed = |Entry { metric, allocated, .. }: &Entry| Metric {
+            weight: metric.weight.saturating_sub_unsigned(*allocated),
+            ..metric.clone()
+        };
+        self.counting(name, now).map(weighed).collect()
+    }
+
+    /// Counts `bytes` as stored on `peer`, until its next disk metric tells what it really stores.
+    pub fn allocate(&mut self, peer: &PeerId, bytes: u64) {
+        let Some(names) = self.peers.get_mut(peer) else { return };
+        for name in [FREE_SPACE, REPO_SIZE] {
+            if let Some(entry) = names.get_mut(name) {
+                entry.allocated = entry.allocated.saturating_add(bytes);
+            }
+        }
     }
 
     /// Returns the peers that have a valid, unexpired `ping` metric, sorted by binary peer ID.
     pub fn members(&self, now: UnixMillis) -> Vec<PeerId> {
-        self.counting(PING, now).map(|ping| ping.peer).collect()
+        self.counting(PING, now).map(|ping| ping.metric.peer).collect()
     }
 
     /// Returns `peer`'s latest metric called `name`, even if it is expired or invalid.
@@ -132,9 +151,9 @@ impl Monitor {
         Some(&self.peers.get(peer)?.get(name)?.metric)
     }
 
-    fn counting(&self, name: &str, now: UnixMillis) -> impl Iterator<Item = &Metric> {
+    fn counting(&self, name: &str, now: UnixMillis) -> impl Iterator<Item = &Entry> {
         let entries = self.peers.values().filter_map(move |names| names.get(name));
-        entries.map(|entry| &entry.metric).filter(move |metric| metric.counts_at(now))
+        entries.filter(move |entry| entry.metric.counts_at(now))
     }
 
     /// Returns the sorted names of all stored metrics.

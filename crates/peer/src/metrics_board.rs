@@ -132,6 +132,12 @@ impl MetricsBoard {
         Some(PingValue::decode(&text))
     }
 
+    /// Counts `bytes` against the space of each of `peers`, until they report it again.
+    pub fn allocate(&self, peers: &[PeerId], bytes: u64) {
+        let mut state = self.state.lock();
+        peers.iter().for_each(|peer| state.monitor.allocate(peer, bytes));
+    }
+
     /// Ranks the candidates for allocating a pin, best first, using the metrics named in `allocate_by`. Skips peers for
     /// which `admit` returns false.
     pub fn rank(
@@ -143,7 +149,7 @@ impl MetricsBoard {
         let now = now();
         let state = self.state.lock();
         let metrics: Vec<Vec<Metric>> =
-            allocate_by.iter().map(|name| state.monitor.latest(name, now)).collect();
+            allocate_by.iter().map(|name| state.monitor.for_ranking(name, now)).collect();
         drop(state);
         allocation::rank(&metrics, placement, admit)
     }
@@ -279,5 +285,15 @@ mod tests {
         assert_eq!(board.rank(&by, Placement { blacklist: &[c], ..all }, |peer| *peer != a), [b]);
         let both = ["tag:group".to_owned(), "freespace".to_owned()];
         assert_eq!(board.rank(&both, all, |_| true), []);
+
+        board.allocate(&[c], 5);
+        assert_eq!(
+            board.rank(&by, all, |_| true),
+            [b, a, c],
+            "what was allocated counts, but excludes nobody"
+        );
+        assert!(board.metrics("freespace").iter().all(|metric| metric.weight > 0));
+        board.on_metric(Metric { name: "freespace".to_owned(), weight: 3, ..ping(c, "3", HOUR) });
+        assert_eq!(board.rank(&by, all, |_| true), [c, b, a]);
     }
 }

@@ -62,6 +62,8 @@ pub(super) struct Entry {
     pub(super) metric: Metric,
     /// Number of `Monitor::check` calls that found the metric expired. Only the first raises an alert.
     pub(super) failed_checks: u16,
+    /// For a disk metric, the bytes that this peer has allocated to the sender since it arrived.
+    pub(super) allocated: u64,
 }
 
 impl Entry {

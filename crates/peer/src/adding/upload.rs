@@ -204,10 +204,11 @@ impl Upload {
             let destinations = self.destinations()?.clone();
             self.delivery = Some(Delivery::start(&self.adding.roster, &destinations));
         }
-        match &mut self.delivery {
-            Some(delivery) => delivery.send(&block).await,
-            None => Ok(()),
-        }
+        let (Some(delivery), Some(destinations)) = (&mut self.delivery, &self.destinations) else {
+            return Ok(());
+        };
+        self.adding.pinning.metrics.allocate(&destinations.allocations, block.data.len() as u64);
+        delivery.send(&block).await
     }
 
     fn destinations(&mut self) -> Result<&Destinations, ApiError> {

@@ -4,7 +4,7 @@
 use super::parts::InformersParts;
 use crate::{PingValue, pages::read_store};
 use cluster_core::{
-    metric::PING,
+    metric::{FREE_SPACE, PING, REPO_SIZE},
     pinset::{
         TrackedState, TrackerRow,
         counters::{Counter, Counters},
@@ -118,8 +118,8 @@ impl DiskMetric {
     /// allocation by free space skips this peer.
     fn reading(self, RepoStat { repo_size, storage_max }: RepoStat) -> Option<Reading> {
         let (name, bytes) = match self {
-            Self::FreeSpace => ("freespace", storage_max.checked_sub(repo_size).filter(|free| *free > 0)?),
-            Self::RepoSize => ("reposize", repo_size),
+            Self::FreeSpace => (FREE_SPACE, storage_max.checked_sub(repo_size).filter(|free| *free > 0)?),
+            Self::RepoSize => (REPO_SIZE, repo_size),
         };
         let weight = i64::try_from(bytes).unwrap_or(i64::MAX);
         let weight = if self == Self::RepoSize { -weight } else { weight };
