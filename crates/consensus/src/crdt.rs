@@ -17,6 +17,7 @@ mod mark;
 mod merge;
 mod pack;
 mod pending;
+mod repairs;
 pub mod rows;
 mod walks;
 

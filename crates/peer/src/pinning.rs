@@ -64,12 +64,11 @@ impl Pinning {
         Ok(self.submit(operation).await?.0)
     }
 
-    /// Stores `pin`, unless the pin has changed since it was read with `etag`.
-    pub(crate) async fn store_if_unchanged(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
-        let kind = OperationKind::Pin(Box::new(pin));
-        self.submit(Operation { precondition: Precondition::IfMatch(etag), ..Operation::new(kind) })
-            .await
-            .map(drop)
+    /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.
+    pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
+        let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
+        let precondition = Precondition::IfMatch(etag);
+        self.submit(Operation { precondition, is_repair: true, ..operation }).await.map(drop)
     }
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.

@@ -12,7 +12,7 @@ use cluster_tests::{
 use serde_json::{Value, json};
 use std::{fs, process::Command};
 
-const MIB: usize = 1 << 20;
+pub(crate) const MIB: usize = 1 << 20;
 
 /// A node with this setting has room for less than 56 MiB.
 const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB");
@@ -21,12 +21,12 @@ fn json_of(peer: &ContentPeer, path: &str) -> Value {
     serde_json::from_slice(&peer.rest("GET", path).unwrap().body).unwrap()
 }
 
-fn allocations(peer: &ContentPeer, cid: &str) -> Value {
+pub(crate) fn allocations(peer: &ContentPeer, cid: &str) -> Value {
     json_of(peer, &format!("/allocations/{cid}"))["allocations"].clone()
 }
 
 /// Waits until `peer` could allocate pins to so many peers.
-fn until_offers(peer: &ContentPeer, count: usize) {
+pub(crate) fn until_offers(peer: &ContentPeer, count: usize) {
     let offers = |name| Ok::<_, anyhow::Error>(peer.ctl(&["health", "metrics", name])?.lines().count());
     peer.until("the offers of space", || Ok(offers("freespace")? == count && offers("tag:group")? >= count))
         .unwrap();

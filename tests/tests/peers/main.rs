@@ -21,6 +21,7 @@ mod follow_kubo;
 mod follower;
 mod foreign_pins;
 mod gateway;
+mod healing;
 mod hostile;
 mod install;
 mod ipfs_proxy;

@@ -90,6 +90,8 @@ pub enum CrdtOutput {
 #[derive(Debug)]
 pub struct CrdtBackend {
     configured: Packing,
+    /// Whether this peer leaves it to others to take back outdated repairs.
+    pub(super) is_follower: bool,
     pub(super) walk_stalled: bool,
     pub(super) pack_now: bool,
     /// Whether the store has any [`OpenRemovalRow`]s: removals that must also be applied to blocks not fetched yet.
@@ -125,6 +127,7 @@ impl CrdtBackend {
     pub fn new(packing: Packing) -> Self {
         Self {
             configured: packing,
+            is_follower: false,
             walk_stalled: false,
             pack_now: false,
             open_removals: false,
@@ -142,6 +145,12 @@ impl CrdtBackend {
             packed: false,
             urgent: false,
         }
+    }
+
+    /// Makes this the backend of a follower, or not. A follower writes no blocks.
+    #[must_use]
+    pub fn follower(self, is_follower: bool) -> Self {
+        Self { is_follower, ..self }
     }
 
     /// Returns whether accepted operations are queued in [`Tree::Pending`] instead of being packed immediately. This is
@@ -227,6 +236,16 @@ impl Backend for CrdtBackend {
         self.has_stored_walks = !walks.is_empty();
         self.had_missing_blocks = !staged.range(Tree::Frontier, WalkRow::MISSING_PREFIX, 1)?.is_empty();
         Ok(())
+    }
+
+    fn mark_repair(
+        &self,
+        staged: &Staged,
+        key: &PinKey,
+        previous: &[u8],
+        value: &mut Vec<u8>,
+    ) -> Result<(), StoreError> {
+        super::repairs::mark(staged, key, previous, value)
     }
 
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError> {

@@ -3,6 +3,7 @@
 use super::{
     Block, BlockId, CrdtBackend, CrdtOutput, Delta,
     pending::elements,
+    repairs::base_of,
     rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow},
 };
 use cluster_core::{
@@ -199,17 +200,31 @@ impl CrdtBackend {
                 mutation.staged.put(Tree::Elements, ElementRow::key(key, block), row.encode());
             }
         }
-        if pending_add {
-            return Ok(());
+        let shown = if pending_add {
+            before.as_ref().map(Before::value)
+        } else {
+            let value = best.as_ref().map(|(value, _)| value.as_slice());
+            show(mutation, key, value, before.as_ref())?;
+            value
+        };
+        match shown.and_then(base_of) {
+            Some(base) if !self.is_follower => self.overrule_repair(mutation, key, base),
+            _ => Ok(()),
         }
-        match (best, before) {
-            (Some((value, _)), Some(before)) if before.value() == value => Ok(()),
-            (Some((value, _)), before) => {
-                let pin = Pin::decode_lossy(key, &value);
-                mutation.put_pin(key, &pin, &value, before.as_ref())
-            }
-            (None, Some(before)) => mutation.remove_pin(key, &before),
-            (None, None) => Ok(()),
-        }
+    }
+}
+
+/// Makes `value` the pin in the pinset, or removes the pin if there is no value.
+fn show(
+    mutation: &mut Mutation<'_>,
+    key: &PinKey,
+    value: Option<&[u8]>,
+    before: Option<&Before>,
+) -> Result<(), StoreError> {
+    match (value, before) {
+        (Some(value), Some(before)) if before.value() == value => Ok(()),
+        (Some(value), before) => mutation.put_pin(key, &Pin::decode_lossy(key, value), value, before),
+        (None, Some(before)) => mutation.remove_pin(key, before),
+        (None, None) => Ok(()),
     }
 }

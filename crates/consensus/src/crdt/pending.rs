@@ -43,7 +43,7 @@ impl CrdtBackend {
         Ok(staged.get(Tree::Pending, key.as_bytes())?.as_deref().and_then(PendingRow::decode))
     }
 
-    fn set_pending(
+    pub(super) fn set_pending(
         &mut self,
         mutation: &mut Mutation<'_>,
         key: &PinKey,

@@ -156,7 +156,8 @@ fn read(mut row: RowReader<'_>) -> Option<Proposal> {
         UNPIN => OperationKind::Unpin(PinKey::from_bytes(row.bytes()?).ok()?),
         _ => return None,
     };
-    let operation = Operation { kind, precondition, request_id, expires_in, ranked_candidates };
+    let operation =
+        Operation { precondition, request_id, expires_in, ranked_candidates, ..Operation::new(kind) };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

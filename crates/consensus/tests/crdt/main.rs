@@ -7,6 +7,7 @@ mod damage;
 mod exported;
 mod orswot;
 mod own_blocks;
+mod repairs;
 mod replica;
 mod visibility;
 mod worker;

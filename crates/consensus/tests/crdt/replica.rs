@@ -32,6 +32,10 @@ impl Replica {
     }
 
     pub(crate) fn open(store: Arc<MemoryStore>, packing: Packing) -> Self {
+        Self::with_backend(store, CrdtBackend::new(packing))
+    }
+
+    pub(crate) fn with_backend(store: Arc<MemoryStore>, backend: CrdtBackend) -> Self {
         let local = "12D3KooWEzimCSQfZVrDWeSuz9ybdt3L8G4ioYfsXeRRhN3cwsQW".parse().unwrap();
         let config = WriterConfig {
             local,
@@ -39,7 +43,7 @@ impl Replica {
             lanes: LaneRule { max_age: Duration::from_secs(86_400), max_retries: 5 },
             applied_on: AppliedOn::Local,
         };
-        let writer = Writer::open(store.clone(), CrdtBackend::new(packing), config).unwrap();
+        let writer = Writer::open(store.clone(), backend, config).unwrap();
         Self { store, writer, local, now: NOW }
     }
 

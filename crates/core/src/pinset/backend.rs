@@ -33,6 +33,21 @@ pub trait Backend: Send {
     /// When the store fails.
     fn reload(&mut self, staged: &Staged, counters: &Counters) -> Result<(), StoreError>;
 
+    /// Adds to `value`, the encoded pin of a repair, whatever the backend needs to tell it from a user's change.
+    /// `previous` is the pin that it replaces. Called before [`Backend::accept`].
+    ///
+    /// # Errors
+    /// When the store fails.
+    fn mark_repair(
+        &self,
+        _staged: &Staged,
+        _key: &PinKey,
+        _previous: &[u8],
+        _value: &mut Vec<u8>,
+    ) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Records a change that passed validation (`plan`). Called before the pin's row is updated.
     ///
     /// # Errors

@@ -94,6 +94,9 @@ pub struct Operation {
     pub expires_in: Option<Duration>,
     /// Candidate peers for the pin, best first. Allocations are picked from this list when the operation is applied.
     pub ranked_candidates: Vec<PeerId>,
+    /// Whether a peer changes the pin's allocations by itself. Such a change yields to what a user does to the pin on
+    /// another peer meanwhile. With Raft, [`Precondition::IfMatch`] is enough for that.
+    pub is_repair: bool,
 }
 
 impl Operation {
@@ -105,6 +108,7 @@ impl Operation {
             request_id: None,
             expires_in: None,
             ranked_candidates: Vec::new(),
+            is_repair: false,
         }
     }
 }

@@ -67,7 +67,8 @@ impl OpenedConsensus {
         match &config.consensus {
             ConsensusConfig::Crdt(crdt) => {
                 let engine = CrdtEngine::new(settings::engine(crdt));
-                let writer = writer(store.clone(), config, id, CrdtBackend::new(engine.packing()))?;
+                let backend = CrdtBackend::new(engine.packing()).follower(config.cluster.follower_mode);
+                let writer = writer(store.clone(), config, id, backend)?;
                 let (commits, feed) = feed();
                 let effects = CommitEffects { tracker, worker: Some(commits) };
                 let (pinset, writer) =

@@ -150,7 +150,7 @@ impl PinsAtRisk {
         let Some(fresh) = fresh.get(..lacking) else { return Ok(false) };
         pin.allocations.retain(|peer| !failed.contains(peer));
         pin.allocations.extend(fresh);
-        match self.pinning.store_if_unchanged(pin, etag).await {
+        match self.pinning.repair(pin, etag).await {
             // The pin has just changed or expired. The next count sees that.
             Ok(()) | Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(true),
             Err(error) => Err(error),

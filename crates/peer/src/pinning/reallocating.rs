@@ -136,7 +136,7 @@ impl Pinning {
             }
         };
         pin.allocations = allocations;
-        self.store_if_unchanged(pin, etag).await?;
+        self.repair(pin, etag).await?;
         Ok(outcome)
     }
 }

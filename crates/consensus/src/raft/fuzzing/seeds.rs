@@ -67,6 +67,7 @@ fn proposal(kind: OperationKind, precondition: Precondition, candidates: &[u8]) 
         request_id: RequestId::new("request"),
         expires_in: Some(Duration::from_millis(1500)),
         ranked_candidates: candidates.iter().map(|number| peer(*number)).collect(),
+        is_repair: false,
     };
     let ordered = Ordered { operation, replication: ReplicationFactors { min: 1, max: 2 } };
     Proposal { ordered, at: UnixMillis(1_700_000_000_000), nonce: 77, last_term: 3 }.encode().unwrap()

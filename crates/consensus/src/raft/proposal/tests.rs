@@ -59,6 +59,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .random_bool(0.3)
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
+        is_repair: false,
     };
     let replication = ReplicationFactors { min: random.random(), max: random.random() };
     Proposal {

@@ -56,10 +56,15 @@ impl<B: Backend> Writer<B> {
             &self.staged,
             now,
         )?;
-        let planned = match planned {
+        let mut planned = match planned {
             Ok(planned) => planned,
             Err(rejection) => return Ok(Err(rejection)),
         };
+        if operation.is_repair
+            && let (Planned::Put { value, .. }, Some(before)) = (&mut planned, &before)
+        {
+            self.backend.mark_repair(&self.staged, &key, before.value(), value)?;
+        }
         let change = Accepted {
             key: &key,
             value: match &planned {
