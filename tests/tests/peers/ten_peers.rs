@@ -110,15 +110,21 @@ async fn agree_on(pins: u64) {
     let (upper, lower) = peers.split_at(PEERS / 2);
     let _upper = Half::start(upper, &first);
     let mut half = Half::start(lower, &first);
-    let mut clients = Vec::new();
-    for peer in &peers {
-        clients.push(Arc::new(client_of(peer).await.unwrap()));
-    }
+    let connect = async || {
+        let mut clients = Vec::new();
+        for peer in &peers {
+            clients.push(Arc::new(client_of(peer).await.unwrap()));
+        }
+        clients
+    };
+    let clients = connect().await;
 
     pin_range(&clients, 0..pins / 2).await;
     drop(half);
     pin_range(&clients[..PEERS / 2], pins / 2..pins * 3 / 4).await;
     half = Half::start(lower, &first);
+    // The start has blocked this runtime, so the old clients have not noticed which idle connections were closed meanwhile.
+    let clients = connect().await;
     pin_range(&clients, pins * 3 / 4..pins).await;
 
     let expected: BTreeMap<String, String> =
