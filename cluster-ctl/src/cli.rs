@@ -86,7 +86,7 @@ pub(crate) enum Consistency {
 pub(crate) enum Command {
     /// Show the peer and its IPFS daemon
     Id,
-    /// List, add, remove, promote or demote the peers of the cluster
+    /// List, add, drain, remove, promote or demote the peers of the cluster
     #[command(subcommand)]
     Peers(PeersCommand),
     /// Add files and folders to the cluster
@@ -114,7 +114,28 @@ pub(crate) enum Command {
         /// Show each pin again whenever its status changes, and end when no peer is busy with these pins
         #[arg(long)]
         watch: bool,
+        /// Also show the size of each copy, and when it was last verified
+        #[arg(long)]
+        verbose: bool,
     },
+    /// Move copies until all peers are equally full
+    ///
+    /// The fill of a peer is its share of its capacity. Pins keep their spread over tags, and the allocations that a user
+    /// named.
+    Rebalance {
+        /// Only show what would move
+        #[arg(long, conflicts_with_all = ["wait", "stop"])]
+        dry_run: bool,
+        /// Wait until the rebalance has ended
+        #[arg(long)]
+        wait: bool,
+        /// End a rebalance early
+        #[arg(long, conflicts_with = "wait")]
+        stop: bool,
+    },
+    /// Pause or resume healing, drains and rebalancing
+    #[command(subcommand)]
+    Repair(RepairCommand),
     /// Retry failed pins
     ///
     /// Without a CID it retries all failed pins, and shows those that were queued again.
@@ -172,6 +193,23 @@ pub(crate) enum PeersCommand {
         #[arg(value_name = "multiaddress")]
         addresses: Vec<String>,
     },
+    /// Move all pins away from a peer, and give it no new ones
+    ///
+    /// The drain goes on across restarts. Run the command again to see how far it is.
+    Drain {
+        /// The peer to empty
+        #[arg(value_name = "peer ID")]
+        peer: String,
+        /// Wait until the peer is safe to switch off
+        #[arg(long)]
+        wait: bool,
+    },
+    /// End a drain, so that the peer gets pins again
+    Undrain {
+        /// The peer
+        #[arg(value_name = "peer ID")]
+        peer: String,
+    },
     /// Remove a peer from the cluster
     ///
     /// If the peer is running, the copies that pins need are first made on other peers.
@@ -206,9 +244,22 @@ pub(crate) enum PeersCommand {
     },
 }
 
+/// Commands about the planner.
+#[derive(Debug, Subcommand)]
+pub(crate) enum RepairCommand {
+    /// Let no further copy move, in the whole cluster
+    Pause,
+    /// Let copies move again
+    Resume,
+}
+
 /// Commands about health.
 #[derive(Debug, Subcommand)]
 pub(crate) enum HealthCommand {
+    /// Say whether the content is safe
+    ///
+    /// The exit status is 0 only if every pin has its minimum of living copies.
+    Content,
     /// Print the graph of connections in the DOT language
     Graph {
         /// Write to this file instead of standard output

@@ -7,13 +7,14 @@ mod peers;
 mod pin_many;
 mod pin_options;
 mod pins;
+mod repairs;
 mod search;
 mod settle;
 mod status;
 mod watch;
 
 use crate::{
-    cli::{Cli, Command, IpfsCommand},
+    cli::{Cli, Command, IpfsCommand, RepairCommand},
     exit::Exit,
     failure::Failure,
     output::Output,
@@ -53,11 +54,19 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Add(args) => add::add(session, *args).await,
         Command::Peers(command) => peers::peers(session, command).await,
         Command::Pin(command) => pins::pin(session, command).await,
-        Command::Status { cids, local, filter, search, watch } => {
+        Command::Status { cids, local, filter, search, watch, verbose } => {
+            if verbose {
+                session.client = session.client.verbose();
+            }
             let request =
                 status::Request { cids: &cids, scope: scope(local), filter: &filter, search: &search, watch };
             status::status(session, request).await
         }
+        Command::Rebalance { dry_run: true, .. } => repairs::plan_rebalance(session).await,
+        Command::Rebalance { stop: true, .. } => Ok(session.client.stop_rebalance().await?),
+        Command::Rebalance { wait, .. } => repairs::rebalance(session, wait).await,
+        Command::Repair(RepairCommand::Pause) => Ok(session.client.pause_repairs().await?),
+        Command::Repair(RepairCommand::Resume) => Ok(session.client.resume_repairs().await?),
         Command::Watch { cursor, no_follow } => watch::watch(session, cursor, !no_follow).await,
         Command::Totals => Ok(session.output.object(&session.client.totals().await?)?),
         Command::Recover { cid, local } => status::recover(session, cid.as_deref(), scope(local)).await,

@@ -11,6 +11,8 @@ pub(crate) enum Exit {
     Client,
     /// The server answered with an error.
     Server,
+    /// A pin has fewer living copies than its minimum.
+    NotSafe,
     /// The time limit of `--wait-timeout` passed.
     Deadline,
 }
@@ -21,6 +23,7 @@ impl From<Exit> for ExitCode {
             Exit::Success => 0u8,
             Exit::Client => 1,
             Exit::Server => 2,
+            Exit::NotSafe => 3,
             Exit::Deadline => 62,
         })
     }

@@ -23,6 +23,9 @@ pub(crate) enum Failure {
         /// The action that timed out, for the error message.
         doing: &'static str,
     },
+    /// `health content` has printed that a pin lacks copies.
+    #[error("the content is not safe")]
+    NotSafe,
     #[error("error writing output: {0}")]
     Output(#[from] io::Error),
 }
@@ -37,6 +40,7 @@ impl Failure {
             Self::Call(error) if error.code() != 0 => Exit::Server,
             Self::Client { .. } | Self::Call(_) => Exit::Client,
             Self::Deadline { .. } => Exit::Deadline,
+            Self::NotSafe => Exit::NotSafe,
             // The reader of the output has closed the pipe, as `head` does. That is not an error.
             Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => Exit::Success,
             Self::Output(_) => Exit::Client,
@@ -57,6 +61,7 @@ impl Failure {
                 }
             }
             Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
+            Self::NotSafe => drop(output.flush()),
             other => eprint_line(other),
         }
         exit.into()
@@ -76,7 +81,7 @@ fn error_object(error: &ClientError) -> Error {
 }
 
 /// Writes a line to standard error. Ignores errors, because there is nowhere to report them.
-fn eprint_line(text: &dyn Display) {
+pub(crate) fn eprint_line(text: &dyn Display) {
     use io::Write;
     let _ = writeln!(io::stderr().lock(), "{text}");
 }

@@ -6,7 +6,10 @@ mod browse;
 mod health;
 mod id;
 mod pin;
+mod repairs;
 mod status;
+
+pub(crate) use repairs::{Fills, amount, left_to_drain, problem_line};
 
 use std::io::{self, Write};
 

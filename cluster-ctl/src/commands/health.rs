@@ -4,9 +4,15 @@ use crate::{cli::HealthCommand, dot, failure::Failure, session::Session};
 use cluster_client::{Scope, api_types::json};
 use std::{fs, io};
 
-/// Runs `health` with one of its commands: `graph`, `metrics`, `alerts`, `crdt`, `raft` or `bandwidth`.
+/// Runs `health` with one of its commands: `content`, `graph`, `metrics`, `alerts`, `crdt`, `raft` or `bandwidth`.
 pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Result<(), Failure> {
     match command {
+        HealthCommand::Content => {
+            session.output.progress().set_message("asking the peers for their copies");
+            let health = session.client.content_health().await?;
+            session.output.object(&health)?;
+            if health.safe { Ok(()) } else { Err(Failure::NotSafe) }
+        }
         HealthCommand::Graph { file, all_ipfs_peers } => {
             let graph = session.client.graph().await?;
             let mut drawing = Vec::new();

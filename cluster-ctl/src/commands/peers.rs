@@ -1,5 +1,6 @@
 //! The `id`, `version` and `peers` commands.
 
+use super::repairs;
 use crate::{cli::PeersCommand, domains::peers_at, failure::Failure, session::Session};
 use cluster_client::{Multiaddr, PeerAddress, PeerId, parse_peer_id};
 
@@ -15,7 +16,7 @@ pub(super) async fn version(session: &mut Session) -> Result<(), Failure> {
     Ok(session.output.object(&version)?)
 }
 
-/// Runs `peers` with one of its commands: `ls`, `add`, `rm`, `promote` or `demote`.
+/// Runs `peers` with one of its commands: `ls`, `add`, `drain`, `undrain`, `rm`, `promote` or `demote`.
 pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Result<(), Failure> {
     match command {
         PeersCommand::Ls => {
@@ -39,6 +40,8 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
         PeersCommand::Rm { peer, forget, force: false } => {
             Ok(session.client.remove_peer(&parse_peer(&peer)?, forget).await?)
         }
+        PeersCommand::Drain { peer, wait } => repairs::drain(session, &parse_peer(&peer)?, wait).await,
+        PeersCommand::Undrain { peer } => Ok(session.client.undrain(&parse_peer(&peer)?).await?),
         PeersCommand::Promote { peer } => Ok(session.client.set_voter(&parse_peer(&peer)?, true).await?),
         PeersCommand::Demote { peer } => Ok(session.client.set_voter(&parse_peer(&peer)?, false).await?),
     }

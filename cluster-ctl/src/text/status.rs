@@ -2,6 +2,7 @@
 
 use super::{Text, cid};
 use cluster_client::api_types::GlobalPinInfo;
+use indicatif::BinaryBytes;
 use std::io::{self, Write};
 
 impl Text for GlobalPinInfo {
@@ -24,6 +25,14 @@ impl Text for GlobalPinInfo {
             )?;
             if !status.surplus.is_empty() {
                 write!(out, " | Surplus copy: {}", status.surplus)?;
+            }
+            if let Some(size) = status.size {
+                write!(out, " | Size: {}", BinaryBytes(size))?;
+            }
+            match &status.verified {
+                Some(at) => write!(out, " | Verified: {at}")?,
+                None if status.size.is_some() => write!(out, " | Verified: not yet")?,
+                None => {}
             }
             writeln!(out)?;
         }

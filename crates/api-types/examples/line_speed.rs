@@ -35,6 +35,8 @@ fn main() -> Result<(), Box<dyn Error>> {
                 attempt_count: 0,
                 priority_pin: false,
                 surplus: String::new(),
+                size: 0,
+                verified: None,
             }],
         };
         let mut cache = TextCache::default();

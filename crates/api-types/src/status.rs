@@ -35,6 +35,12 @@ pub struct PinInfoShort {
     /// If the peer keeps a copy that the pinset no longer asks of it: what that copy waits for. Otherwise omitted.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub surplus: String,
+    /// Only with `verbose=true`: the size of the content in bytes, if the peer knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub size: Option<u64>,
+    /// Only with `verbose=true`: when the peer last read its copy and found it intact.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified: Option<Timestamp>,
 }
 
 /// Status of a pin on all contacted peers.

@@ -145,6 +145,8 @@ mod tests {
                 attempt_count: number,
                 priority_pin: bit(7),
                 surplus: text(5),
+                size: 0,
+                verified: None,
             });
             let status = GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect() };
             let (mut written, mut expected) = (Vec::new(), Vec::new());

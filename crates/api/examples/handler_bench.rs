@@ -10,7 +10,7 @@ use cluster_core::{
     Cid, Metric, Multiaddr, PeerId, Pin, PinKey, PinKindFilter, StatusFilter,
     pinset::search::{FoundPins, PinSearch},
     ports::{
-        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi,
+        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi, RepairApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
@@ -19,6 +19,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
+        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -127,6 +128,24 @@ impl ClusterApi for Instantly {
     }
     fn recover_all(&self, _: Scope) -> BoxStream<'static, Result<Vec<GlobalPinStatus>, ApiError>> {
         stream::empty().boxed()
+    }
+}
+
+impl RepairApi for Instantly {
+    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
+        Box::pin(std::future::pending())
+    }
+
+    fn order(&self, _: Order) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::pending())
+    }
+
+    fn drain(&self, _: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>> {
+        Box::pin(std::future::pending())
+    }
+
+    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>> {
+        Box::pin(std::future::pending())
     }
 }
 

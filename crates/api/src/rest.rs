@@ -17,6 +17,7 @@ mod openapi;
 mod pages;
 mod peers;
 mod pins;
+mod repairs;
 pub(crate) mod request;
 mod routes;
 mod statuses;

@@ -104,6 +104,6 @@ impl ClientBuilder {
             None => Box::new(ReqwestConnector::new(&hosts, self.timeout, self.https)?),
         };
         let Self { credentials, is_strong, .. } = self;
-        Ok(Client { hosts, credentials, connector: connector.into(), is_strong })
+        Ok(Client { hosts, credentials, connector: connector.into(), is_strong, is_verbose: false })
     }
 }

@@ -6,6 +6,7 @@ mod health;
 mod page;
 mod peers;
 mod pins;
+mod repairs;
 
 pub use add::AddOptions;
 pub use browse::{Order, Search};
@@ -35,6 +36,8 @@ pub struct Client {
     pub(crate) connector: Arc<dyn Connector>,
     /// Whether `GET` requests ask for strong consistency.
     pub(crate) is_strong: bool,
+    /// Whether statuses include the size of each copy, and when it was verified.
+    pub(crate) is_verbose: bool,
 }
 
 pub(crate) struct Call {
@@ -87,6 +90,12 @@ impl Client {
         Self { hosts: vec![host], ..self.clone() }
     }
 
+    /// Returns a client whose statuses include the size of each copy, and when it was last verified. Go peers ignore this.
+    #[must_use]
+    pub fn verbose(&self) -> Self {
+        Self { is_verbose: true, ..self.clone() }
+    }
+
     /// Sends a request and reads the response as one JSON object.
     async fn object<T: DeserializeOwned>(&self, call: Call) -> Result<T, ClientError> {
         let answer = self.send(call).await?;
@@ -135,6 +144,9 @@ impl Client {
         let mut target = call.target.clone();
         if self.is_strong && call.method == Method::GET {
             percent::push_query(&mut target, [("consistency", "strong")]);
+        }
+        if self.is_verbose && call.method == Method::GET {
+            percent::push_query(&mut target, [("verbose", "true")]);
         }
         let mut request = http::Request::builder()
             .method(call.method.clone())

@@ -3,6 +3,8 @@
 use crate::crdt::{Causes, CrdtInput, read_health};
 use cluster_core::{
     PeerId, PinKey,
+    facts::Facts,
+    pinset::Input,
     ports::{
         BoxFuture, Consensus, Datastore, PeerSet,
         consensus::{Applied, CrdtHealth, Operation, SubmitError},
@@ -52,6 +54,16 @@ impl Consensus for CrdtConsensus {
 
     fn submit(&self, operation: Operation) -> BoxFuture<'_, Result<Applied, SubmitError>> {
         Box::pin(self.pinset.submit(operation))
+    }
+
+    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+        Box::pin(async move {
+            let group = vec![(Input::Backend(CrdtInput::Facts(facts)), cluster_runtime::now())];
+            self.pinset.carry_out(group).await.map_err(|failed| SubmitError::Busy { cause: failed.cause })?;
+            let store = self.store.clone();
+            let synced = tokio::task::spawn_blocking(move || store.sync()).await;
+            synced.unwrap_or(Err(StoreError::Closed)).map_err(|error| SubmitError::from_store(&error))
+        })
     }
 
     fn members(&self) -> Vec<PeerId> {

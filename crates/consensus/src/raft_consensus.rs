@@ -3,6 +3,7 @@
 use crate::raft::RaftNode;
 use cluster_core::{
     PeerId,
+    facts::Facts,
     ports::{
         BoxFuture, Consensus,
         consensus::{Applied, BarrierError, Operation, RaftHealth, SubmitError},
@@ -45,6 +46,10 @@ impl Consensus for RaftConsensus {
                     .unwrap_or_else(|error| Err(SubmitError::Unknown { cause: error.to_string() })),
             }
         })
+    }
+
+    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+        Box::pin(self.node.merge_facts(facts))
     }
 
     fn members(&self) -> Vec<PeerId> {

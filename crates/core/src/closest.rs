@@ -1,5 +1,5 @@
-//! Picks the peer responsible for removing an expired pin, or for reallocating a pin whose holder has gone silent
-//! (reference/behaviour.md#repinning-and-expiry, reference/wire-protocol.md#duties-of-a-trusted-peer).
+//! Picks the peer responsible for removing an expired pin
+//! (reference/behaviour.md#expiry, reference/wire-protocol.md#duties-of-a-trusted-peer).
 
 use blake2::{Blake2b, Digest, digest::consts::U32};
 use cid::Cid;
@@ -19,8 +19,7 @@ impl Closeness {
         Self { me: hash(&me.to_bytes()), others }
     }
 
-    /// Returns the peers that are closer to `cid` than this peer. They get the first chance to expire or reallocate the
-    /// pin.
+    /// Returns the peers that are closer to `cid` than this peer. They get the first chance to remove the pin.
     ///
     /// The distance is a big-endian number: the XOR of the BLAKE2b-256 hashes of the binary CID and the binary peer ID.
     pub fn closer<'a>(&'a self, cid: &Cid) -> impl Iterator<Item = &'a PeerId> + use<'a> {

@@ -1,12 +1,20 @@
 //! Fuzz targets for the parsers of data from other peers. Any panic is a bug.
 
-use crate::{Pin, PinKey};
+use crate::{Pin, PinKey, facts::Facts};
 
 /// A fuzz target's name and entry point.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All fuzz targets in this crate.
-pub const TARGETS: [Target; 1] = [("pin", pin)];
+pub const TARGETS: [Target; 2] = [("pin", pin), ("facts", facts)];
+
+/// Fuzzes the decoder for the facts of the cluster, which any peer may send.
+pub fn facts(bytes: &[u8]) {
+    if let Some(facts) = Facts::decode(bytes) {
+        facts.leaving();
+        assert_eq!(Facts::decode(&facts.encode()), Some(facts));
+    }
+}
 
 /// Fuzzes the decoder for pins that arrive in other peers' CRDT deltas (reference/wire-protocol.md#pins-as-values).
 pub fn pin(bytes: &[u8]) {

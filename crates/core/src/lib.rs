@@ -1,5 +1,5 @@
-//! The core logic of a cluster peer: pin types, the pinset and its single writer, and the allocation, monitor and
-//! tracker state machines. Also defines the *ports*, the traits through which the crates call each other.
+//! The core logic of a cluster peer: pin types, the pinset and its single writer, and the monitor, tracker and
+//! planner state machines. Also defines the *ports*, the traits through which the crates call each other.
 //!
 //! Nothing here performs I/O: there is no clock, thread, socket or file. Callers pass time and random numbers as
 //! arguments. The state machines read the store through a port, and return what the caller must do.
@@ -10,6 +10,7 @@ pub mod closest;
 pub mod direct_host;
 pub mod error_chain;
 pub mod error_kind;
+pub mod facts;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
@@ -21,6 +22,7 @@ pub mod named;
 pub mod pasted;
 pub mod pin;
 pub mod pinset;
+pub mod planner;
 pub mod ports;
 pub mod secret;
 pub mod status;

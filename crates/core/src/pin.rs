@@ -31,6 +31,8 @@ pub struct Pin {
     pub kind: PinKind,
     /// Peers that hold the pin; empty means every peer.
     pub allocations: Vec<PeerId>,
+    /// Those of the allocations that a user named. A rebalance leaves them alone.
+    pub named: Vec<PeerId>,
     /// How many levels of the DAG below the root are pinned.
     pub depth: PinDepth,
     /// Links the pins of sharded content: a meta pin refers to its shard list, and a shard to the previous shard.
@@ -48,6 +50,7 @@ impl Pin {
             cid,
             kind: PinKind::Data,
             allocations: Vec::new(),
+            named: Vec::new(),
             depth: PinDepth::RECURSIVE,
             reference: None,
             options: PinOptions::default(),

@@ -9,6 +9,7 @@ pub mod counters;
 pub mod events;
 pub mod fingerprint;
 pub mod format;
+pub mod holder_sets;
 pub mod indexing;
 mod input;
 pub mod mutation;

@@ -18,6 +18,7 @@ mod peer_info;
 pub mod peer_set;
 mod pin_status;
 pub mod raft;
+pub mod repair_api;
 pub mod rpc;
 mod scope;
 pub mod swarm;
@@ -33,6 +34,7 @@ pub use kept_blocks::KeptBlocks;
 pub use members::Members;
 pub use peer_set::PeerSet;
 pub use raft::{RaftAnswers, RaftCalls};
+pub use repair_api::RepairApi;
 pub use rpc::{PeerCalls, Rpc};
 pub use swarm::{BlockSource, Blocks, Broadcast, HeadsExchange, Network, SwarmListener};
 

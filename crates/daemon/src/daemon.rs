@@ -3,6 +3,7 @@
 mod assembly;
 mod background_jobs;
 mod consensus;
+mod content_numbers;
 mod counts;
 mod drops;
 mod effects;

@@ -9,7 +9,7 @@ use crate::{
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
-    Multiaddr, PeerId, PinDepth,
+    Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
         datastore::StoreError,
@@ -242,6 +242,10 @@ impl IpfsConnector for Node {
 
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
         Some(self)
+    }
+
+    fn verified_at(&self) -> Option<UnixMillis> {
+        self.store.verified_at()
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat>> {

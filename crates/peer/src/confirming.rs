@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub(crate) const PINS_PER_CALL: usize = 512;
 
 /// How an older release answers a method that it lacks.
-const NO_SUCH_METHOD: &str = "rpc: can't find method";
+pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
 
 /// Collects the confirmations without which no copy is given up.
 #[derive(Clone)]

@@ -4,11 +4,13 @@
 //! its Kubo if the content is on a node. `supplied` decides when, `missing` finds out which blocks are missing, and
 //! `sources` asks for them.
 
+mod checking;
 mod copying;
 mod missing;
 mod sources;
 mod supplied;
 
+pub(crate) use checking::Walk;
 pub use copying::copy_content;
 pub use missing::Unavailable;
 pub use sources::{ContentPeers, Sources};

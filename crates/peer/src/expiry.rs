@@ -37,7 +37,7 @@ const EXTRA_DELAY: Duration = Duration::from_secs(30);
 
 /// Removes expired pins. Trusted members take turns, ordered by the hash distance between their peer ID and the CID:
 /// the closest member unpins the CID, and the next closest steps in if it fails to
-/// (reference/behaviour.md#repinning-and-expiry).
+/// (reference/behaviour.md#expiry).
 pub struct Expiry {
     /// The store holding the pinset and its expiry index.
     pub store: Arc<dyn Datastore>,

@@ -251,6 +251,8 @@ pub(crate) fn template(
         attempt_count: 0,
         priority_pin: false,
         surplus: String::new(),
+        size: 0,
+        verified: None,
     }
 }
 

@@ -7,7 +7,12 @@ mod parts;
 pub use gauge::{DiskInformer, DiskMetric, PinqueueInformer, TagsInformer};
 pub use parts::InformersParts;
 
-use cluster_core::{Metric, metric::UnixNanos, ports::swarm::PeerEvent};
+use crate::PeerReport;
+use cluster_core::{
+    Metric,
+    metric::{FREE_SPACE, UnixNanos},
+    ports::swarm::PeerEvent,
+};
 use cluster_runtime::now;
 use gauge::{Gauge, Reading};
 use std::{
@@ -38,6 +43,10 @@ pub struct Informers {
     /// A burst is requested after this many calls of [`Informers::on_pin_event`]; never if this is 0.
     every_pins: u64,
     pins: Arc<AtomicU64>,
+    /// Bytes that can still be stored before the last free space that was broadcast counts as outdated.
+    slack: Arc<AtomicU64>,
+    /// What the ping says about this peer. A change is broadcast at once.
+    report: watch::Sender<Option<PeerReport>>,
 }
 
 impl Informers {
@@ -48,6 +57,34 @@ impl Informers {
             greetings: watch::Sender::new(()),
             every_pins: informer_trigger,
             pins: Arc::new(AtomicU64::new(0)),
+            slack: Arc::new(AtomicU64::new(u64::MAX)),
+            report: watch::Sender::new(None),
+        }
+    }
+
+    /// Changes what the ping says about this peer.
+    pub(crate) fn report(&self, change: impl FnOnce(&mut PeerReport)) {
+        self.report.send_if_modified(|report| {
+            let before = *report;
+            change(report.get_or_insert_default());
+            *report != before
+        });
+    }
+
+    pub(crate) fn own_report(&self) -> Option<PeerReport> {
+        *self.report.borrow()
+    }
+
+    /// Counts newly stored bytes. Once they are a good part of the free space, the other peers are told, because they
+    /// count only what they have allocated themselves.
+    pub(crate) fn on_stored(&self, bytes: u64) {
+        let take = |slack: u64| Some(slack.checked_sub(bytes).unwrap_or(u64::MAX));
+        if self
+            .slack
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .is_ok_and(|slack| slack < bytes)
+        {
+            self.publish_all_now();
         }
     }
 
@@ -122,12 +159,14 @@ impl InformersWorker {
         let Some(gauge) = gauge else { return };
         let mut bursts = Requests::of(&self.informers.bursts);
         let mut greetings = Requests::of(&self.informers.greetings);
+        let mut reports = Requests::of(&self.informers.report);
         let mut failing = false;
         loop {
             // Clear pending broadcast requests: the measurement below satisfies them too.
             bursts.receiver.mark_unchanged();
             greetings.receiver.mark_unchanged();
-            let pause = match gauge.read(&self.parts).await {
+            reports.receiver.mark_unchanged();
+            let pause = match gauge.read(&self.parts, self.informers.own_report()).await {
                 Ok(readings) => {
                     failing = false;
                     readings.into_iter().for_each(|reading| self.broadcast(reading, &gauge));
@@ -148,11 +187,15 @@ impl InformersWorker {
                 () = sleep(pause) => {}
                 () = bursts.next() => {}
                 () = greetings.next() => {}
+                () = reports.next(), if matches!(gauge, Gauge::Ping { .. }) => {}
             }
         }
     }
 
     fn broadcast(&self, reading: Reading, gauge: &Gauge<'_>) {
+        if reading.name == FREE_SPACE {
+            self.informers.slack.store(reading.weight.unsigned_abs() / 8, Ordering::Relaxed);
+        }
         let metric = Metric {
             name: reading.name,
             peer: self.parts.board.me(),
@@ -169,13 +212,13 @@ impl InformersWorker {
 }
 
 /// The requests for bursts of one kind.
-struct Requests {
-    receiver: watch::Receiver<()>,
+struct Requests<T> {
+    receiver: watch::Receiver<T>,
     not_before: Instant,
 }
 
-impl Requests {
-    fn of(sender: &watch::Sender<()>) -> Self {
+impl<T> Requests<T> {
+    fn of(sender: &watch::Sender<T>) -> Self {
         Self { receiver: sender.subscribe(), not_before: Instant::now() }
     }
 

@@ -27,6 +27,7 @@ pub struct IpfsWatch(Arc<Known>);
 #[derive(Debug, Default)]
 struct Known {
     id: ArcSwap<Option<IpfsId>>,
+    is_down: AtomicBool,
     is_in_doubt: AtomicBool,
     /// See [`IpfsWatch::lost_before`]; 0 for `None`.
     lost_before: AtomicU64,
@@ -47,6 +48,11 @@ impl IpfsWatch {
             tracing::warn!(target: "ipfshttp", before = %before.id, %now, "the IPFS daemon has another ID");
             self.doubt();
         }
+    }
+
+    /// Returns whether the last query of the daemon has failed.
+    pub(crate) fn is_down(&self) -> bool {
+        self.0.is_down.load(Ordering::Relaxed)
     }
 
     /// Notes that the daemon may have lost pins.
@@ -92,6 +98,7 @@ impl IpfsWatch {
                     failures_in_a_row += 1;
                 }
             }
+            self.0.is_down.store(failures_in_a_row > 0, Ordering::Relaxed);
             tokio::time::sleep(INTERVAL).await;
         }
     }

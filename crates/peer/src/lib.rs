@@ -1,9 +1,11 @@
 //! The operations of a cluster peer: pin, unpin, status and recover. This crate also runs the tracker, which pins this
-//! peer's share of the pinset on the IPFS daemon, broadcasts this peer's metrics, and raises alerts when other peers'
+//! peer's share of the pinset on the IPFS daemon, runs the planner, which moves copies, broadcasts this peer's metrics, and raises alerts when other peers'
 //! metrics expire.
 
 mod adding;
+mod alerts;
 mod block_release;
+mod cluster_facts;
 mod confirming;
 mod content;
 mod expiry;
@@ -13,23 +15,27 @@ mod health;
 mod informers;
 mod ipfs_swarms;
 mod ipfs_watch;
+mod measuring;
 mod membership;
 mod metrics_board;
-mod monitor_worker;
 mod pages;
 mod peer;
 mod pin_audit;
 mod ping_value;
 mod pinning;
 mod pinset_reader;
+mod repairs;
 mod roster;
+mod scrub;
 mod sorted_pages;
 mod status;
 mod tracker_worker;
 mod trust_watch;
 mod turns;
 
+pub use alerts::raise_alerts;
 pub use block_release::BlockRelease;
+pub use cluster_facts::ClusterFacts;
 pub use confirming::Confirming;
 pub use content::{ContentPeers, Sources, Supplied, Unavailable, copy_content};
 pub use expiry::Expiry;
@@ -40,13 +46,15 @@ pub use informers::{
 };
 pub use ipfs_swarms::IpfsSwarms;
 pub use ipfs_watch::IpfsWatch;
+pub use measuring::Measuring;
 pub use membership::Membership;
 pub use metrics_board::MetricsBoard;
-pub use monitor_worker::MonitorWorker;
 pub use peer::{Peer, PeerConfig, PeerParts, PlaceOn};
 pub use pin_audit::PinAudit;
-pub use ping_value::PingValue;
+pub use ping_value::{PeerReport, PingValue};
 pub use pinning::Pinning;
+pub use repairs::Repairs;
+pub use scrub::Scrub;
 pub use status::count;
 pub use tracker_worker::{TrackerParts, TrackerPort, TrackerWorker, Witnesses};
 pub use trust_watch::TrustWatch;

@@ -5,14 +5,15 @@ mod joining;
 mod pins_at_risk;
 mod removing;
 
-pub(crate) use pins_at_risk::PinsAtRisk;
+pub(crate) use pins_at_risk::{Leaving, PinsAtRisk};
 
 use crate::{
-    MetricsBoard, Pinning,
+    ClusterFacts, MetricsBoard, Pinning,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
     Multiaddr, PeerId,
+    facts::Fact,
     ports::{
         Members, Network,
         cluster_api::{ApiError, PeerInfo},
@@ -28,7 +29,8 @@ use std::{sync::Arc, time::Duration};
 pub struct Membership {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinning: Arc<Pinning>,
-    pub(crate) pins_at_risk: PinsAtRisk,
+    pub(crate) pins_at_risk: Arc<PinsAtRisk>,
+    pub(crate) facts: Arc<ClusterFacts>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
     pub(crate) trust: Arc<TrustSet>,
@@ -45,6 +47,7 @@ impl Membership {
             self.readmit(peer).await?;
             self.connect_and_remember(peer, addresses).await?;
             self.add_to_list(peer).await?;
+            self.facts.clear(Fact::Retired(peer)).await?;
         }
         Ok(self.describe_joiner(peer).await?)
     }

@@ -4,9 +4,11 @@ mod browse_api;
 mod calls;
 mod cluster_api;
 mod membership_api;
+mod repair_api;
 
 use crate::{
-    Confirming, GoRepair, Informers, IpfsWatch, Membership, MetricsBoard, Pinning, TrackerPort,
+    ClusterFacts, Confirming, GoRepair, Informers, IpfsWatch, Measuring, Membership, MetricsBoard, Pinning,
+    Repairs, TrackerPort,
     adding::Adding,
     health::Health,
     membership::PinsAtRisk,
@@ -17,6 +19,8 @@ use crate::{
 };
 use cluster_core::{
     PeerId, ReplicationFactors,
+    facts::Facts,
+    planner::PlannerConfig,
     ports::{Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
     tracker::InFlight,
     trust::TrustSet,
@@ -53,8 +57,8 @@ pub struct PeerConfig {
     pub follower: bool,
     /// Replication factors for pins that do not set their own.
     pub replication: ReplicationFactors,
-    /// Whether the pins of lost or removed peers are reallocated.
-    pub repinning: bool,
+    /// When and how fast copies move.
+    pub planner: PlannerConfig,
     /// Names of the metrics that decide which peers get a pin, the most important first.
     pub allocate_by: Vec<String>,
     /// Which peers pins may be allocated to.
@@ -113,6 +117,12 @@ pub struct Peer {
     pub confirming: Confirming,
     /// Repairs the pinsets of Go peers.
     pub go_repair: GoRepair,
+    /// Runs the planner.
+    pub repairs: Arc<Repairs>,
+    /// Keeps the facts of the cluster.
+    pub facts: Arc<ClusterFacts>,
+    /// Finds the sizes of pins.
+    pub measuring: Arc<Measuring>,
     adding: Adding,
     status: Arc<ClusterStatus>,
     local_status: Arc<LocalStatus>,
@@ -150,29 +160,56 @@ impl Peer {
             roster: roster.clone(),
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
-            network: parts.network.clone(),
             metrics: parts.metrics.clone(),
             replication: config.replication,
             allocate_by: config.allocate_by,
             copies: CompleteCopies::new(roster.clone(), confirming.clone()),
             removals: Default::default(),
+            typical_size: Default::default(),
         });
-        let pins_at_risk = PinsAtRisk {
+        let pins_at_risk = Arc::new(PinsAtRisk {
             roster: roster.clone(),
             pinset: pinset.clone(),
             pinning: pinning.clone(),
             status: status.clone(),
             confirming: confirming.clone(),
-        };
+        });
+        // From the first ping on, so that nobody takes this peer for an older release.
+        parts.informers.report(|report| report.facts = Facts::default().digest());
+        let facts = Arc::new(ClusterFacts {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            informers: parts.informers.clone(),
+            watch: parts.watch.clone(),
+            reading: Default::default(),
+        });
+        let repairs = Arc::new(Repairs {
+            config: config.planner.clone(),
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            status: status.clone(),
+            facts: facts.clone(),
+            pins_at_risk: pins_at_risk.clone(),
+            confirming: confirming.clone(),
+            metrics: parts.metrics.clone(),
+            informers: parts.informers.clone(),
+            progress: Default::default(),
+        });
+        let (store, tracker) = (parts.store, parts.tracker);
+        let measuring =
+            Arc::new(Measuring { store, ipfs: parts.ipfs.clone(), tracker, wanted: Default::default() });
         let membership = Arc::new(Membership {
             roster: roster.clone(),
             pinning: pinning.clone(),
             pins_at_risk,
+            facts: facts.clone(),
             members: parts.members,
             trust: parts.trust,
             network: parts.network.clone(),
             metrics: parts.metrics.clone(),
-            repinning: config.repinning,
+            repinning: config.planner.heals,
             ping_interval: config.ping_interval,
         });
         let health = Health {
@@ -195,6 +232,9 @@ impl Peer {
             membership,
             confirming,
             go_repair,
+            repairs,
+            facts,
+            measuring,
             adding,
             status,
             local_status,

@@ -1,7 +1,7 @@
 //! The payload of the `ping` metric, the heartbeat that marks a peer as a member
 //! (reference/behaviour.md#metrics-of-peers).
 
-use cluster_core::{Multiaddr, PeerId, ports::ipfs_connector::IpfsId};
+use cluster_core::{Multiaddr, PeerId, UnixMillis, planner::Candidacy, ports::ipfs_connector::IpfsId};
 use multiaddr::Protocol;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -19,6 +19,34 @@ pub struct PingValue {
     pub ipfs_id: Option<PeerId>,
     /// The addresses of the sender's IPFS daemon.
     pub ipfs_addresses: Vec<Multiaddr>,
+    /// `None` from a Go peer or an older release.
+    pub report: Option<PeerReport>,
+}
+
+/// What a peer tells the planners of the others (reference/wire-protocol.md#metric-messages).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PeerReport {
+    /// Since when it offers to plan, in milliseconds; 0 if it does not.
+    plans_since: u64,
+    never_heals: bool,
+    pub(crate) ipfs_down: bool,
+    /// Number of pins that have not fitted on it since its start.
+    pub(crate) misfits: u64,
+    /// The digest of its facts of the cluster.
+    pub(crate) facts: u32,
+}
+
+impl PeerReport {
+    pub(crate) fn offer(&mut self, candidacy: Option<Candidacy>) {
+        (self.plans_since, self.never_heals) =
+            candidacy.map_or((0, false), |offer| (offer.since.0, offer.never_heals));
+    }
+
+    pub(crate) fn candidacy(&self) -> Option<Candidacy> {
+        (self.plans_since > 0)
+            .then_some(Candidacy { never_heals: self.never_heals, since: UnixMillis(self.plans_since) })
+    }
 }
 
 /// The JSON representation of a [`PingValue`]. Empty fields are omitted.
@@ -31,6 +59,8 @@ struct PingJson {
     ipfs_id: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     ipfs_addresses: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    report: Option<PeerReport>,
 }
 
 impl PingValue {
@@ -47,6 +77,7 @@ impl PingValue {
                 .take(MAX_ADDRESSES)
                 .cloned()
                 .collect(),
+            report: None,
         }
     }
 
@@ -56,8 +87,9 @@ impl PingValue {
             peer_name: self.peername.clone(),
             ipfs_id: self.ipfs_id.map(|id| id.to_string()).unwrap_or_default(),
             ipfs_addresses: self.ipfs_addresses.iter().map(Multiaddr::to_string).collect(),
+            report: self.report,
         };
-        // Serialization cannot fail, because the struct contains only strings.
+        // Serialization cannot fail, because the struct contains only strings and numbers.
         serde_json::to_string(&json).unwrap_or_default()
     }
 
@@ -69,6 +101,7 @@ impl PingValue {
             peername: json.peer_name,
             ipfs_id: json.ipfs_id.parse().ok(),
             ipfs_addresses: json.ipfs_addresses.iter().filter_map(|a| a.parse().ok()).collect(),
+            report: json.report,
         }
     }
 }

@@ -2,24 +2,22 @@
 
 mod complete_copies;
 mod placing;
-mod reallocating;
 mod removals;
-mod repinning;
+mod retiring;
 
 pub(crate) use complete_copies::CompleteCopies;
-pub(crate) use reallocating::Loss;
 
 use crate::{MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
     ports::{
-        Consensus, Network,
+        Consensus,
         cluster_api::{ApiError, PinWish},
         consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
     },
 };
 use removals::Removals;
-use std::sync::Arc;
+use std::sync::{Arc, atomic::AtomicU64};
 
 /// Number of pins whose allocations are changed at the same time, so that they share a write to the disk.
 pub(crate) const CHANGED_AT_ONCE: usize = 64;
@@ -29,12 +27,13 @@ pub struct Pinning {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
-    pub(crate) network: Arc<dyn Network>,
     pub(crate) metrics: MetricsBoard,
     pub(crate) replication: ReplicationFactors,
     pub(crate) allocate_by: Vec<String>,
     pub(crate) copies: Arc<CompleteCopies>,
     pub(crate) removals: Removals,
+    /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
+    pub(crate) typical_size: AtomicU64,
 }
 
 impl Pinning {
@@ -68,13 +67,20 @@ impl Pinning {
     pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
         let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
         let precondition = Precondition::IfMatch(etag);
-        self.submit(Operation { precondition, is_repair: true, ..operation }).await.map(drop)
+        let is_repair = self.roster.outdated_member().is_none();
+        self.submit(Operation { precondition, is_repair, ..operation }).await.map(drop)
     }
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
-    pub(crate) async fn submit(&self, operation: Operation) -> Result<(Pin, Etag), ApiError> {
+    pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
         if self.roster.is_follower {
             return Err(ApiError::FollowerMode);
+        }
+        if let OperationKind::Pin(pin) = &mut operation.kind
+            && !pin.options.user_allocations.is_empty()
+            && self.roster.outdated_member().is_none()
+        {
+            pin.named.clone_from(&pin.options.user_allocations);
         }
         let applied = match &operation.kind {
             OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {

@@ -76,6 +76,29 @@ impl PinsetReader {
         Ok(recent())
     }
 
+    /// Reads those of `keys` that are in the pinset.
+    pub(crate) async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<(Pin, Etag)>, ApiError> {
+        self.read(move |store| Ok(read::pins(&*store.snapshot()?, &keys)?)).await
+    }
+
+    /// Reads the next keys that the index of pins by peer lists under `prefix`.
+    pub(crate) async fn indexed(
+        &self,
+        prefix: Vec<u8>,
+        after: Option<PinKey>,
+        limit: usize,
+    ) -> Result<Vec<PinKey>, ApiError> {
+        self.read(move |store| {
+            let after = after.map(|key| [&prefix, key.as_bytes()].concat());
+            let rows = after
+                .into_iter()
+                .fold(Cursor::prefix(Tree::ByPeer, &prefix), Cursor::after)
+                .next_page(store, limit)?;
+            Ok(rows.iter().filter_map(|(row, _)| PinKey::from_bytes(row.get(prefix.len()..)?).ok()).collect())
+        })
+        .await
+    }
+
     /// Streams the pins in key order. Each page shows the pinset as it is when the page is read.
     pub(crate) fn pins(&self, kinds: PinKindFilter) -> BoxStream<'static, Result<Vec<Pin>, ApiError>> {
         let (store, mut cursor, mut limit) = (self.store.clone(), Cursor::all(Tree::Pins), FIRST_PAGE);

@@ -3,10 +3,15 @@
 use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
     PeerId,
+    facts::Facts,
     ports::{Consensus, Network, PeerCalls, PeerSet, Rpc, consensus::RaftRole, rpc::CallError},
     trust::TrustSet,
 };
-use std::sync::{Arc, Weak};
+use parking_lot::Mutex;
+use std::{
+    sync::{Arc, Weak},
+    time::Instant,
+};
 
 /// This peer's view of the cluster's peers, itself included.
 pub(crate) struct Roster {
@@ -14,12 +19,16 @@ pub(crate) struct Roster {
     pub(crate) is_follower: bool,
     place_on: PlaceOn,
     /// Whether the consensus keeps a list of members, as Raft does.
-    has_list: bool,
+    pub(crate) has_list: bool,
     consensus: Arc<dyn Consensus>,
     trust: Arc<TrustSet>,
     network: Arc<dyn Network>,
     metrics: MetricsBoard,
     rpc: Arc<dyn Rpc>,
+    /// The facts of the cluster, and the peers that drain or are retired by them.
+    facts: Mutex<(Arc<Facts>, Vec<PeerId>)>,
+    /// By this time, every running peer has been heard.
+    has_heard_all: Instant,
     /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
     own_calls: Weak<dyn PeerCalls>,
 }
@@ -36,6 +45,8 @@ impl Roster {
             network: parts.network.clone(),
             metrics: parts.metrics.clone(),
             rpc: parts.rpc.clone(),
+            facts: Mutex::default(),
+            has_heard_all: Instant::now() + 2 * config.ping_interval,
             own_calls,
         }
     }
@@ -81,6 +92,33 @@ impl Roster {
     /// Returns whether `peer` is known to run something else. A peer that is not connected is of neither kind.
     pub(crate) fn is_go_peer(&self, peer: &PeerId) -> bool {
         self.network.is_rust_peer(peer) == Some(false)
+    }
+
+    /// Returns a member of Raft that may not understand repairs, named allocations or facts in the log, and would stop at
+    /// them. A member that has been silent since this peer's start is given the benefit of the doubt.
+    pub(crate) fn outdated_member(&self) -> Option<PeerId> {
+        let may_be_old = |peer: &PeerId| match self.metrics.ping_value(peer) {
+            Some(ping) => ping.report.is_none(),
+            None => Instant::now() < self.has_heard_all,
+        };
+        self.has_list
+            .then(|| self.members())?
+            .into_iter()
+            .find(|peer| *peer != self.local && may_be_old(peer))
+    }
+
+    pub(crate) fn facts(&self) -> Arc<Facts> {
+        self.facts.lock().0.clone()
+    }
+
+    pub(crate) fn set_facts(&self, facts: Facts) {
+        let leaving = facts.leaving();
+        *self.facts.lock() = (Arc::new(facts), leaving);
+    }
+
+    /// Lists the peers that drain or are retired. They get no new pins.
+    pub(crate) fn leaving(&self) -> Vec<PeerId> {
+        self.facts.lock().1.clone()
     }
 
     pub(crate) fn is_trusted(&self, peer: &PeerId) -> bool {

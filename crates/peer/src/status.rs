@@ -68,9 +68,9 @@ impl ClusterStatus {
     }
 
     /// Builds a placeholder status for `peer` from its last ping, for use when `peer` does not report a status.
-    fn template(&self, peer: PeerId) -> PinStatusOnPeer {
+    pub(crate) fn template(&self, peer: PeerId) -> PinStatusOnPeer {
         if peer == self.roster.local {
-            return self.local.template();
+            return PinStatusOnPeer { verified: None, ..self.local.template() };
         }
         let ping = self.roster.last_ping(&peer);
         crate::gather::template(peer, ping.peername, ping.ipfs_id.map(|id| (id, ping.ipfs_addresses)))

@@ -3,12 +3,12 @@
 
 mod listing;
 mod parts;
+mod requests;
 
 pub use parts::{TrackerParts, TrackerPort, Witnesses};
 
-use crate::Informers;
 use cluster_core::{
-    Pin, PinKey, TrackerStatus,
+    PinKey,
     gathering::MAX_PAUSE,
     pinset::{
         TrackedState, TrackerInput, TrackerSignal,
@@ -16,9 +16,9 @@ use cluster_core::{
         read,
     },
     ports::{
-        Datastore, IpfsConnector,
+        Datastore,
         datastore::{Snapshot, StoreError},
-        ipfs_connector::{PinProgress, PinRequest},
+        ipfs_connector::PinProgress,
     },
     tracker::{
         Action, Confirmations, InFlight, InFlightPin, Job, JobResult, Tracker, TrackerCommand, TrackerConfig,
@@ -31,7 +31,7 @@ use opentelemetry::{
     Context, KeyValue, global,
     trace::{FutureExt, Span, Status, TraceContextExt, Tracer},
 };
-use parking_lot::Mutex;
+use requests::{Tools, request_for};
 use std::{
     collections::{HashMap, VecDeque},
     sync::Arc,
@@ -217,10 +217,8 @@ impl TrackerWorker {
 
 /// The running IPFS requests, and the results that are yet to be committed to the store.
 struct Jobs {
-    ipfs: Arc<dyn IpfsConnector>,
-    port: Arc<dyn TrackerPort>,
+    tools: Arc<Tools>,
     in_flight: InFlight,
-    informers: Informers,
     /// The running requests, keyed by pin and by the revision of the pin's row when the request started.
     running: JoinMap<(PinKey, u64), JobResult>,
     /// State transitions not yet sent to the pinset's writer. The state machine bounds their number.
@@ -235,10 +233,8 @@ impl Jobs {
     fn new(parts: TrackerParts) -> Self {
         let TrackerParts { ipfs, port, in_flight, informers, .. } = parts;
         Self {
-            ipfs,
-            port,
+            tools: Arc::new(Tools { ipfs, port, informers }),
             in_flight,
-            informers,
             running: JoinMap::new(),
             outbox: VecDeque::new(),
             offer_at: None,
@@ -254,13 +250,16 @@ impl Jobs {
             self.in_flight.start(job.key.clone(), running(&job));
         }
         tracing::debug!(target: "pintracker", cid = %job.key, action = ?job.action, attempt = job.attempts + 1, "starting a request to the IPFS daemon");
-        let (ipfs, in_flight, informers) =
-            (self.ipfs.clone(), self.in_flight.clone(), self.informers.clone());
+        // Only a retry can be that of a damaged copy, or of a pin that did not fit.
+        let is_retry = job.action == Action::Pin && job.attempts > 0;
+        let failed =
+            is_retry.then(|| read::tracker_row(view, &job.key).ok().flatten().map(Box::new)).flatten();
+        let (tools, in_flight) = (self.tools.clone(), self.in_flight.clone());
         let (place, traced) = ((job.key.clone(), job.revision), traced(&job));
         let span = traced.clone();
         let work = async move {
             let result = match request {
-                Ok(request) => perform(&*ipfs, &job, request, &in_flight, &informers).await,
+                Ok(request) => tools.perform(&job, request, failed, &in_flight).await,
                 Err(error) => JobResult::Failed(error),
             };
             if let JobResult::Failed(error) = &result {
@@ -286,7 +285,7 @@ impl Jobs {
     /// Never blocks.
     fn offer(&mut self) {
         while let Some(input) = self.outbox.pop_front() {
-            if let Err(input) = self.port.try_transition(input) {
+            if let Err(input) = self.tools.port.try_transition(input) {
                 self.outbox.push_front(input);
                 break;
             }
@@ -362,54 +361,4 @@ fn finished(((key, revision), result): ((PinKey, u64), Result<JobResult, JoinErr
         }
     });
     TrackerEvent::Finished { key, revision, result, random: rand::random() }
-}
-
-/// The request is boxed, because a job's future is copied several times on its way to the runtime.
-fn request_for(pin: Pin) -> Box<PinRequest> {
-    let Pin { cid, depth, options, .. } = pin;
-    Box::new(PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update })
-}
-
-async fn perform(
-    ipfs: &dyn IpfsConnector,
-    job: &Job,
-    request: Option<Box<PinRequest>>,
-    in_flight: &InFlight,
-    informers: &Informers,
-) -> JobResult {
-    let result = match (job.action, request) {
-        (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
-        // The pin was removed while this job was starting. The tracker is notified of the removal separately.
-        (_, None) => Ok(JobResult::Cancelled),
-        (Action::Check, Some(request)) => ipfs.pin_status(request.cid, request.depth).await.map(|status| {
-            if status.satisfies(request.depth) { JobResult::Done { size: 0 } } else { JobResult::Missing }
-        }),
-        (Action::Pin, Some(request)) => {
-            let last = Arc::new(Mutex::new(None));
-            let (job, in_flight, seen) = (job.clone(), in_flight.clone(), last.clone());
-            let sink = Arc::new(move |progress: PinProgress| {
-                let mut seen = seen.lock();
-                let request = seen.get_or_insert_with(|| running(&job));
-                request.progress = progress;
-                in_flight.start(job.key.clone(), request.clone());
-            });
-            informers.on_pin_event();
-            let pinned = ipfs.pin(*request, sink).await;
-            informers.on_pin_event();
-            pinned.map(|()| {
-                let last = last.lock();
-                let bytes = last.as_ref().and_then(|request: &InFlightPin| request.progress.bytes);
-                JobResult::Done { size: bytes.unwrap_or(0) }
-            })
-        }
-    };
-    result.unwrap_or_else(|error| {
-        let status = match job.action {
-            Action::Pin => TrackerStatus::PinError,
-            Action::Unpin => TrackerStatus::UnpinError,
-            Action::Check => TrackerStatus::ClusterError,
-        };
-        tracing::warn!(target: "pintracker", cid = %job.key, %status, %error, "a request to the IPFS daemon failed");
-        JobResult::Failed(error.to_string())
-    })
 }

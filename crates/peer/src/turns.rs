@@ -1,6 +1,6 @@
-//! Any trusted peer could repin the pins of a lost peer, or unpin an expired pin. This module decides which one does
+//! Any trusted peer could unpin an expired pin. This module decides which one does
 //! it. The distance between a peer and a CID is computed from their hashes. The peer closest to the CID acts at once;
-//! each other one first gives all closer peers the time to act (reference/behaviour.md#repinning-and-expiry).
+//! each other one first gives all closer peers the time to act (reference/behaviour.md#expiry).
 
 use cluster_core::{
     Cid, PeerId,
@@ -9,33 +9,29 @@ use cluster_core::{
 };
 use std::{collections::HashSet, time::Duration};
 
-/// How long each peer that is closer to a CID is given to repin or unpin it, before this peer steps in.
+/// How long each peer that is closer to a CID is given to unpin it, before this peer steps in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TurnDelay {
-    /// The delay allowed for an ipfs-cluster-rs peer, which repins or unpins as soon as its turn comes.
+    /// The delay allowed for an ipfs-cluster-rs peer, which unpins as soon as its turn comes.
     pub(crate) ours: Duration,
     /// The longer delay for Go peers, which act only at their next periodic check. Also used for disconnected peers,
     /// whose implementation is unknown.
     pub(crate) other: Duration,
 }
 
-/// Computes how long this peer defers to other peers before it repins or unpins a CID. Must be rebuilt when the
+/// Computes how long this peer defers to other peers before it unpins a CID. Must be rebuilt when the
 /// membership changes.
 #[derive(Debug)]
 pub(crate) struct Turns {
     closeness: Closeness,
     ours: HashSet<PeerId>,
     delay: TurnDelay,
-    longest: Duration,
 }
 
 impl Turns {
     /// `others` lists the trusted members except `local`; `ours` is the subset running ipfs-cluster-rs.
     fn new(local: &PeerId, others: &[PeerId], ours: HashSet<PeerId>, delay: TurnDelay) -> Self {
-        let mut turns =
-            Self { closeness: Closeness::new(local, others), ours, delay, longest: Duration::ZERO };
-        turns.longest = others.iter().map(|peer| turns.delay_for(peer)).sum();
-        turns
+        Self { closeness: Closeness::new(local, others), ours, delay }
     }
 
     /// Computes the turn order of `local` and the members that it currently trusts.
@@ -55,14 +51,9 @@ impl Turns {
         if self.ours.contains(peer) { self.delay.ours } else { self.delay.other }
     }
 
-    /// Returns how long to wait for other peers to repin or unpin `cid` before this peer does so itself.
+    /// Returns how long to wait for other peers to unpin `cid` before this peer does so itself.
     pub(crate) fn wait(&self, cid: &Cid) -> Duration {
         self.closeness.closer(cid).map(|peer| self.delay_for(peer)).sum()
-    }
-
-    /// Returns the longest time that [`Turns::wait`] can return.
-    pub(crate) fn longest(&self) -> Duration {
-        self.longest
     }
 }
 
@@ -83,7 +74,6 @@ mod tests {
             .map(|local| {
                 let others: Vec<PeerId> = peers.iter().copied().filter(|peer| peer != local).collect();
                 let turns = Turns::new(local, &others, ours.clone(), delay);
-                assert!(turns.wait(&cid) <= turns.longest());
                 (turns.wait(&cid), *local)
             })
             .collect();

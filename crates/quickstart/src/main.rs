@@ -1,5 +1,6 @@
 //! `cargo quickstart`: shows in one command what a cluster does. It starts three real peers, adds a folder through one, and
-//! opens it in the gateway of another. Then it kills a peer, which catches up after its restart.
+//! opens it in the gateway of another. Then it kills a peer, which catches up after its restart. At last it kills one
+//! for good, and its copies come back.
 
 mod http;
 mod kubo;
@@ -77,9 +78,11 @@ fn show(options: &Options) -> Result<()> {
         show_election(&mut peers)?;
     }
 
+    show_healing(&mut peers, &docs.join("reference"))?;
+
     println!("» what it looks like with cluster-ctl");
-    print!("{}", peers[2].ctl(&["status", &folder])?);
-    println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[2].gateway);
+    print!("{}", peers[0].ctl(&["health", "content"])?);
+    println!("\n  in a browser    http://{}/ipfs/{folder}/", peers[1].gateway);
     println!("  in a terminal   {} status", peers[0].ctl_line());
     println!("  data and logs   {}", setup.folder.display());
     if options.once {
@@ -91,6 +94,38 @@ fn show(options: &Options) -> Result<()> {
     loop {
         std::thread::park();
     }
+}
+
+/// Puts the files of `folder` on two peers, kills one of these for good, and waits until the third has replaced it.
+fn show_healing(peers: &mut [Peer<'_>], folder: &Path) -> Result<()> {
+    let files = fs::read_dir(folder)?.map(|file| Ok(file?.path())).collect::<Result<Vec<_>>>()?;
+    println!("» adding {} files with two copies each, on peer-0 and peer-2", files.len());
+    let (holders, mut cids) = ([peers[0].id()?, peers[2].id()?].join(","), Vec::new());
+    let is_offered = |metric| {
+        Ok::<_, Box<dyn std::error::Error>>(
+            peers[0].ctl(&["health", "metrics", metric])?.lines().count() == 3,
+        )
+    };
+    until("all peers offer space", || Ok(is_offered("freespace")? && is_offered("tag:group")?))?;
+    for file in &files {
+        let options =
+            ["add", "-Q", "--rmin=2", "--rmax=2", "--allocations", &holders, &file.to_string_lossy()];
+        cids.push(peers[0].ctl(&options)?.trim().to_owned());
+    }
+    until("they are pinned", || Ok(peers[0].health("below_factor")? == 0))?;
+    println!(
+        "» killing peer-2 for good (kill -9); its copies are replaced after 3 s of silence, in real life after 30 min"
+    );
+    peers[2].kill();
+    let (began, mut shown) = (Instant::now(), None);
+    until("the copies are back", || {
+        let lacking = peers[0].health("below_minimum")?;
+        if shown.replace(lacking) != Some(lacking) {
+            println!("    after {:.1} s, {lacking} pins lack a copy", began.elapsed().as_secs_f64());
+        }
+        Ok(lacking == 0)
+    })?;
+    compare(&peers[1], &cids[0], &files[0])
 }
 
 /// Kills Raft's leader, pins through another peer, and reads the pin from the third.

@@ -94,6 +94,9 @@ impl<'a> Peer<'a> {
             ("CLUSTER_IPFSPROXY_LISTENMULTIADDRESS", loopback(port()?)),
             ("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "100ms".to_owned()),
             ("CLUSTER_PEERWATCHINTERVAL", "500ms".to_owned()),
+            // Nobody watches a demonstration for half an hour.
+            ("CLUSTER_MONITORPINGINTERVAL", "2s".to_owned()),
+            ("CLUSTER_REPINGRACEPERIOD", "3s".to_owned()),
             // The demonstration stays on this machine.
             ("CLUSTER_MDNSINTERVAL", "0s".to_owned()),
             ("CLUSTER_ENABLEPORTMAPPING", "false".to_owned()),
@@ -140,8 +143,18 @@ impl<'a> Peer<'a> {
 
     /// Returns the address at which other peers join this one.
     fn address(&self) -> Result<String> {
-        let described = self.ctl(&["id"])?;
-        Ok(format!("{}/p2p/{}", loopback(self.swarm), described.split(' ').next().unwrap_or_default()))
+        Ok(format!("{}/p2p/{}", loopback(self.swarm), self.id()?))
+    }
+
+    pub(crate) fn id(&self) -> Result<String> {
+        Ok(self.ctl(&["id"])?.split(' ').next().unwrap_or_default().to_owned())
+    }
+
+    /// Returns a count of `health content`, such as `below_minimum`.
+    pub(crate) fn health(&self, name: &str) -> Result<u64> {
+        let json = String::from_utf8(self.call("GET", "/health/content")?)?;
+        let (_, rest) = json.split_once(&format!("\"{name}\":")).ok_or("the peer reports no health")?;
+        Ok(rest.split(',').next().unwrap_or_default().parse()?)
     }
 
     pub(crate) fn ctl(&self, arguments: &[&str]) -> Result<String> {

@@ -17,6 +17,7 @@ pub mod mock_kubo;
 pub mod name_server;
 #[cfg(target_os = "linux")]
 pub mod own_network;
+pub mod planner_simulator;
 pub mod ports;
 #[cfg(target_os = "linux")]
 pub mod powercut;

@@ -1,6 +1,6 @@
-//! A short run of the simulated cluster (`cargo simulate`).
+//! Short runs of `cargo simulate` and `cargo simulate-planner`.
 
-use cluster_testkit::simulator::SIMULATION;
+use cluster_testkit::{planner_simulator, simulator::SIMULATION};
 
 #[test]
 fn replicas_keep_every_acknowledged_operation_and_converge() {
@@ -10,4 +10,10 @@ fn replicas_keep_every_acknowledged_operation_and_converge() {
 #[test]
 fn a_seed_replays_exactly() {
     SIMULATION.check_replay(&[7]);
+}
+
+#[test]
+fn the_planner_makes_pins_whole_without_waste() {
+    planner_simulator::SIMULATION.check(100);
+    planner_simulator::SIMULATION.check_replay(&[7]);
 }

@@ -28,6 +28,12 @@ pub fn links<const S: usize>(cid: &CidGeneric<S>, block: &[u8]) -> Result<Vec<Ci
     Ok(found)
 }
 
+/// Returns the size of the DAG below `block`, as far as the block says. Only dag-pb states the sizes of its links.
+pub fn stated_size(cid: &Cid, block: &[u8]) -> u64 {
+    let node = (cid.codec() == DAG_PB).then(|| DagNode::read(block).ok()).flatten().unwrap_or_default();
+    node.links.iter().fold(block.len() as u64, |size, link| size.saturating_add(link.cumulative_size))
+}
+
 /// Returns whether `block`, read as dag-pb, is a valid node without links.
 pub fn is_dag_pb_leaf(block: &[u8]) -> bool {
     DagNode::read(block).is_ok_and(|node| node.links.is_empty())

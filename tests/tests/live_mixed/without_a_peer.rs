@@ -30,7 +30,9 @@ async fn pins_of_a_lost_peer_of_ours_are_repinned() {
 }
 
 async fn repin_after_loss_of(family: Family) {
-    let plan = Plan::new(2, 2).variable("CLUSTER_DISABLEREPINNING", "false");
+    let plan = Plan::new(2, 2)
+        .variable("CLUSTER_DISABLEREPINNING", "false")
+        .variable("CLUSTER_REPINGRACEPERIOD", "1s");
     let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
     for metric in ["freespace", "tag:group"] {
         let look = async |peer: &MixedPeer| Ok(peer.client.metrics(metric).await?.len());

@@ -33,7 +33,7 @@ pub(crate) fn until_offers(peer: &ContentPeer, count: usize) {
 }
 
 /// Adds a file to `holder` alone, and returns its CID and its blocks.
-fn put(holder: &ContentPeer, seed: u64, size: usize) -> (String, Vec<u8>) {
+pub(crate) fn put(holder: &ContentPeer, seed: u64, size: usize) -> (String, Vec<u8>) {
     holder
         .until("the peer offers space", || {
             Ok(holder.ctl(&["health", "metrics", "freespace"])?.contains(holder.peer.id()))
@@ -97,7 +97,7 @@ fn edits_keep_the_holder_with_raft() {
 #[test]
 fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     let hasty = [
-        ("CLUSTER_DISABLEREPINNING", "false"),
+        ("CLUSTER_REPINGRACEPERIOD", "1s"),
         ("CLUSTER_MONITORPINGINTERVAL", "1s"),
         ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms"),
         ("CLUSTER_DISK_METRICTTL", "2s"),
@@ -108,7 +108,21 @@ fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     let (cid, blocks) = put(&holder, 2, 58 * MIB);
     small.until_status(&cid, "\"remote\"").unwrap();
     holder.peer.stop().unwrap();
-    small.until("the pin has moved", || Ok(allocations(&small, &cid) == json!([small.peer.id()]))).unwrap();
+    small
+        .until("the pin is stuck", || {
+            Ok(small.peer.log_text().contains("no running peer has a complete copy"))
+        })
+        .unwrap();
+    assert_eq!(
+        allocations(&small, &cid),
+        json!([holder.peer.id()]),
+        "the planner moves nothing without a source"
+    );
+    until_offers(&small, 1);
+    pin(&small, &cid, &["--replication", "1"]);
+    assert_eq!(allocations(&small, &cid), json!([small.peer.id()]));
+    // Otherwise the pin would move back, as it does not fit.
+    small.ctl(&["repair", "pause"]).unwrap();
     holder.peer.start().unwrap();
     holder.until_status(&cid, "\"surplus\"").unwrap();
     small.until_status(&cid, "\"pin_error\"").unwrap();
@@ -123,9 +137,7 @@ fn a_holder_that_returns_late_keeps_its_copy_until_the_new_holder_has_one() {
     small.peer.stop().unwrap();
     small.peer.set_variable(SMALL.0, "500MB");
     holder.peer.stop().unwrap();
-    // Otherwise the pin could move back while the small peer restarts.
     for peer in [&mut holder, &mut small] {
-        peer.peer.set_variable("CLUSTER_DISABLEREPINNING", "true");
         peer.peer.start().unwrap();
     }
     holder

@@ -71,9 +71,9 @@ async fn allocations(cluster: &Cluster, cid: &Cid) -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
+async fn pins_of_a_lost_peer_get_all_their_copies_back() {
     let environment = [
-        ("CLUSTER_DISABLEREPINNING", "false"),
+        ("CLUSTER_REPINGRACEPERIOD", "1s"),
         ("CLUSTER_MONITORPINGINTERVAL", "1s"),
         ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
         ("CLUSTER_TAGS_METRICTTL", "3s"),
@@ -89,15 +89,13 @@ async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
         user_allocations: Some(vec![PeerText::from(&parse_peer_id(&lost).unwrap())]),
         ..options.clone()
     };
-    let cids: Vec<Cid> = (0..24).map(|number| identity_cid(&format!("duty {number}")).unwrap()).collect();
+    let mut cids: Vec<Cid> = (0..24).map(|number| identity_cid(&format!("duty {number}")).unwrap()).collect();
     for cid in &cids {
         cluster.pin(0, cid, &wants_lost(&twice)).await.unwrap();
         assert!(allocations(&cluster, cid).await.contains(&lost));
     }
-    let kept = identity_cid("enough are left").unwrap();
-    cluster.pin(0, &kept, &wants_lost(&enough)).await.unwrap();
-    let before = allocations(&cluster, &kept).await;
-    assert_eq!(before.len(), 2);
+    cids.push(identity_cid("its minimum is left").unwrap());
+    cluster.pin(0, &cids[24], &wants_lost(&enough)).await.unwrap();
     cluster
         .converge("all pins are everywhere", async |member| {
             let seen = pinset(&member.client).await?.len();
@@ -122,11 +120,6 @@ async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
         .await
         .unwrap();
     println!("repinned {:?} after the kill", died.elapsed());
-    assert_eq!(
-        allocations(&cluster, &kept).await,
-        before,
-        "this pin still has enough peers and must not move"
-    );
     for cid in &cids {
         let held = allocations(&cluster, cid).await;
         for member in cluster.members.iter().filter(|member| held.contains(member.peer.id())) {
@@ -135,9 +128,5 @@ async fn pins_of_a_lost_peer_are_repinned_whoever_is_responsible() {
             assert!(is_held, "{} does not hold {cid}", member.name());
         }
     }
-    // The logs must show that both non-follower peers handled some of the pins.
-    for number in [0, 1] {
-        let log = cluster.members[number].peer.log_text();
-        assert!(log.contains("reallocated pins of a lost peer"), "peer {number} repinned nothing\n{log}");
-    }
+    assert!(!cluster.members[2].peer.log_text().contains("moving copies"), "a follower plans nothing");
 }

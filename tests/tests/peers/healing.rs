@@ -1,5 +1,11 @@
 //! Tests where real peers put new copies, and that they respect what users do meanwhile.
 
+mod five_peers;
+mod fleet;
+mod orders;
+mod rot;
+mod speed;
+
 use crate::copies::{MIB, allocations, until_offers};
 use cluster_testkit::content::random_bytes;
 use cluster_tests::content_peer::{ContentPeer, Holder};
@@ -30,7 +36,7 @@ fn a_burst_of_adds_is_spread_before_the_next_metric() {
 #[test]
 fn an_unpin_and_an_edit_win_over_repairs_on_the_other_side_of_a_partition() {
     let [mut first, mut second, mut cut_off, mut lost] = four_peers(&[
-        ("CLUSTER_DISABLEREPINNING", "false"),
+        ("CLUSTER_REPINGRACEPERIOD", "1s"),
         ("CLUSTER_MONITORPINGINTERVAL", "1s"),
         ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "500ms"),
     ]);

@@ -22,7 +22,7 @@ fn port_of(address: &str) -> u16 {
 }
 
 /// Scrapes all metrics, keyed by name including labels.
-fn scrape(port: u16) -> BTreeMap<String, f64> {
+pub(crate) fn scrape(port: u16) -> BTreeMap<String, f64> {
     let response = Connection::open(port).unwrap().request("GET", "/metrics").unwrap();
     assert_eq!(response.status, 200);
     let text = String::from_utf8(response.body).unwrap();

@@ -40,7 +40,7 @@ fn until_collected(peer: &ContentPeer) {
 }
 
 /// Returns a shell beside `peer`, with the variables of the guide.
-fn shell(peer: &ContentPeer) -> Machine {
+pub(crate) fn shell(peer: &ContentPeer) -> Machine {
     let (programs, folder) = (Programs::build().unwrap(), peer.path("bin"));
     fs::create_dir(&folder).unwrap();
     lay_out_programs(&folder, &programs.service, &programs.ctl, None).unwrap();

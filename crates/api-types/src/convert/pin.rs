@@ -62,6 +62,7 @@ impl TryFrom<Pin> for CorePin {
             cid: pin.cid.parse("cid")?,
             kind: pin.kind,
             allocations: peers(pin.allocations, "allocations")?,
+            named: Vec::new(),
             depth: PinDepth(pin.max_depth),
             reference: optional_cid(pin.reference, "reference")?,
             options,

@@ -24,6 +24,20 @@ impl GlobalPinInfo {
             ),
         }
     }
+
+    /// Like [`GlobalPinInfo::from_core`], with the fields that a client gets only if it asks for them.
+    pub fn verbose(status: &GlobalPinStatus, cache: &mut TextCache) -> Self {
+        let mut info = Self::from_core(status, cache);
+        for on_peer in &status.peers {
+            if let Some(short) =
+                info.peer_map.as_mut().and_then(|peers| peers.get_mut(&cache.peer(&on_peer.peer)))
+            {
+                short.size = Some(on_peer.size).filter(|size| *size > 0);
+                short.verified = on_peer.verified.map(Timestamp::from);
+            }
+        }
+        info
+    }
 }
 
 impl PinInfoShort {
@@ -40,6 +54,8 @@ impl PinInfoShort {
             attempt_count: status.attempt_count,
             priority_pin: status.priority_pin,
             surplus: status.surplus.clone(),
+            size: None,
+            verified: None,
         }
     }
 }

@@ -30,6 +30,8 @@ fn on_peer(peer: &str, ipfs: Option<&str>) -> PinStatusOnPeer {
         attempt_count: 2,
         priority_pin: false,
         surplus: String::new(),
+        size: 0,
+        verified: None,
     }
 }
 

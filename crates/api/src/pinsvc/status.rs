@@ -69,6 +69,8 @@ mod tests {
             attempt_count: 0,
             priority_pin: false,
             surplus: String::new(),
+            size: 0,
+            verified: None,
         };
         for (statuses, expected) in [
             (&[Pinned, Remote][..], Status::Pinned),

@@ -59,7 +59,7 @@ pub(crate) async fn demote_peer(State(api): Cluster, request: Request) -> Answer
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-fn peer_in(request: &Request) -> Result<PeerId, RestError> {
+pub(super) fn peer_in(request: &Request) -> Result<PeerId, RestError> {
     parse_peer_id(&path::segment(request.uri(), 1)?)
         .map_err(|error| bad_request(format!("error decoding Peer ID: {error}")))
 }

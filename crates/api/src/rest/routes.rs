@@ -1,6 +1,6 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
-use super::{add, bulk, cluster::Cluster, errors, events, health, openapi, peers, pins, statuses};
+use super::{add, bulk, cluster::Cluster, errors, events, health, openapi, peers, pins, repairs, statuses};
 use crate::server::{
     admission::{Permission::Open, token},
     request_body::BodyUse::{Streamed, Whole},
@@ -23,6 +23,14 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/peers/{peer}", peers::delete_peer).operation("removePeer"),
         post("/peers/{peer}/promote", peers::promote_peer).operation("promotePeer"),
         post("/peers/{peer}/demote", peers::demote_peer).operation("demotePeer"),
+        get("/peers/{peer}/drain", repairs::get_drain).operation("getDrain"),
+        post("/peers/{peer}/drain", repairs::post_drain).operation("drainPeer"),
+        delete("/peers/{peer}/drain", repairs::delete_drain).operation("undrainPeer"),
+        get("/rebalance/plan", repairs::get_rebalance_plan).operation("planRebalance"),
+        post("/rebalance", repairs::post_rebalance).operation("rebalance"),
+        delete("/rebalance", repairs::delete_rebalance).operation("stopRebalance"),
+        post("/repair/pause", repairs::post_pause).operation("pauseRepairs"),
+        post("/repair/resume", repairs::post_resume).operation("resumeRepairs"),
         post("/add", post_add).operation("addContent").body(Streamed),
         get("/allocations", pins::list_allocations).operation("listAllocations"),
         get("/allocations/{hash}", pins::get_allocation).operation("getAllocation"),
@@ -41,6 +49,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/pins/ipld/{*path}", pins::delete_path).operation("unpinIpldPath"),
         post("/ipfs/gc", health::collect_garbage).operation("collectGarbage"),
         get("/health", health::get_health).operation("getHealth").permission(Open),
+        get("/health/content", repairs::get_content_health).operation("getContentHealth"),
         get("/health/graph", health::get_graph).operation("getGraph"),
         get("/health/crdt", health::get_crdt).operation("getCrdtHealth"),
         get("/health/raft", health::get_raft).operation("getRaftHealth"),

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::server::reply::{Reply, object};
 use axum::extract::{Request, State};
-use cluster_api_types::{GlobalPinInfo, StatusLines};
+use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache};
 use cluster_core::{PinKey, PinKindFilter, StatusFilter, ports::cluster_api::GlobalPinStatus};
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
@@ -23,14 +23,15 @@ use http::StatusCode;
 const LOOKUPS: usize = 16;
 
 pub(crate) async fn get_status(Readable(api): Readable, request: Request) -> Answer {
-    let scope = Query::parse(request.uri().query()).scope();
-    let status = api.status(pin_key(request.uri())?, scope).await?;
-    Ok(object(StatusCode::OK, &GlobalPinInfo::from(&status)))
+    let query = Query::parse(request.uri().query());
+    let status = api.status(pin_key(request.uri())?, query.scope()).await?;
+    let convert = if is_verbose(&query) { GlobalPinInfo::verbose } else { GlobalPinInfo::from_core };
+    Ok(object(StatusCode::OK, &convert(&status, &mut TextCache::default())))
 }
 
 pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> Answer {
     let query = Query::parse(request.uri().query());
-    let scope = query.scope();
+    let (scope, verbose) = (query.scope(), is_verbose(&query));
     if let Some(cids) = query.get("cids") {
         let keys: Result<Vec<PinKey>, _> =
             cids.split(',').map(|text| parse_cid(text).map(|cid| PinKey::from_cid(&cid))).collect();
@@ -39,7 +40,7 @@ pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> 
             async move { api.status(key, scope).await.map(|status| vec![status]) }
         };
         let pages = stream::iter(keys?).map(look_up).buffer_unordered(LOOKUPS);
-        return Ok(ndjson::answer(pages, writer()).await);
+        return Ok(ndjson::answer(pages, writer(verbose)).await);
     }
     let (filter, unknown) = StatusFilter::parse(query.get("filter").unwrap_or_default());
     if !unknown.is_empty() && filter.is_all() {
@@ -47,7 +48,7 @@ pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> 
     }
     let search = pin_search::search(&query, PinKindFilter::ALL).map_err(bad_request)?;
     if search.is_all() && !Paging::is_requested(&query) {
-        return Ok(ndjson::answer(api.status_all(filter, scope), writer()).await);
+        return Ok(ndjson::answer(api.status_all(filter, scope), writer(verbose)).await);
     }
     let digest = search.digest(&format!("{filter:?} {scope:?}"));
     let read = move |after, limit| {
@@ -57,7 +58,7 @@ pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> 
             found.map(|found| (found.statuses, found.next))
         }
     };
-    pages::answer(&query, digest, read, writer()).await
+    pages::answer(&query, digest, read, writer(verbose)).await
 }
 
 pub(crate) async fn recover_pin(State(api): Cluster, request: Request) -> Answer {
@@ -68,11 +69,18 @@ pub(crate) async fn recover_pin(State(api): Cluster, request: Request) -> Answer
 
 pub(crate) async fn recover_all(State(api): Cluster, request: Request) -> Reply {
     let scope = Query::parse(request.uri().query()).scope();
-    ndjson::answer(api.recover_all(scope), writer()).await
+    ndjson::answer(api.recover_all(scope), writer(false)).await
 }
 
 /// Returns a closure that appends a status to a buffer as one line of JSON.
-fn writer() -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
-    let mut writer = StatusLines::default();
-    move |status, lines| writer.push(status, lines)
+fn writer(verbose: bool) -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
+    let (mut writer, mut cache) = (StatusLines::default(), TextCache::default());
+    move |status, lines| match verbose {
+        true => ndjson::push_line(&GlobalPinInfo::verbose(status, &mut cache), lines),
+        false => writer.push(status, lines),
+    }
+}
+
+fn is_verbose(query: &Query<'_>) -> bool {
+    query.get("verbose") == Some("true")
 }

@@ -6,7 +6,7 @@ use cluster_core::{
     metric::UnixNanos,
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::{
-        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi, MembershipApi,
+        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi, MembershipApi, RepairApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         browse_api::{EventPage, EventStart, FoundStatuses, Totals},
         cluster_api::{
@@ -15,6 +15,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
+        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -84,6 +85,8 @@ impl Pinset {
             attempt_count: 0,
             priority_pin: false,
             surplus: String::new(),
+            size: 0,
+            verified: None,
         };
         let created = pin.timestamp.unwrap_or_default().millis();
         GlobalPinStatus { pin, created, peers: vec![on(1, status), on(2, TrackerStatus::Remote)] }
@@ -287,6 +290,24 @@ impl MembershipApi for Pinset {
     }
 
     fn repo_stats(&self) -> BoxFuture<'_, Vec<RepoStat>> {
+        unreachable!()
+    }
+}
+
+impl RepairApi for Pinset {
+    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
+        unreachable!()
+    }
+
+    fn order(&self, _: Order) -> BoxFuture<'_, Result<(), ApiError>> {
+        unreachable!()
+    }
+
+    fn drain(&self, _: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>> {
+        unreachable!()
+    }
+
+    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>> {
         unreachable!()
     }
 }

@@ -9,7 +9,7 @@ use cluster_core::{
         search::{FoundPins, PinSearch},
     },
     ports::{
-        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi,
+        AddApi, BoxFuture, BoxStream, BrowseApi, ClusterApi, RepairApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish, AddedEntry},
         browse_api::{Event, EventPage, EventPosition, EventStart, FoundStatuses, Totals},
         cluster_api::{
@@ -18,6 +18,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::{IpfsId, RepoStat},
+        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -143,6 +144,8 @@ pub(crate) fn status_of(cid: Cid) -> GlobalPinStatus {
             attempt_count: 0,
             priority_pin: false,
             surplus: String::new(),
+            size: 0,
+            verified: None,
         }],
     }
 }
@@ -315,6 +318,28 @@ fn added(
         }))
     });
     reports.filter_map(|report: Result<_, ApiError>| std::future::ready(report.transpose())).boxed()
+}
+
+impl RepairApi for FakeApi {
+    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
+        Box::pin(std::future::ready(
+            self.called("content_health".to_owned()).map(|()| ContentHealth::default()),
+        ))
+    }
+
+    fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::ready(self.called(format!("order {order:?}"))))
+    }
+
+    fn drain(&self, peer: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>> {
+        Box::pin(std::future::ready(self.called(format!("drain {peer}")).map(|()| Drain::default())))
+    }
+
+    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>> {
+        Box::pin(std::future::ready(
+            self.called("plan_rebalance".to_owned()).map(|()| RebalancePlan::default()),
+        ))
+    }
 }
 
 impl AddApi for FakeApi {

@@ -13,6 +13,8 @@ fn info(statuses: &[S]) -> GlobalPinInfo {
         attempt_count: 0,
         priority_pin: false,
         surplus: String::new(),
+        size: None,
+        verified: None,
     };
     let peers = statuses.iter().enumerate().map(|(n, s)| (format!("p{n}").into(), short(*s))).collect();
     GlobalPinInfo { peer_map: Some(peers), ..GlobalPinInfo::default() }

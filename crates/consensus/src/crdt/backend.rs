@@ -6,6 +6,7 @@ use super::{
 };
 use cluster_core::{
     PinKey,
+    facts::Facts,
     pinset::{
         Backend, RowReader, RowWriter, Staged,
         backend::Accepted,
@@ -59,6 +60,8 @@ pub enum CrdtInput {
     /// repairs the pinsets of Go peers: a Go peer fetches a block it skipped only when a new block links to it, and
     /// rechecks a pin it failed to remove only when the removal is repeated.
     Republish(Causes),
+    /// Merge these into the facts of the cluster, which are not part of the DAG.
+    Facts(Facts),
     /// Set the packing mode. Switching to [`Packing::Immediate`] also packs any pending operations.
     SetPacking(Packing),
     /// The initial fetch of the DAG has stalled. Pack the pending operations without waiting for it to finish.
@@ -264,6 +267,7 @@ impl Backend for CrdtBackend {
                 self.pack_now = true;
                 Ok(())
             }
+            CrdtInput::Facts(facts) => facts.stage(mutation.staged),
             CrdtInput::Republish(causes) => {
                 for id in causes.blocks {
                     if mutation.staged.has(Tree::Merged, &id.0)? {

@@ -5,7 +5,7 @@ use super::{
     cluster_id::ClusterId,
     codec::{self, StoredMembership, position},
     position::LogPosition,
-    proposal::{Proposal, ProposalError},
+    proposal::{Proposal, ProposalError, facts_in},
     rows::AppliedRow,
     type_config::{Entry, ProposalBytes},
 };
@@ -74,6 +74,9 @@ impl ApplyGroup {
                 // Keep the first cluster ID in the log. A later leader may have proposed a second ID before it learned
                 // of the first.
                 self.applied.cluster.get_or_insert(id);
+            }
+            EntryPayload::Normal(ProposalBytes(bytes)) if let Some(facts) = facts_in(bytes) => {
+                self.push(Input::Backend(RaftInput::Facts(facts)));
             }
             EntryPayload::Normal(ProposalBytes(bytes)) => {
                 self.bytes += bytes.len();

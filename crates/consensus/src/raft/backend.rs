@@ -6,6 +6,7 @@ use super::{
     snapshot::{Chunk, make_equal},
 };
 use cluster_core::{
+    facts::Facts,
     pinset::{
         Backend, Staged,
         backend::Accepted,
@@ -25,6 +26,8 @@ pub enum RaftInput {
     /// Prune the results stored for deduplicating requests: delete the oldest if there are too many, or if they have
     /// expired according to [`AppliedRow::clock`].
     ForgetRequests,
+    /// Merge these into the facts of the cluster.
+    Facts(Facts),
     /// Record the last applied log entry, counting the entries in this batch.
     Applied(AppliedRow),
     /// Begin to install a snapshot whose chunks have all arrived. From now on the pinset is partly old and partly new,
@@ -88,6 +91,7 @@ impl Backend for RaftBackend {
                 let gone = requests::trim(mutation.staged, total, mutation.now)?;
                 mutation.counters.sub(Counter::Requests, gone);
             }
+            RaftInput::Facts(facts) => facts.stage(mutation.staged)?,
             RaftInput::Applied(applied) => self.set_applied(mutation.staged, applied),
             RaftInput::Probe => {
                 let applied = self.applied.clone();

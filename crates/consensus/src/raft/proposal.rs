@@ -2,6 +2,7 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis, UnixSeconds,
+    facts::Facts,
     pinset::{Ordered, RowReader, RowWriter},
     ports::consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
 };
@@ -10,7 +11,23 @@ use std::time::Duration;
 /// Version of both the proposal encoding and the rules for applying a proposal. Members running different releases must
 /// derive the same pinset from the same log, so any rule change needs a new version, and older proposals must still be
 /// applied by the old rules. Version 1 was never released and is not supported.
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
+
+/// The version of a proposal that is no repair and names no allocations. Older releases can apply it.
+const PLAIN: u8 = 2;
+
+/// The first byte of an entry that holds facts of the cluster in place of a proposal.
+const FACTS: u8 = 0x80;
+
+/// Encodes the entry that merges `facts` into those of the cluster.
+pub(super) fn facts_entry(facts: &Facts) -> Vec<u8> {
+    [vec![FACTS], facts.encode()].concat()
+}
+
+/// Returns the facts in an entry; `None` if it is another kind of entry.
+pub(super) fn facts_in(entry: &[u8]) -> Option<Facts> {
+    Facts::decode(entry.strip_prefix(&[FACTS]).filter(|facts| facts.len() <= MAX_PROPOSAL)?)
+}
 
 /// Maximum size of a proposal in bytes: enough for the largest valid pin plus the list of peers that could hold it.
 pub const MAX_PROPOSAL: usize = 1024 * 1024;
@@ -77,7 +94,12 @@ impl Proposal {
     /// [`ProposalError::TooLarge`].
     pub fn encode(&self) -> Result<Vec<u8>, ProposalError> {
         let Ordered { operation, replication } = &self.ordered;
-        let mut row = RowWriter::new(VERSION)
+        let names_peers = matches!(&operation.kind, OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } if !pin.named.is_empty());
+        let start = match operation.is_repair || names_peers {
+            true => RowWriter::new(VERSION).byte(operation.is_repair.into()),
+            false => RowWriter::new(PLAIN),
+        };
+        let mut row = start
             .raw(&self.nonce.to_be_bytes())
             .int(self.last_term)
             .int(self.at.0)
@@ -118,11 +140,14 @@ impl Proposal {
             _ if bytes.len() > MAX_PROPOSAL => return Err(ProposalError::TooLarge { size: bytes.len() }),
             _ => {}
         }
-        RowReader::new(bytes, VERSION).and_then(read).ok_or(ProposalError::Unreadable)
+        let plain = RowReader::new(bytes, PLAIN).map(|row| (false, row));
+        let start = plain
+            .or_else(|| RowReader::new(bytes, VERSION).and_then(|mut row| Some((row.byte()? != 0, row))));
+        start.and_then(read).ok_or(ProposalError::Unreadable)
     }
 }
 
-fn read(mut row: RowReader<'_>) -> Option<Proposal> {
+fn read((is_repair, mut row): (bool, RowReader<'_>)) -> Option<Proposal> {
     let nonce = u64::from_be_bytes(row.fixed(8)?.try_into().ok()?);
     let last_term = row.int()?;
     let at = UnixMillis(row.int()?);
@@ -156,8 +181,7 @@ fn read(mut row: RowReader<'_>) -> Option<Proposal> {
         UNPIN => OperationKind::Unpin(PinKey::from_bytes(row.bytes()?).ok()?),
         _ => return None,
     };
-    let operation =
-        Operation { precondition, request_id, expires_in, ranked_candidates, ..Operation::new(kind) };
+    let operation = Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, kind };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

@@ -6,7 +6,7 @@ use super::{
     cluster_id::ClusterId,
     codec::{position, stored_membership},
     position::LogPosition,
-    proposal::Proposal,
+    proposal::{Proposal, facts_in},
     rows::AppliedRow,
     type_config::{Entry, ProposalBytes, TypeConfig, Vote},
 };
@@ -97,7 +97,9 @@ fn of_entry(entry: &Entry) -> Result<(), Unsound> {
     match &entry.payload {
         EntryPayload::Blank => Ok(()),
         EntryPayload::Normal(ProposalBytes(bytes)) => {
-            let is_readable = ClusterId::of_founding(bytes).is_some() || Proposal::decode(bytes).is_ok();
+            let is_readable = ClusterId::of_founding(bytes).is_some()
+                || facts_in(bytes).is_some()
+                || Proposal::decode(bytes).is_ok();
             if is_readable { Ok(()) } else { Err("this version cannot read one of its entries") }
         }
         EntryPayload::Membership(members) if members.voter_ids().next().is_none() => {

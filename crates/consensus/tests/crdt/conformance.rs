@@ -159,6 +159,9 @@ async fn a_backend_that_forgets_is_caught() {
         fn submit(&self, operation: Operation) -> BoxFuture<'_, Result<Applied, SubmitError>> {
             self.0.submit(operation)
         }
+        fn merge_facts(&self, facts: cluster_core::facts::Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+            self.0.merge_facts(facts)
+        }
         fn members(&self) -> Vec<PeerId> {
             self.0.members()
         }

@@ -24,6 +24,9 @@ struct PinMessage {
     options: Option<OptionsMessage>,
     #[prost(uint64, tag = "7")]
     timestamp: u64,
+    /// Go ignores this field.
+    #[prost(bytes = "vec", repeated, tag = "101")]
+    named: Vec<Vec<u8>>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -88,6 +91,7 @@ impl Pin {
                     .collect(),
             }),
             timestamp: self.timestamp.map_or(0, |t| t.0),
+            named: self.named.iter().map(|p| p.to_bytes()).collect(),
         }
         .encode_to_vec()
     }
@@ -111,6 +115,7 @@ impl Pin {
             cid: key.cid(),
             kind: PinKind::from_stored(message.kind),
             allocations: message.allocations.iter().filter_map(|b| PeerId::from_bytes(b).ok()).collect(),
+            named: message.named.iter().filter_map(|b| PeerId::from_bytes(b).ok()).collect(),
             depth: PinDepth(message.max_depth),
             reference: read_cid(&message.reference),
             options: PinOptions {

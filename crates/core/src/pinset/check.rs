@@ -1,19 +1,21 @@
-//! Implements `state check`: recomputes indexes and other derived rows and compares them with the store, in constant
-//! memory.
+//! Implements `state check`: recomputes indexes and other derived rows and compares them with the store, in memory
+//! that does not grow with the number of pins.
 
 use super::{
     TrackerRow,
     counters::{Counter, Counters},
     events::EventBatch,
     fingerprint::Fingerprint,
+    holder_sets::HolderSet,
     indexing::{self, IndexState},
-    mutation::peer_key,
+    mutation::{irregular_key, peer_key},
     newly_queued, read, requests,
     search_index::{self, SearchIndex},
     stored_pin,
 };
 use crate::{
     PeerId, Pin, PinKey,
+    facts::{self, Facts},
     ports::datastore::{Cursor, Datastore, Snapshot, StoreError, Tree},
 };
 use std::{collections::BTreeSet, fmt};
@@ -139,6 +141,9 @@ impl Checker<'_> {
             let pin = stored_pin::pin(&key, row);
             c.report.pins += 1;
             c.counted.add(Counter::Kind(pin.kind.stored()), 1);
+            if c.counted.count_holders(&pin, 1) {
+                c.expect(Tree::ByPeer, &irregular_key(&key))?;
+            }
             for peer in pin.allocations.iter().collect::<BTreeSet<_>>() {
                 c.counted.add(Counter::Peer(*peer), 1);
                 c.expect(Tree::ByPeer, &peer_key(peer, &key))?;
@@ -182,6 +187,7 @@ impl Checker<'_> {
             };
             c.report.tracked += 1;
             c.counted.add(Counter::State(row.state), 1);
+            c.counted.count_size(&row, 1);
             if row.state != newly_queued::STATE || !newly_queued.contains(&key) {
                 c.expect(Tree::ByStatus, &TrackerRow::status_key(row.state, &key))?;
             }
@@ -211,6 +217,9 @@ impl Checker<'_> {
             let key = index.get(prefix..).and_then(|key| PinKey::from_bytes(key).ok());
             let pin = key.as_ref().map(|key| c.pin(key)).transpose()?.flatten();
             let fits = key.zip(pin).is_some_and(|(key, pin)| match tree {
+                Tree::ByPeer if index == irregular_key(&key) => {
+                    HolderSet::of(&pin).is_some_and(|set| set.is_irregular())
+                }
                 Tree::ByPeer => pin.allocations.iter().any(|peer| peer_key(peer, &key) == index),
                 _ => pin.options.expire_at.is_some_and(|at| TrackerRow::time_key(at.0, &key) == index),
             });
@@ -283,6 +292,7 @@ impl Checker<'_> {
                     let id = key.get(9..).unwrap_or_default();
                     c.expect(Tree::Requests, &[b"r".as_slice(), id].concat())?;
                 }
+                _ if key == facts::KEY && Facts::decode(row).is_some() => {}
                 _ => c.report.add(Tree::Requests, key, "the row is of an unknown kind"),
             }
             Ok(())
@@ -332,6 +342,12 @@ impl Checker<'_> {
                 let what = format!("{counter:?} is {stored} in the store, but the count is {counted}");
                 self.report.add(Tree::Counters, &[], &what);
             }
+        }
+        for (set, pins) in HolderSet::load_all(self.snapshot)? {
+            *self.counted.sets.entry(set).or_default() -= pins.cast_signed();
+        }
+        for (set, missing) in self.counted.sets.iter().filter(|(_, missing)| **missing != 0) {
+            self.report.add(Tree::Counters, &[], &format!("the count of {set:?} is off by {}", -missing));
         }
         let stored = Fingerprint::load(self.snapshot)?;
         for (index, (stored, counted)) in stored.buckets().iter().zip(self.fingerprint.buckets()).enumerate()

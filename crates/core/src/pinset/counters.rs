@@ -1,16 +1,20 @@
 //! Running totals, updated on every change so that counting never needs a scan.
 
 use super::{
+    holder_sets::{self, HolderSet},
     row_codec::{RowReader, RowWriter},
     staged::Staged,
-    tracker_row::TrackedState,
+    tracker_row::{TrackedState, TrackerRow},
 };
 use crate::{
-    PinKind,
+    Pin, PinKind,
     ports::datastore::{Batch, Cursor, Datastore, Snapshot, StoreError, Tree},
 };
 use libp2p_identity::PeerId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+};
 
 /// Identifies one running total.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -21,6 +25,14 @@ pub enum Counter {
     State(TrackedState),
     /// Number of pins allocated to the given peer.
     Peer(PeerId),
+    /// Number of pins that every peer holds.
+    Everywhere,
+    /// Number of pins with more or fewer allocations than their factors allow.
+    Irregular,
+    /// The sizes of the pins that this peer has pinned, added up.
+    Bytes,
+    /// Number of pins that this peer has pinned, and whose size it does not know.
+    Unmeasured,
     /// Number of changes retained in the change feed (the `events` tree).
     Changes,
     /// Number of request outcomes stored by idempotency key (the `requests` tree).
@@ -43,6 +55,10 @@ impl Counter {
             Self::Kind(kind) => [b'k', kind],
             Self::State(state) => [b's', state.number()],
             Self::Peer(_) => return None,
+            Self::Everywhere => *b"a ",
+            Self::Irregular => *b"i ",
+            Self::Bytes => *b"b ",
+            Self::Unmeasured => *b"u ",
             Self::Changes => *b"c ",
             Self::Requests => *b"r ",
             Self::Pending => *b"w ",
@@ -56,6 +72,10 @@ impl Counter {
         Some(match &code {
             [b'k', kind] => Self::Kind(*kind),
             [b's', state] => Self::State(TrackedState::from_number(*state)?),
+            b"a " => Self::Everywhere,
+            b"i " => Self::Irregular,
+            b"b " => Self::Bytes,
+            b"u " => Self::Unmeasured,
             b"c " => Self::Changes,
             b"r " => Self::Requests,
             b"w " => Self::Pending,
@@ -129,6 +149,8 @@ pub struct Counters {
     totals: BTreeMap<Counter, u64>,
     changed: bool,
     changed_peers: BTreeSet<PeerId>,
+    /// Changes of the counts by holder set. The counts themselves can be too many for memory.
+    pub(super) sets: BTreeMap<HolderSet, i64>,
 }
 
 impl Counters {
@@ -138,7 +160,8 @@ impl Counters {
     /// When the store fails.
     pub fn load(snapshot: &dyn Snapshot) -> Result<Self, StoreError> {
         let mut totals = BTreeMap::new();
-        let mut cursor = Cursor::all(Tree::Counters);
+        let mut cursor =
+            Cursor::range(Tree::Counters, Bound::Unbounded, Bound::Excluded(holder_sets::PREFIX.to_vec()));
         while !cursor.is_done() {
             for (key, row) in cursor.next_page_of(snapshot, 1024)? {
                 if key == TOTALS {
@@ -200,7 +223,8 @@ impl Counters {
     /// Increases `counter` by the given amount.
     pub fn add(&mut self, counter: Counter, by: u64) {
         if by != 0 {
-            *self.change(counter) += by;
+            let total = self.change(counter);
+            *total = total.saturating_add(by);
         }
     }
 
@@ -213,14 +237,42 @@ impl Counters {
         }
     }
 
+    fn count(&mut self, counter: Counter, by: u64, sign: i64) {
+        if sign < 0 { self.sub(counter, by) } else { self.add(counter, by) }
+    }
+
+    /// Counts `pin` by its holders, or takes it out if `sign` is -1. Returns whether the pin is irregular.
+    pub(super) fn count_holders(&mut self, pin: &Pin, sign: i64) -> bool {
+        let has_content = !matches!(pin.kind, PinKind::Meta | PinKind::Bad);
+        self.count(Counter::Everywhere, u64::from(has_content && pin.is_everywhere()), sign);
+        let Some(set) = HolderSet::of(pin) else { return false };
+        let is_irregular = set.is_irregular();
+        self.count(Counter::Irregular, u64::from(is_irregular), sign);
+        *self.sets.entry(set).or_default() += sign;
+        is_irregular
+    }
+
+    /// Counts the size in `row`, or takes it out if `sign` is -1.
+    pub(super) fn count_size(&mut self, row: &TrackerRow, sign: i64) {
+        match (row.state, row.size) {
+            (TrackedState::Pinned, 0) => self.count(Counter::Unmeasured, 1, sign),
+            (TrackedState::Pinned, size) => self.count(Counter::Bytes, size, sign),
+            _ => {}
+        }
+    }
+
     /// Writes the changed counters to `staged`, to be persisted by the next commit.
-    pub fn stage(&mut self, staged: &mut Staged) {
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn stage(&mut self, staged: &mut Staged) -> Result<(), StoreError> {
         for (key, row) in self.rows() {
             match row {
                 Some(row) => staged.put(Tree::Counters, key, row),
                 None => staged.delete(Tree::Counters, key),
             }
         }
+        holder_sets::stage(std::mem::take(&mut self.sets), staged)
     }
 
     /// Encodes the counters changed since the last call as key-value rows. A `None` value means "delete the row".

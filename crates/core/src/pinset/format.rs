@@ -5,10 +5,12 @@ pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 use super::{
     Staged, TrackedState, TrackerRow,
     counters::{Counter, Counters},
-    indexing, read,
+    indexing,
+    mutation::irregular_key,
+    read,
     row_codec::{RowReader, RowWriter},
 };
-use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, StoreError, Tree};
+use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, StoreError, Tree};
 use std::{ops::Bound, path::Path};
 
 /// The store format version that this release writes.
@@ -20,7 +22,9 @@ use std::{ops::Bound, path::Path};
 ///   (`indexing`).
 /// * 5: `by-status` may lack the pins that were queued last (`newly_queued`). A new fjall store shortens its keys.
 /// * 6: the tracker's states `Surplus` and `Replaced`, and the lists of `successors`.
-pub const FORMAT: u32 = 6;
+/// * 7: counts by holder set and of bytes, the index of irregular pins, the facts of the cluster, and tracker rows with
+///   the result of a scrub.
+pub const FORMAT: u32 = 7;
 
 const VERSION: u8 = 1;
 const FORMAT_KEY: &[u8] = b"format";
@@ -36,7 +40,7 @@ pub type MigrationStep =
 
 /// The migrations between consecutive format versions, starting with 1 → 2.
 const MIGRATIONS: &[MigrationStep] =
-    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies];
+    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies, count_holders];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
     let row = store.snapshot()?.get(Tree::Meta, key)?;
@@ -156,7 +160,27 @@ fn keep_surplus_copies(
         counters.sub(Counter::State(old.state), 1);
         counters.add(Counter::State(row.state), 1);
     }
-    counters.stage(&mut staged);
+    counters.stage(&mut staged)?;
     *batch = staged.take();
     Ok(page.last().map(|(index, _)| index.clone()))
+}
+
+/// Format 6 → 7: counts the pins by their holders, adds up their sizes, and lists the irregular ones.
+fn count_holders(
+    store: &dyn Datastore,
+    after: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let view = store.snapshot()?;
+    let mut cursor = after.into_iter().fold(Cursor::all(Tree::Pins), Cursor::after);
+    let pins = read::decode_pins(cursor.next_page_of(&*view, MAX_PAGE)?);
+    let keys = Vec::from_iter(pins.iter().map(crate::Pin::key));
+    let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+    for (key, _) in keys.iter().zip(&pins).filter(|(_, pin)| counters.count_holders(pin, 1)) {
+        staged.put(Tree::ByPeer, irregular_key(key), Vec::new());
+    }
+    read::tracker_rows(&*view, &keys)?.iter().flatten().for_each(|row| counters.count_size(row, 1));
+    counters.stage(&mut staged)?;
+    *batch = staged.take();
+    Ok(keys.last().map(|key| key.as_bytes().to_vec()))
 }

@@ -146,6 +146,9 @@ impl Mutation<'_> {
 
     fn index(&mut self, key: &PinKey, pin: &Pin) {
         self.counters.add(Counter::Kind(pin.kind.stored()), 1);
+        if self.counters.count_holders(pin, 1) {
+            self.staged.put(Tree::ByPeer, irregular_key(key), Vec::new());
+        }
         for peer in distinct(&pin.allocations) {
             self.counters.add(Counter::Peer(*peer), 1);
             self.staged.put(Tree::ByPeer, peer_key(peer, key), Vec::new());
@@ -160,6 +163,9 @@ impl Mutation<'_> {
 
     fn unindex(&mut self, key: &PinKey, pin: &Pin) {
         self.counters.sub(Counter::Kind(pin.kind.stored()), 1);
+        if self.counters.count_holders(pin, -1) {
+            self.staged.delete(Tree::ByPeer, irregular_key(key));
+        }
         for peer in distinct(&pin.allocations) {
             self.counters.sub(Counter::Peer(*peer), 1);
             self.staged.delete(Tree::ByPeer, peer_key(peer, key));
@@ -188,7 +194,7 @@ impl Mutation<'_> {
         } else if pin.is_remote_for(&self.local) {
             if old.is_some_and(|row| row.state.may_hold()) {
                 // The revision is new even if the copy was surplus before: the pin may need more copies now.
-                let row = TrackerRow::surplus(self.next_revision(), pin, self.now);
+                let row = TrackerRow::surplus(self.next_revision(), pin, self.now).after(old);
                 return self.put_tracker(key, row, old);
             }
             TrackedState::Remote
@@ -202,11 +208,17 @@ impl Mutation<'_> {
             if same_job && old.state.is_queued() && old.state.wants_pin() && state.wants_pin() {
                 return;
             }
+            // When a repair gives the pin to another peer or takes it from one, this copy goes on counting.
+            let only_moves = (before.timestamp, &before.options) == (pin.timestamp, &pin.options)
+                && before.allocations != pin.allocations;
+            if same_job && only_moves && old.state == TrackedState::Pinned && state.wants_pin() {
+                return;
+            }
             if same_job && old.state == state && state == TrackedState::Remote {
                 return;
             }
         }
-        let row = TrackerRow::new(self.next_revision(), state, self.now);
+        let row = TrackerRow::new(self.next_revision(), state, self.now).after(old);
         self.put_tracker(key, row, old);
     }
 
@@ -240,6 +252,7 @@ impl Mutation<'_> {
             self.newly_queued.enter(self.staged, row.state, key);
             self.changes.push(Change { key: key.clone(), kind: ChangeKind::Status(row.state) });
         }
+        self.counters.count_size(&row, 1);
         if let Some(at) = row.next_attempt {
             self.staged.put(Tree::ByNextAttempt, TrackerRow::time_key(at.0, key), Vec::new());
         }
@@ -264,6 +277,7 @@ impl Mutation<'_> {
     }
 
     fn unindex_tracker(&mut self, key: &PinKey, old: &TrackerRow, new: Option<&TrackerRow>) {
+        self.counters.count_size(old, -1);
         if new.is_none_or(|n| n.state != old.state) {
             self.counters.sub(Counter::State(old.state), 1);
             self.newly_queued.leave(self.staged, old.state, key);
@@ -284,6 +298,14 @@ pub fn peer_key(peer: &PeerId, key: &PinKey) -> Vec<u8> {
     let mut index = peer_prefix(peer);
     index.extend_from_slice(key.as_bytes());
     index
+}
+
+/// The key prefix under which the `by-peer` index lists irregular pins: that of an empty peer ID.
+pub const IRREGULAR: &[u8] = &[0];
+
+/// Builds the key of an irregular pin in the `by-peer` index.
+pub fn irregular_key(key: &PinKey) -> Vec<u8> {
+    [IRREGULAR, key.as_bytes()].concat()
 }
 
 /// Returns the key prefix of `peer`'s rows in the `by-peer` index.

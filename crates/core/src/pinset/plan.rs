@@ -98,13 +98,19 @@ fn plan_pin(
     if let Some(current) = current {
         check_repin(&pin, current)?;
     }
-    pin.timestamp = Some(now.seconds());
+    if !operation.is_repair {
+        pin.timestamp = Some(now.seconds());
+    }
     // Skip allocation for uploaded content, whose pin already lists the peers that received the blocks, and for meta
     // pins, which no peer holds.
     if pin.allocations.is_empty() && pin.kind != PinKind::Meta {
         let held = current.map(|c| c.allocations.as_slice()).unwrap_or_default();
         pin.allocations = allocate(policy, held, &operation.ranked_candidates)?;
     }
+    if let Some(current) = current.filter(|_| pin.options.user_allocations.is_empty()) {
+        pin.named.clone_from(&current.named);
+    }
+    pin.named.retain(|peer| pin.allocations.contains(peer));
     put(pin)
 }
 

@@ -22,6 +22,16 @@ pub fn pin(snapshot: &dyn Snapshot, key: &PinKey) -> Result<Option<(Pin, Etag)>,
     Ok(row.map(|row| (stored_pin::pin(key, &row), stored_pin::etag(&row))))
 }
 
+/// Like [`pin`] for those of `keys` that are in the pinset, but faster for many.
+///
+/// # Errors
+/// When the store fails.
+pub fn pins(snapshot: &dyn Snapshot, keys: &[PinKey]) -> Result<Vec<(Pin, Etag)>, StoreError> {
+    let rows = snapshot.get_many(Tree::Pins, &Vec::from_iter(keys.iter().map(PinKey::as_bytes)))?;
+    let found = keys.iter().zip(rows).filter_map(|(key, row)| Some((key, row?)));
+    Ok(found.map(|(key, row)| (stored_pin::pin(key, &row), stored_pin::etag(&row))).collect())
+}
+
 /// Like [`pin`], if the store can answer without waiting; see [`Datastore::recent`].
 pub fn recent_pin(store: &dyn Datastore, key: &PinKey) -> Option<(Pin, Etag)> {
     let row = store.recent(&[Tree::Pins], key.as_bytes())?.pop()?;

@@ -1,7 +1,7 @@
 //! Each pin's persisted state on this peer: whether the IPFS daemon has it, and any work still pending.
 
 use super::row_codec::{RowReader, RowWriter};
-use crate::{Pin, PinKey, TrackerStatus, UnixMillis};
+use crate::{Pin, PinKey, TrackerStatus, UnixMillis, ports::ipfs_connector::says_not_fetched};
 
 /// The persisted state of a pin on this peer. There is no "pinning" state: requests to IPFS do not survive a restart,
 /// so they are tracked only in memory ([`InFlight`](crate::tracker::InFlight)) while the stored state remains queued.
@@ -161,13 +161,23 @@ pub struct TrackerRow {
     pub since: UnixMillis,
     /// When the next retry is due. Applies only if [`TrackedState::is_waiting`] is true.
     pub next_attempt: Option<UnixMillis>,
-    /// Bytes that the IPFS daemon fetched for the pin; 0 when not known.
+    /// Size of the content in bytes; 0 when not known.
     pub size: u64,
+    /// When a scrub last found the copy intact.
+    pub verified: Option<UnixMillis>,
+    /// Whether a scrub has found the copy damaged. It is not pinned again before it is mended.
+    pub is_damaged: bool,
     /// The last error; empty when there is none. If [`TrackedState::is_kept`] is true, what the copy waits for.
     pub error: String,
 }
 
 const VERSION: u8 = 1;
+
+/// The version of a row that also has the result of a scrub.
+const SCRUBBED: u8 = 2;
+
+/// How the status of a surplus copy begins if the peer never got the whole content.
+pub const INCOMPLETE: &str = "incomplete, ";
 
 /// Maximum length of a stored error message, in bytes. Longer messages are truncated.
 pub const MAX_ERROR: usize = 1024;
@@ -175,7 +185,23 @@ pub const MAX_ERROR: usize = 1024;
 impl TrackerRow {
     /// Creates the row for a pin that entered `state` at time `since`.
     pub fn new(revision: u64, state: TrackedState, since: UnixMillis) -> Self {
-        Self { revision, state, attempts: 0, since, next_attempt: None, size: 0, error: String::new() }
+        let (size, verified, is_damaged, error) = Default::default();
+        Self { revision, state, attempts: 0, since, next_attempt: None, size, verified, is_damaged, error }
+    }
+
+    /// Takes over from `old`, the pin's previous row, what is known of the content.
+    #[must_use]
+    pub(super) fn after(mut self, old: Option<&Self>) -> Self {
+        let Some(old) = old else { return self };
+        (self.size, self.verified, self.is_damaged) = (old.size, old.verified, old.is_damaged);
+        // The tracker looks for damage only before a retry.
+        self.attempts = old.is_damaged.into();
+        let never_came = old.error.starts_with(INCOMPLETE)
+            || (old.state == TrackedState::PinError && says_not_fetched(&old.error));
+        if self.state == TrackedState::Surplus && never_came {
+            self.error.insert_str(0, INCOMPLETE);
+        }
+        self
     }
 
     /// Creates the row for a surplus copy of `pin`.
@@ -191,7 +217,7 @@ impl TrackerRow {
     pub fn mark_lost(&mut self) {
         self.state = TrackedState::UnexpectedlyUnpinned;
         self.error = "the item should be pinned but it is not".to_owned();
-        self.attempts = 0;
+        (self.attempts, self.verified) = (0, None);
     }
 
     /// Encodes the row.
@@ -200,26 +226,32 @@ impl TrackerRow {
         while !self.error.is_char_boundary(end) {
             end -= 1;
         }
-        RowWriter::new(VERSION)
+        let is_scrubbed = self.verified.is_some() || self.is_damaged;
+        let mut row = RowWriter::new(if is_scrubbed { SCRUBBED } else { VERSION })
             .byte(self.state.number())
             .int(self.revision)
             .int(u64::from(self.attempts))
             .int(self.since.0)
             .int(self.next_attempt.map_or(0, |t| t.0))
-            .int(self.size)
-            .raw(&self.error.as_bytes()[..end])
-            .finish()
+            .int(self.size);
+        if is_scrubbed {
+            row = row.int(self.verified.map_or(0, |t| t.0)).byte(self.is_damaged.into());
+        }
+        row.raw(&self.error.as_bytes()[..end]).finish()
     }
 
     /// Decodes a row; returns `None` if it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
-        let mut reader = RowReader::new(row, VERSION)?;
+        let is_scrubbed = row.first() == Some(&SCRUBBED);
+        let mut reader = RowReader::new(row, if is_scrubbed { SCRUBBED } else { VERSION })?;
         let state = TrackedState::from_number(reader.byte()?)?;
         let revision = reader.int()?;
         let attempts = u32::try_from(reader.int()?).ok()?;
         let since = UnixMillis(reader.int()?);
         let next = reader.int()?;
         let size = reader.int()?;
+        let (verified, is_damaged) =
+            if is_scrubbed { (reader.int()?, reader.byte()? != 0) } else { (0, false) };
         Some(Self {
             revision,
             state,
@@ -227,6 +259,8 @@ impl TrackerRow {
             since,
             next_attempt: (next != 0).then_some(UnixMillis(next)),
             size,
+            verified: (verified != 0).then_some(UnixMillis(verified)),
+            is_damaged,
             error: String::from_utf8_lossy(reader.rest()).into_owned(),
         })
     }
@@ -267,7 +301,7 @@ mod tests {
         let mut row = TrackerRow::new(7, TrackedState::PinError, UnixMillis(1_700_000_000_123));
         row.attempts = 3;
         row.next_attempt = Some(UnixMillis(1_700_000_009_999));
-        row.size = 1 << 40;
+        (row.size, row.verified, row.is_damaged) = (1 << 40, Some(UnixMillis(5)), true);
         row.error = "ü".repeat(600);
         let read = TrackerRow::decode(&row.encode()).unwrap();
         assert_eq!(read.error, "ü".repeat(512));

@@ -4,7 +4,10 @@ use super::{
     mutation::{Before, Mutation},
     tracker_row::{TrackedState, TrackerRow},
 };
-use crate::{PinKey, UnixMillis, ports::datastore::StoreError};
+use crate::{
+    PinKey, UnixMillis,
+    ports::datastore::{StoreError, Tree},
+};
 
 /// An event that updates a pin's tracker row: the result of an IPFS request, or a user's request to retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +48,27 @@ pub enum TrackerInput {
         /// When to pin it again.
         next_attempt: UnixMillis,
     },
+    /// The size of the content has become known.
+    Measured {
+        /// Key of the pin.
+        key: PinKey,
+        /// The size in bytes.
+        size: u64,
+    },
+    /// The copy was read, and is intact.
+    Verified {
+        /// Key of the pin.
+        key: PinKey,
+    },
+    /// A scrub has found the copy damaged.
+    Damaged {
+        /// Key of the pin.
+        key: PinKey,
+        /// Revision of the tracker row when the scrub began.
+        revision: u64,
+        /// What is wrong.
+        error: String,
+    },
     /// The release rule lets a kept copy go.
     Released {
         /// Key of the pin.
@@ -72,6 +96,9 @@ impl TrackerInput {
             | Self::Unpinned { key, .. }
             | Self::Failed { key, .. }
             | Self::Missing { key, .. }
+            | Self::Measured { key, .. }
+            | Self::Verified { key }
+            | Self::Damaged { key, .. }
             | Self::Released { key, .. }
             | Self::Found { key }
             | Self::Recover { key } => key,
@@ -85,8 +112,9 @@ impl TrackerInput {
             | Self::Unpinned { revision, .. }
             | Self::Failed { revision, .. }
             | Self::Missing { revision, .. }
+            | Self::Damaged { revision, .. }
             | Self::Released { revision, .. } => Some(*revision),
-            Self::Found { .. } | Self::Recover { .. } => None,
+            Self::Measured { .. } | Self::Verified { .. } | Self::Found { .. } | Self::Recover { .. } => None,
         }
     }
 }
@@ -115,14 +143,30 @@ impl Mutation<'_> {
         }
         let mut row = TrackerRow { since: now, next_attempt: None, error: String::new(), ..old.clone() };
         match input {
+            TrackerInput::Measured { size, .. } => {
+                return Ok(self.annotate(&key, &old, TrackerRow { size, ..old.clone() }));
+            }
+            TrackerInput::Verified { .. } => {
+                let row = TrackerRow { verified: Some(now), is_damaged: false, ..old.clone() };
+                return Ok(self.annotate(&key, &old, row));
+            }
+            TrackerInput::Damaged { error, .. } if old.state == TrackedState::Pinned => {
+                (row.state, row.error, row.next_attempt) = (TrackedState::PinError, error, Some(now));
+                (row.attempts, row.verified, row.is_damaged) = (1, None, true);
+            }
+            // Kubo goes on listing a pin whose blocks are damaged. The retry mends them.
+            TrackerInput::Pinned { .. } if old.state.wants_pin() && old.is_damaged => {
+                (row.state, row.error) = (TrackedState::PinError, "this copy is damaged".to_owned());
+                (row.attempts, row.next_attempt) = (old.attempts.saturating_add(1), Some(now));
+            }
             TrackerInput::Pinned { size, .. } if old.state.wants_pin() => {
                 row.state = TrackedState::Pinned;
                 row.attempts = old.attempts.saturating_add(1);
-                row.size = size;
+                row.size = if size == 0 { old.size } else { size };
             }
             TrackerInput::Unpinned { .. } if old.state.wants_unpin() => match old.state {
                 TrackedState::RemoteUnpinQueued | TrackedState::RemoteUnpinError => {
-                    row.state = TrackedState::Remote
+                    (row.state, row.size, row.verified) = (TrackedState::Remote, 0, None);
                 }
                 _ => {
                     self.forget_tracker(&key, Some(&old))?;
@@ -176,11 +220,20 @@ impl Mutation<'_> {
             | TrackerInput::Unpinned { .. }
             | TrackerInput::Failed { .. }
             | TrackerInput::Missing { .. }
+            | TrackerInput::Damaged { .. }
             | TrackerInput::Released { .. }
             | TrackerInput::Found { .. }
             | TrackerInput::Recover { .. } => return Ok(TrackerOutcome::Ignored),
         }
         self.put_tracker(&key, row, Some(&old));
         Ok(TrackerOutcome::Applied)
+    }
+
+    /// Stores what has become known of the content. The tracker is not told, because its work stays the same.
+    fn annotate(&mut self, key: &PinKey, old: &TrackerRow, row: TrackerRow) -> TrackerOutcome {
+        self.counters.count_size(old, -1);
+        self.counters.count_size(&row, 1);
+        self.staged.put(Tree::Tracker, key.as_bytes().to_vec(), row.encode());
+        TrackerOutcome::Applied
     }
 }

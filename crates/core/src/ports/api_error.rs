@@ -9,7 +9,7 @@ use super::{
     rpc::CallError,
     swarm::ConnectError,
 };
-use crate::{ErrorKind, pinset::search::SearchError};
+use crate::{ErrorKind, PeerId, pinset::search::SearchError};
 
 /// Why an API operation failed.
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +61,17 @@ pub enum ApiError {
         at_risk: u64,
         /// How many of them are allocated to enough other peers.
         copying: u64,
+    },
+    /// A request names a peer that is no member and holds no pins.
+    #[error("the peer {0} is not in this cluster: `cluster-ctl peers ls` lists the members")]
+    UnknownPeer(Box<PeerId>),
+    /// The cluster as it is cannot do what was asked; nothing changed.
+    #[error("cannot {what}: {cause}")]
+    Impossible {
+        /// What was asked.
+        what: &'static str,
+        /// The cause and the remedy.
+        cause: String,
     },
     /// The list of peers removed with `peers rm --forget` could not be saved; nothing changed.
     #[error("cannot save the list of permanently removed peers (`peers rm --forget`): {cause}")]
@@ -130,12 +141,12 @@ impl ApiError {
             }
             Self::CannotRemovePeers | Self::Forgotten { .. } => ErrorKind::Internal,
             Self::ForgetSelf => ErrorKind::Invalid,
-            Self::PinsAtRisk { .. } => ErrorKind::Conflict,
+            Self::PinsAtRisk { .. } | Self::Impossible { .. } => ErrorKind::Conflict,
             Self::Search(SearchError::Store(e)) => e.kind(),
             Self::Search(SearchError::NotReady { .. }) => ErrorKind::Busy,
             Self::BadPosition | Self::BadImport(_) | Self::AddInput(_) => ErrorKind::Invalid,
             Self::EventsGone { .. } => ErrorKind::Gone,
-            Self::NotPinned => ErrorKind::NotFound,
+            Self::NotPinned | Self::UnknownPeer(_) => ErrorKind::NotFound,
             Self::FollowerMode => ErrorKind::Forbidden,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
             Self::Stopping => ErrorKind::Unavailable,

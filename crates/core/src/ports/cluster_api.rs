@@ -15,6 +15,7 @@ use super::{
     browse_api::BrowseApi,
     consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
     ipfs_connector::RepoStat,
+    repair_api::RepairApi,
     swarm::Traffic,
 };
 use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis};
@@ -132,7 +133,7 @@ pub trait MembershipApi: Send + Sync + 'static {
 ///
 /// # Cancel safety
 /// Dropping a future or stream discards the result, but a requested change may still be applied.
-pub trait ClusterApi: MembershipApi + BrowseApi + AddApi {
+pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
     /// Returns whether the pinset of this peer can be read now.
     fn is_readable(&self) -> bool;
 

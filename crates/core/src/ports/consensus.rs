@@ -7,7 +7,7 @@ pub use raft_health::{RaftHealth, RaftMember, RaftRole, RaftState};
 pub use strong::{BarrierError, MembershipError};
 
 use super::BoxFuture;
-use crate::{ErrorKind, Pin, PinKey, ports::datastore::StoreError};
+use crate::{ErrorKind, Pin, PinKey, facts::Facts, ports::datastore::StoreError};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use std::{future::ready, time::Duration};
@@ -94,8 +94,8 @@ pub struct Operation {
     pub expires_in: Option<Duration>,
     /// Candidate peers for the pin, best first. Allocations are picked from this list when the operation is applied.
     pub ranked_candidates: Vec<PeerId>,
-    /// Whether a peer changes the pin's allocations by itself. Such a change yields to what a user does to the pin on
-    /// another peer meanwhile. With Raft, [`Precondition::IfMatch`] is enough for that.
+    /// Whether a peer changes the pin's allocations by itself. Such a change keeps the pin's timestamp, and yields to
+    /// what a user does to the pin on another peer meanwhile.
     pub is_repair: bool,
 }
 
@@ -334,6 +334,10 @@ pub trait Consensus: Send + Sync + 'static {
     /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
     /// peers.
     fn is_trusted(&self, peer: &PeerId) -> bool;
+
+    /// Merges `facts` into the stored facts of the cluster, and waits until they are durable and this peer's reads see
+    /// them. Raft brings them to the other peers. With the Merkle-CRDT, the caller does.
+    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>>;
 
     /// Republishes the given pins for a Go peer that missed their addition or removal. Creates a block that repeats the
     /// removals and links to the blocks that added the pins, prompting Go peers to fetch any blocks they skipped.

@@ -1,9 +1,12 @@
 //! The interface to this peer's IPFS daemon (reference/behaviour.md#calls-to-ipfs).
 
-pub use super::{content::ContentBlock, ipfs_error::IpfsError};
+pub use super::{
+    content::ContentBlock,
+    ipfs_error::{IpfsError, says_no_room, says_not_fetched},
+};
 
 use super::{BoxFuture, BoxStream, ContentBlocks, kept_blocks::KeptBlocks};
-use crate::PinDepth;
+use crate::{PinDepth, UnixMillis};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -158,6 +161,17 @@ pub trait IpfsConnector: ContentBlocks {
     /// `None` if this connector does not protect blocks.
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
         None
+    }
+
+    /// Returns when the last complete check of all blocks began, if the connector makes such checks by itself.
+    fn verified_at(&self) -> Option<UnixMillis> {
+        None
+    }
+
+    /// Replaces the damaged and missing blocks of a pin by those of other peers. A connector that checks its blocks by
+    /// itself has nothing to do: it has dropped the damaged ones, and pinning fetches them.
+    fn mend(&self, _cid: Cid, _depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(std::future::ready(Ok(())))
     }
 
     /// Asks for the size of the repository.

@@ -88,6 +88,14 @@ pub enum IpfsError {
          the content, or name a gateway that has it"
     )]
     NobodyHas(Box<Cid>),
+    /// A block of a pin cannot be read from the daemon, or does not match its CID.
+    #[error("this copy is damaged at the block {cid}: {remedy}")]
+    Damaged {
+        /// The block.
+        cid: Box<Cid>,
+        /// What is done about it, or what is in the way.
+        remedy: &'static str,
+    },
     /// A block or path is not valid.
     #[error("{cause}")]
     BadContent {
@@ -126,11 +134,27 @@ impl IpfsError {
             Self::Api { .. } | Self::BadAnswer { .. } | Self::Record { .. } | Self::Storage { .. } => {
                 ErrorKind::Internal
             }
-            Self::MissingBlock(_) | Self::NobodyHas(_) | Self::NoSpace { .. } => ErrorKind::Unavailable,
+            Self::MissingBlock(_) | Self::NobodyHas(_) | Self::Damaged { .. } | Self::NoSpace { .. } => {
+                ErrorKind::Unavailable
+            }
             Self::Http { .. } | Self::Unreachable { .. } => ErrorKind::Unavailable,
             Self::Timeout { .. } | Self::Stalled { .. } => ErrorKind::Timeout,
             Self::NoBlocks | Self::BadContent { .. } | Self::NeedsKubo(_) => ErrorKind::Invalid,
             Self::UnpinDisabled => ErrorKind::Forbidden,
         }
     }
+}
+
+/// Returns whether the error in a pin's status says that the content does not fit, on the embedded node or on Kubo's disk.
+pub fn says_no_room(error: &str) -> bool {
+    ["no space for more content", "no space left on device", "disk quota exceeded"]
+        .iter()
+        .any(|text| error.contains(text))
+}
+
+/// Returns whether the error in a pin's status says that the daemon works, but could not get the content. The texts are
+/// Kubo's behind ipfs-cluster-rs and behind Go, and the embedded node's. After any other error it may well have the content.
+pub fn says_not_fetched(error: &str) -> bool {
+    let texts = ["made no progress with pin/add", "context canceled", "no peer of the cluster has"];
+    says_no_room(error) || texts.iter().any(|text| error.contains(text))
 }

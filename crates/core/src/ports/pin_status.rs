@@ -28,6 +28,10 @@ pub struct PinStatusOnPeer {
     pub priority_pin: bool,
     /// If the peer keeps a copy that the pinset no longer asks of it: what that copy waits for. Otherwise empty.
     pub surplus: String,
+    /// Size of the content in bytes; 0 if the peer does not know it.
+    pub size: u64,
+    /// When the peer last read its copy and found it intact.
+    pub verified: Option<UnixMillis>,
 }
 
 /// Status of one pin on one peer, together with the pin (reference/objects.md#status-answers, PinInfo).

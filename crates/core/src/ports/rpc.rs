@@ -6,7 +6,7 @@ use super::{
     peer_info::PeerInfo,
     pin_status::LocalPinStatus,
 };
-use crate::{Pin, PinKey, StatusFilter};
+use crate::{Pin, PinKey, StatusFilter, facts::Facts, planner::Progress};
 use libp2p_identity::PeerId;
 use std::{sync::Arc, time::Duration};
 
@@ -72,6 +72,23 @@ pub struct Confirmation {
     pub pins: Vec<IpfsPin>,
 }
 
+/// What a peer holds, from its counters.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Holdings {
+    /// The space of its IPFS daemon.
+    pub repo: RepoStat,
+    /// Number of pins that it should hold, by its own pinset.
+    pub assigned: u64,
+    /// How many of them it has pinned.
+    pub pinned: u64,
+    /// Their sizes, added up.
+    pub bytes: u64,
+    /// How many of them have no known size yet.
+    pub unmeasured: u64,
+    /// The work of its planner.
+    pub progress: Progress,
+}
+
 /// The RPC methods that can be called on a peer. The local peer implements this trait too, so code that calls every
 /// member needs no special case for itself.
 ///
@@ -117,6 +134,14 @@ pub trait PeerCalls: Send + Sync + 'static {
 
     /// `PinTracker.Confirm`: asks which of `keys` the peer confirms. Go peers and older releases do not support this.
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>>;
+
+    /// `Cluster.Holdings`: returns what the peer holds, and has it measure the pins whose size it does not know. Go peers
+    /// and older releases do not support this.
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>>;
+
+    /// `Cluster.ExchangeFacts`: sends the facts of the caller `from`, and returns those of the peer once it is up to
+    /// date. Go peers and older releases do not support this.
+    fn exchange_facts(&self, from: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>>;
 
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;

@@ -3,9 +3,11 @@
 use cluster_core::{
     Cid, PeerId, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors, UnixMillis, UnixSeconds,
     pinset::{
-        Input, NoBackend, Ordered, Outcome, TrackedState, TrackerInput, TrackerOutcome, Writer, WriterConfig,
+        Input, NoBackend, Ordered, Outcome, Staged, TrackedState, TrackerInput, TrackerOutcome, Writer,
+        WriterConfig,
         counters::{Counter, Counters},
         format,
+        holder_sets::HolderSet,
         mutation::{LaneRule, peer_prefix},
         read,
     },
@@ -467,4 +469,44 @@ fn pins_of_a_common_state_are_listed_once_wherever_they_lie() {
             assert_eq!(listed.map(|tracked| tracked.pin.unwrap().key()).collect::<Vec<_>>(), expected);
         }
     }
+}
+
+#[test]
+fn a_store_of_format_6_gets_its_counts_of_holders_and_bytes() {
+    let (mut f, other) = (Fixture::new(), PeerId::random());
+    for n in 0..30 {
+        let mut wanted = pin(n);
+        wanted.allocations = [f.local, other][..1 + usize::from(n % 2)].to_vec();
+        let factor = [-1, 1, 2][usize::from(n % 3)];
+        wanted.options.replication = ReplicationFactors { min: factor, max: factor };
+        f.submit(add(wanted)).unwrap();
+        let key = PinKey::from_cid(&cid(n));
+        let revision = read::tracker_row(&*f.store.snapshot().unwrap(), &key).unwrap().unwrap().revision;
+        f.transition(TrackerInput::Pinned { key, revision, size: n.into() });
+    }
+    let counts = |store: &MemoryStore| {
+        let view = store.snapshot().unwrap();
+        let added = [Counter::Everywhere, Counter::Irregular, Counter::Bytes, Counter::Unmeasured];
+        (
+            added.map(|counter| (counter, Counters::read(&*view, counter).unwrap())),
+            HolderSet::load_all(&*view).unwrap(),
+        )
+    };
+    let (totals, sets) = counts(&f.store);
+    assert_eq!((totals.map(|(_, total)| total), sets.len()), ([10, 10, 435, 1], 4));
+
+    let view = f.store.snapshot().unwrap();
+    let (mut staged, mut counters) =
+        (Staged::new(f.store.snapshot().unwrap()), Counters::load(&*view).unwrap());
+    totals.into_iter().for_each(|(counter, total)| counters.sub(counter, total));
+    counters.stage(&mut staged).unwrap();
+    let mut batch = staged.take();
+    for (tree, prefix) in [(Tree::Counters, &b"z/"[..]), (Tree::ByPeer, &[0])] {
+        view.prefix(tree, prefix, 100).unwrap().into_iter().for_each(|(key, _)| batch.delete(tree, key));
+    }
+    format::stamp(&mut batch, 6);
+    f.store.commit(batch, Durability::Flushed).unwrap();
+    assert_eq!(format::ensure(&*f.store, std::path::Path::new("store")).unwrap(), Some(6));
+    assert_eq!(counts(&f.store), (totals, sets));
+    assert_eq!(check(&*f.store, &f.local).unwrap().total_mismatches(), 0);
 }

@@ -2,10 +2,11 @@
 
 use super::{
     address::tcp,
+    byte_size::ByteSize,
     kind::Kind,
     notation::{
-        Addresses, AnyDuration, AtLeast, HexSecret, MINUTE, OptionalDuration, OptionalNumber, PeerAddresses,
-        PositiveDuration, ReplicationFactor, SECOND,
+        Addresses, AnyDuration, AnySize, AtLeast, HexSecret, MINUTE, OptionalDuration, OptionalNumber,
+        PeerAddresses, PositiveDuration, ReplicationFactor, SECOND,
     },
 };
 use cluster_core::{ClusterSecret, Multiaddr, ReplicationFactors};
@@ -92,10 +93,23 @@ pub struct ClusterConfig {
     pub pin_only_on_trusted_peers: bool,
     /// Allocate pins only to peers that are not trusted. Not together with pin_only_on_trusted_peers.
     pub pin_only_on_untrusted_peers: bool,
-    /// Leave the pins of a peer that is gone as they are, instead of reallocating them to other peers.
-    #[default(true)]
-    #[schemars(extend("missing_in_json" = false))]
+    /// Do not replace the copies of a peer that is gone. They are then missing until it returns or is drained.
     pub disable_repinning: bool,
+    /// How long a peer must be silent before its copies are replaced. A shorter outage moves nothing.
+    #[default(30 * MINUTE)]
+    #[serde(with = "AnyDuration")]
+    #[schemars(extend("ours" = true))]
+    pub repin_grace_period: Duration,
+    /// How many copies may be in flight in the whole cluster, for healing, drains and rebalancing together.
+    #[default(1000)]
+    #[serde(with = "AtLeast::<1>")]
+    #[schemars(extend("ours" = true))]
+    pub repair_max_copies: u32,
+    /// How many bytes these copies may have together. A larger pin moves alone.
+    #[default(ByteSize::mebibytes(16 * 1024))]
+    #[serde(with = "AnySize")]
+    #[schemars(extend("ours" = true))]
+    pub repair_max_bytes: ByteSize,
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]
     pub follower_mode: bool,

@@ -55,6 +55,12 @@ pub struct IpfsHttpConfig {
     /// ended. 0 turns this off.
     #[serde(with = "OptionalNumber")]
     pub informer_trigger_interval: Option<u64>,
+    /// How often every copy is read from the daemon and checked. A damaged one is mended from other peers. 0s turns
+    /// this off.
+    #[default(Some(30 * 24 * HOUR))]
+    #[serde(with = "OptionalDuration")]
+    #[schemars(extend("ours" = true))]
+    pub verify_interval: Option<Duration>,
     /// Never unpin anything on the daemon; each attempt fails with an error.
     #[schemars(extend("hidden" = true))]
     pub unpin_disable: bool,

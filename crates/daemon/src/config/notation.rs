@@ -93,6 +93,10 @@ notations! {
         read(number: i64) => if number == 0 { Ok(4096) } else { at_least(number, 4096) },
         write(value) => value,
     }
+    AnySize: Size as ByteSize {
+        read(text: String) => size(&text, ByteSize::mebibytes(0)),
+        write(value) => value.to_string(),
+    }
     MemorySize: Size as ByteSize {
         read(text: String) => size(&text, ByteSize::mebibytes(16)),
         write(value) => value.to_string(),

@@ -356,7 +356,7 @@ fn absent_sections_switch_components_off_and_trust_nobody() {
     assert_eq!((config.restapi, config.pinsvcapi, config.ipfsproxy), (None, None, None));
     assert_eq!(config.informers, InformersConfig::default());
     assert_eq!(config.allocator.allocate_by, ["freespace"]);
-    assert!(config.cluster.disable_repinning);
+    assert!(!config.cluster.disable_repinning);
     let crdt = config.consensus.crdt().unwrap();
     assert_eq!(crdt.trusted_peers, TrustedPeers::Only(Vec::new()));
     assert!(!crdt.batching.is_on());

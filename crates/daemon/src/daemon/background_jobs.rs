@@ -3,6 +3,7 @@
 use super::{
     DaemonError,
     assembly::{Assembly, WorkerParts},
+    content_numbers,
     joining::{self, Bootstrap},
     node_pins::NodePins,
     node_upkeep, raft_member, settings,
@@ -10,8 +11,8 @@ use super::{
 use crate::prepared::Prepared;
 use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_peer::{
-    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, MonitorWorker, PinAudit, TrackerParts,
-    TrackerWorker, TrustWatch,
+    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, PinAudit, Scrub, TrackerParts,
+    TrackerWorker, TrustWatch, raise_alerts,
 };
 use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
 use sd_notify::NotifyState;
@@ -74,9 +75,21 @@ impl Assembly {
         let audit = PinAudit::new(store, self.ipfs.clone(), tracker, self.watch.clone());
         jobs.run_until_stop("pin audit", OnEnd::Stop, audit.run());
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
-        let check_interval = config.monitor.check_interval;
-        let (monitor, silent) = MonitorWorker::new(self.board.clone(), check_interval);
-        jobs.run_until_stop("monitor", OnEnd::Stop, monitor.run());
+        jobs.run_until_stop(
+            "monitor",
+            OnEnd::Stop,
+            raise_alerts(self.board.clone(), config.monitor.check_interval),
+        );
+        jobs.run_until_stop("facts", OnEnd::Stop, self.peer.facts.clone().keep_up());
+        jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
+        if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {
+            let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
+            jobs.run_until_stop(
+                "scrub",
+                OnEnd::Stop,
+                Scrub { store, ipfs: self.ipfs.clone(), tracker, interval }.run(),
+            );
+        }
         if let Some(node) = self.node.clone() {
             let pins = NodePins {
                 node,
@@ -125,12 +138,19 @@ impl Assembly {
             interval: config.cluster.state_sync_interval,
         };
         jobs.run_until_stop("expiry", OnEnd::Stop, expiry.run());
-        if !config.cluster.disable_repinning {
-            let repinning = self.peer.pinning.clone().repin(silent, check_interval);
-            jobs.run_until_stop("repinning", OnEnd::Stop, repinning);
+        if config.cluster.disable_repinning {
+            tracing::warn!(
+                target: "planner",
+                "disable_repinning is set: if a peer is lost, this peer does not have its copies replaced. Set it to \
+                 false to have that done after repin_grace_period"
+            );
         }
-        let forgetting = self.peer.membership.clone().reallocate_from_forgotten();
-        jobs.run_until_stop("forgetting", OnEnd::Nothing, forgetting);
+        jobs.run_until_stop("planner", OnEnd::Stop, self.peer.repairs.clone().plan());
+        if config.metrics.enable_stats {
+            let numbers =
+                content_numbers::run(self.numbers.clone(), self.peer.clone(), config.monitor.check_interval);
+            jobs.run_until_stop("content health", OnEnd::Nothing, numbers);
+        }
     }
 
     /// Creates a Raft cluster or resumes this peer's membership in one, then monitors the membership.

@@ -5,7 +5,7 @@ use crate::{
     prepared::Prepared,
 };
 use cluster_consensus::crdt::{Batching, EngineConfig};
-use cluster_core::{Backoff, PeerId, tracker::TrackerConfig, trust::Trust};
+use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
 use cluster_peer::{DiskInformer, InformersConfig, PeerConfig, PinqueueInformer, PlaceOn, TagsInformer};
 use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
@@ -73,7 +73,16 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf) -> PeerConf
         version: env!("CARGO_PKG_VERSION"),
         follower: cluster.follower_mode,
         replication: cluster.replication(),
-        repinning: !cluster.disable_repinning,
+        planner: PlannerConfig {
+            local: prepared.identity.id(),
+            heals: !cluster.disable_repinning,
+            grace_period: cluster.repin_grace_period,
+            // They act on an alert, which comes up to one interval after the ping has expired.
+            turn_of_others: 4 * prepared.config.monitor.check_interval,
+            ping_lifetime: 2 * cluster.monitor_ping_interval,
+            max_copies: cluster.repair_max_copies.into(),
+            max_bytes: cluster.repair_max_bytes.bytes(),
+        },
         allocate_by: prepared.config.allocator.allocate_by.clone(),
         place_on: match (cluster.pin_only_on_trusted_peers, cluster.pin_only_on_untrusted_peers) {
             (true, _) => PlaceOn::Trusted,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The components (`tracing` targets) affected by a bare level, as in `--loglevel debug`.
-const COMPONENTS: [&str; 29] = [
+const COMPONENTS: [&str; 30] = [
     "cluster",
     "restapi",
     "restapilog",
@@ -20,6 +20,7 @@ const COMPONENTS: [&str; 29] = [
     "raft",
     "crdt",
     "pintracker",
+    "planner",
     "diskinfo",
     "tags",
     "apitypes",

@@ -53,6 +53,9 @@ pub(super) const PINSET: &[u8] = b"pinset";
 /// The pack that was verified last, and when.
 pub(super) const VERIFIED: &[u8] = b"verified";
 
+/// When the present round of verifying began, and when the last complete one did; 0 if that is not known.
+pub(super) const ROUNDS: &[u8] = b"verify rounds";
+
 /// The first byte of every value.
 pub(super) const VERSION: u8 = 1;
 

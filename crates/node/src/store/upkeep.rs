@@ -3,7 +3,7 @@
 
 use super::{
     BlockStore, Cancel, Result,
-    rows::{self, META, VERIFIED, VERSION},
+    rows::{self, META, ROUNDS, VERIFIED, VERSION},
     space::Need,
 };
 use cid::Cid;
@@ -16,7 +16,7 @@ use cluster_runtime::now;
 use parking_lot::Mutex;
 use std::{
     ops::Bound::{Excluded, Unbounded},
-    sync::atomic::{AtomicBool, Ordering::SeqCst},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
     time::{Duration, Instant},
 };
 
@@ -33,6 +33,8 @@ pub(super) struct PendingUpkeep {
     pub(super) is_blocked: AtomicBool,
     /// Whether the pins that were already broken at the start have been reported.
     pub(super) has_reported: AtomicBool,
+    /// When the last complete round of verifying began; 0 if there has been none.
+    verified_at: AtomicU64,
     last_stamp: Mutex<u64>,
     /// When the lost blocks were last read again.
     restored: Mutex<Option<Instant>>,
@@ -49,6 +51,7 @@ impl PendingUpkeep {
             has_uncounted: true.into(),
             is_blocked: false.into(),
             has_reported: false.into(),
+            verified_at: 0.into(),
             last_stamp: Mutex::default(),
             suspect_packs: Mutex::default(),
             broken: Mutex::default(),
@@ -88,7 +91,7 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
         let suspect_packs = std::mem::take(&mut *self.due.suspect_packs.lock());
-        suspect_packs.into_iter().try_for_each(|pack| self.verify(pack, cancel))?;
+        suspect_packs.into_iter().try_for_each(|pack| self.verify(pack, cancel).map(drop))?;
         self.verify_next_if_due(cancel)?;
         if self.due.restored.lock().is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
             *self.due.restored.lock() = Some(Instant::now());
@@ -118,30 +121,41 @@ impl BlockStore {
         let verified = self.row(META, VERIFIED)?;
         let verified = verified.map(|row| rows::decode(&row, |row| row.int().zip(row.int()))).transpose()?;
         let (last, at) = verified.unwrap_or_default();
-        let (next, count) = {
+        let rounds = self.row(META, ROUNDS)?.map(|row| rows::decode(&row, |row| row.int().zip(row.int())));
+        let (mut began, mut completed) = rounds.transpose()?.unwrap_or_default();
+        let (next, ends, count) = {
             let packs = self.packs()?;
             let mut after_last = packs.all().range((Excluded(last), Unbounded)).chain(packs.all());
-            (after_last.next().map(|(number, _)| *number), packs.all().len())
+            let ends = (packs.all().keys().next().copied(), packs.all().keys().next_back().copied());
+            (after_last.next().map(|(number, _)| *number), ends, packs.all().len())
         };
         let pause = interval.div_f64(count.max(1) as f64);
         if let Some(next) = next.filter(|_| now().since(UnixMillis(at)) >= pause) {
             let mut batch = Batch::new();
             batch.put(META, VERIFIED, RowWriter::new(VERSION).int(next).int(now().0).finish());
-            self.verify(next, cancel)?;
+            began = if Some(next) == ends.0 { now().0 } else { began };
+            began = if self.verify(next, cancel)? { began } else { 0 };
+            completed = if Some(next) == ends.1 { began.max(completed) } else { completed };
+            batch.put(META, ROUNDS, RowWriter::new(VERSION).int(began).int(completed).finish());
             self.commit(batch, Durability::Lazy)?;
         }
+        self.due.verified_at.store(completed, SeqCst);
         Ok(())
     }
 
-    /// A pack that cannot be opened is only logged, so that the other upkeep goes on.
-    fn verify(&self, pack: u64, cancel: &Cancel) -> Result<()> {
+    pub(crate) fn verified_at(&self) -> Option<UnixMillis> {
+        Some(self.due.verified_at.load(SeqCst)).filter(|at| *at > 0).map(UnixMillis)
+    }
+
+    /// Returns whether the whole pack was read. One that cannot be opened is only logged, so that the other upkeep goes on.
+    fn verify(&self, pack: u64, cancel: &Cancel) -> Result<bool> {
         for (key, location) in self.blocks_in(pack, cancel)? {
             cancel.check()?;
             if let Err(error) = self.read(&key, location) {
                 tracing::error!(target: "node", %error, "cannot verify a pack of blocks; going on with the next");
-                break;
+                return Ok(false);
             }
         }
-        Ok(())
+        Ok(true)
     }
 }

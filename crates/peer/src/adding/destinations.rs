@@ -41,7 +41,7 @@ impl Destinations {
         };
         let everywhere = policy == ReplicationPolicy::Everywhere;
         let me = roster.local;
-        if !wish.is_local {
+        if !wish.is_local || (roster.leaving().contains(&me) && !everywhere) {
             return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted });
         }
         if wish.pin.user_allocations.is_empty() && !allocations.contains(&me) {

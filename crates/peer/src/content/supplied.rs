@@ -1,13 +1,14 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
 use super::{
+    checking::mend,
     missing::Missing,
     sources::{ContentPeers, Lacking, Sources},
 };
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
-    Backoff, Multiaddr, PeerId, PinDepth,
+    Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, ContentSource, IpfsConnector, KeptBlocks,
         ipfs_connector::{
@@ -35,7 +36,8 @@ pub struct Supplied {
 }
 
 enum Kind {
-    Kubo,
+    /// Kubo, and all peers, from which its damaged blocks are replaced.
+    Kubo(Sources),
     /// An embedded node, and how long its pins may make no progress.
     Node(Duration),
 }
@@ -43,7 +45,8 @@ enum Kind {
 impl Supplied {
     /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
     pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
-        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind: Kind::Kubo }
+        let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()));
+        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
@@ -208,14 +211,14 @@ impl IpfsConnector for Supplied {
     fn pin(&self, request: PinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         let progress = Progress(Arc::new((sink, Mutex::default())));
         match self.kind {
-            Kind::Kubo => Box::pin(self.pin_on_kubo(request, progress)),
+            Kind::Kubo(_) => Box::pin(self.pin_on_kubo(request, progress)),
             Kind::Node(limit) => Box::pin(self.pin_on_node(request, progress, limit)),
         }
     }
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
         match self.kind {
-            Kind::Kubo => self.inner.resolve(path),
+            Kind::Kubo(_) => self.inner.resolve(path),
             Kind::Node(limit) => Box::pin(self.resolve_on_node(path, limit)),
         }
     }
@@ -254,6 +257,17 @@ impl IpfsConnector for Supplied {
 
     fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
         self.inner.kept_blocks()
+    }
+
+    fn verified_at(&self) -> Option<UnixMillis> {
+        self.inner.verified_at()
+    }
+
+    fn mend(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
+        match &self.kind {
+            Kind::Kubo(peers) => Box::pin(mend(&*self.inner, peers, (cid, depth))),
+            Kind::Node(_) => self.inner.mend(cid, depth),
+        }
     }
 
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, IpfsError>> {

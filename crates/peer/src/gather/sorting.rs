@@ -80,6 +80,9 @@ fn decode(key: &PinKey, row: &[u8]) -> Option<LocalPinStatus> {
         attempt_count,
         priority_pin,
         surplus,
+        // Only the answers of Go peers are sorted, and they say nothing of these.
+        size: 0,
+        verified: None,
     };
     Some(LocalPinStatus { pin, created, on_peer })
 }

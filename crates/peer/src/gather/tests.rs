@@ -18,6 +18,8 @@ fn status(peer: PeerId, number: u32, status: TrackerStatus) -> LocalPinStatus {
         attempt_count: 3,
         priority_pin: true,
         surplus: String::new(),
+        size: 0,
+        verified: None,
         ..template(peer, "name".to_owned(), Some((peer, vec!["/ip4/1.2.3.4/tcp/4001".parse().unwrap()])))
     };
     LocalPinStatus { pin, created: UnixMillis(7000), on_peer }

@@ -2,7 +2,7 @@
 //! allocated.
 
 use super::parts::InformersParts;
-use crate::{PingValue, pages::read_store};
+use crate::{PeerReport, PingValue, pages::read_store};
 use cluster_core::{
     metric::{FREE_SPACE, PING, REPO_SIZE},
     pinset::{
@@ -96,10 +96,15 @@ impl Gauge<'_> {
     ///
     /// # Errors
     /// When the daemon or the store does not answer.
-    pub(super) async fn read(&self, parts: &InformersParts) -> Result<Vec<Reading>, ApiError> {
+    pub(super) async fn read(
+        &self,
+        parts: &InformersParts,
+        report: Option<PeerReport>,
+    ) -> Result<Vec<Reading>, ApiError> {
         Ok(match self {
             Self::Ping { peername, .. } => {
-                let value = PingValue::new(peername, (*parts.watch.last()).as_ref()).encode();
+                let value =
+                    PingValue { report, ..PingValue::new(peername, (*parts.watch.last()).as_ref()) }.encode();
                 vec![Reading { name: PING.to_owned(), value, weight: 0, partitionable: false }]
             }
             Self::Disk(disk) => disk.metric.reading(parts.ipfs.repo_stat().await?).into_iter().collect(),

@@ -1,9 +1,7 @@
 //! Forgetting a peer (banning it with `peers rm --forget`), and readmitting it.
 
 use super::Membership;
-use crate::pinning::Loss;
-use cluster_core::{PeerId, ports::cluster_api::ApiError};
-use std::sync::Arc;
+use cluster_core::{PeerId, facts::Fact, ports::cluster_api::ApiError};
 
 impl Membership {
     /// Removes a peer for good. The removal is made durable first. Then the peer is no longer trusted, its connections
@@ -19,24 +17,19 @@ impl Membership {
         if self.roster.is_follower {
             return Ok(());
         }
-        self.pinning.reallocate(Loss::Forgotten(peer), |_| true).await
-    }
-
-    /// Reallocates any pins still allocated to forgotten peers, in case a shutdown or crash interrupted
-    /// [`Membership::forget`]. Waits for the other peers' metrics first, because allocation needs them.
-    pub async fn reallocate_from_forgotten(self: Arc<Self>) {
-        tokio::time::sleep(2 * self.ping_interval).await;
-        for lost in self.trust.forgotten() {
-            if let Err(error) = self.pinning.reallocate(Loss::Forgotten(lost), |_| true).await {
-                tracing::warn!(target: "cluster", peer = %lost, %error, "cannot reallocate the pins of a permanently removed peer; the local peer will try again at its next start");
-            }
+        // With Raft, the list of members tells the other peers.
+        if self.members.is_none() {
+            self.facts.set(Fact::Retired(peer), true).await?;
+            self.facts.clear(Fact::Drains(peer)).await?;
         }
+        self.pinning.take_pins_from(peer).await
     }
 
     /// Readmits a forgotten peer.
     pub(super) async fn readmit(&self, peer: PeerId) -> Result<(), ApiError> {
         if self.trust.is_forgotten(&peer) {
             self.set_forgotten(peer, false).await?;
+            self.facts.clear(Fact::Retired(peer)).await?;
             tracing::info!(
                 target: "cluster", %peer,
                 "a peer that was removed with `peers rm --forget` was added again, and may connect"

@@ -10,30 +10,23 @@ use crate::{
 };
 use cluster_core::{
     PeerId, Pin, PinKindFilter, StatusFilter, TrackerStatus,
+    pinset::tracker_row::INCOMPLETE,
     ports::{
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
         consensus::SubmitError,
+        ipfs_connector::says_not_fetched,
     },
     tracker::{Confirmations, Questions},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::Arc;
 
-/// Parts of the errors that say that a daemon works, but could not get the content: Kubo's behind ipfs-cluster-rs and behind
-/// Go, and the embedded node's. After any other error it may well have the content.
-const NOT_FETCHED: [&str; 4] = [
-    "made no progress with pin/add",
-    "context canceled",
-    "no peer of the cluster has",
-    "no space for more content",
-];
-
-/// A running peer that is to be removed.
+/// A running peer that is to be removed or switched off.
 #[derive(Clone, Copy)]
-pub(super) struct Leaving {
-    pub(super) peer: PeerId,
+pub(crate) struct Leaving {
+    pub(crate) peer: PeerId,
     /// ID of its IPFS daemon.
-    pub(super) daemon: PeerId,
+    pub(crate) daemon: PeerId,
 }
 
 /// How many pins are at risk, and how many of them are allocated to enough other peers.
@@ -44,7 +37,7 @@ pub(super) struct Risk {
 }
 
 fn could_not_fetch(status: &PinStatusOnPeer) -> bool {
-    status.status == TrackerStatus::PinError && NOT_FETCHED.iter().any(|text| status.error.contains(text))
+    status.status == TrackerStatus::PinError && says_not_fetched(&status.error)
 }
 
 /// Finds the pins at risk, and has them copied.
@@ -57,6 +50,16 @@ pub(crate) struct PinsAtRisk {
 }
 
 impl PinsAtRisk {
+    /// Counts the pins at risk.
+    pub(crate) async fn count(&self, leaving: Leaving) -> Result<u64, ApiError> {
+        let (mut at_risk, mut pages) =
+            (self.count_replaced(leaving.peer).await, self.pinset.pins(PinKindFilter::ALL));
+        while let Some(page) = pages.try_next().await? {
+            at_risk += self.unconfirmed(self.held_by(leaving.peer, page).await, leaving).await.len() as u64;
+        }
+        Ok(at_risk)
+    }
+
     /// Counts the pins at risk, and allocates each to enough other peers if there are that many.
     pub(super) async fn count_and_copy(&self, leaving: Leaving) -> Result<Risk, ApiError> {
         let replaced = self.count_replaced(leaving.peer).await;
@@ -105,7 +108,7 @@ impl PinsAtRisk {
                 Ok(on_peer) if !matches!(on_peer.status, TrackerStatus::Remote | TrackerStatus::Unpinned) => {
                     true
                 }
-                Ok(on_peer) if !on_peer.surplus.is_empty() => true,
+                Ok(on_peer) if !on_peer.surplus.is_empty() => !on_peer.surplus.starts_with(INCOMPLETE),
                 _ => !pin.is_remote_for(&peer),
             }
         });
@@ -128,6 +131,7 @@ impl PinsAtRisk {
     /// Returns the running peers whose copies count once `leaving` is gone.
     fn staying(&self, leaving: PeerId) -> Vec<PeerId> {
         let (mut peers, also_leaving) = (self.roster.heard(), self.pinning.removals.peers());
+        let also_leaving = [also_leaving, self.roster.leaving()].concat();
         peers
             .retain(|peer| *peer != leaving && !also_leaving.contains(peer) && self.roster.may_confirm(peer));
         peers
@@ -148,8 +152,10 @@ impl PinsAtRisk {
         let mut fresh = self.pinning.candidates(&[], &pin.allocations);
         fresh.retain(|peer| staying.contains(peer));
         let Some(fresh) = fresh.get(..lacking) else { return Ok(false) };
-        pin.allocations.retain(|peer| !failed.contains(peer));
-        pin.allocations.extend(fresh);
+        // The leaving peer comes last. Otherwise the planner would take the new holders for too many.
+        let was_holder = pin.allocations.contains(&leaving);
+        pin.allocations.retain(|peer| *peer != leaving && !failed.contains(peer));
+        pin.allocations.extend(fresh.iter().copied().chain(was_holder.then_some(leaving)));
         match self.pinning.repair(pin, etag).await {
             // The pin has just changed or expired. The next count sees that.
             Ok(()) | Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(true),

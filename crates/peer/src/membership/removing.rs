@@ -5,9 +5,9 @@ use super::{
     Membership,
     pins_at_risk::{Leaving, Risk},
 };
-use crate::pinning::Loss;
 use cluster_core::{
     PeerId,
+    facts::Fact,
     ports::{
         cluster_api::{ApiError, Removal},
         consensus::MembershipError,
@@ -59,8 +59,10 @@ impl Membership {
         }
         if let Some(members) = members {
             if leaving.is_some() || self.repinning {
-                self.pinning.reallocate(Loss::Forgotten(peer), |_| true).await?;
+                self.pinning.take_pins_from(peer).await?;
             }
+            // It may join again one day.
+            self.facts.clear(Fact::Drains(peer)).await?;
             members.change(MemberChange::Remove(peer)).await?;
         }
         // A peer that removes itself is about to stop, and need not forget itself.
@@ -78,7 +80,7 @@ impl Membership {
     /// Takes the leaving peer out of all allocations, and only then counts again, as the release rule does. So two peers that
     /// are removed at the same time cannot vouch for each other, and pins that have arrived meanwhile are found.
     async fn take_pins_from(&self, leaving: Leaving) -> Result<(), ApiError> {
-        self.pinning.reallocate(Loss::Forgotten(leaving.peer), |_| true).await?;
+        self.pinning.take_pins_from(leaving.peer).await?;
         self.copy_from(leaving).await
     }
 

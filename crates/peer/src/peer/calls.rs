@@ -4,12 +4,13 @@ use super::Peer;
 use crate::roster::call_failed;
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
+    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         consensus::{Operation, OperationKind},
         ipfs_connector::{ContentBlock, RepoStat},
-        rpc::{CallError, Confirmation},
+        rpc::{CallError, Confirmation, Holdings},
     },
 };
 use futures_util::{StreamExt, stream};
@@ -63,6 +64,21 @@ impl PeerCalls for Peer {
         Box::pin(async move { self.local_status.confirm(keys).await.map_err(call_failed) })
     }
 
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        Box::pin(async move {
+            let progress = self.repairs.progress.lock().clone();
+            let holdings = self.local_status.holdings(progress).await.map_err(call_failed)?;
+            if holdings.unmeasured > 0 {
+                self.measuring.wanted.notify_one();
+            }
+            Ok(holdings)
+        })
+    }
+
+    fn exchange_facts(&self, from: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+        Box::pin(async move { self.facts.take_in(&from, facts).await.map_err(call_failed) })
+    }
+
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
         Box::pin(async move {
             match self.local_status.recover(&key).await.map_err(call_failed)? {
@@ -93,7 +109,9 @@ impl PeerCalls for Peer {
 
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let stored = self.ipfs.put_blocks(blocks).await;
+            let informers = self.informers.clone();
+            let blocks = blocks.inspect(move |block| informers.on_stored(block.data.len() as u64));
+            let stored = self.ipfs.put_blocks(Box::pin(blocks)).await;
             self.informers.on_pin_event();
             stored.map_err(call_failed)
         })

@@ -5,18 +5,34 @@ use super::Pinning;
 use cluster_core::{
     Cid, PeerId, Pin, PinOptions,
     allocation::Placement,
+    pinset::{
+        TrackedState,
+        counters::{Counter, Counters},
+    },
     ports::{
         cluster_api::ApiError,
         consensus::{Applied, Operation, Precondition, Rejection, SubmitError},
     },
 };
+use std::sync::atomic::Ordering::Relaxed;
 
 impl Pinning {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
     pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let blacklist = [excluded, &self.removals.peers()].concat();
+        let blacklist = [excluded, &self.removals.peers(), &self.roster.leaving()].concat();
         let placement = Placement { priority: wanted, blacklist: &blacklist };
         self.metrics.rank(&self.allocate_by, placement, self.roster.may_hold())
+    }
+
+    pub(crate) fn typical_size(&self) -> u64 {
+        self.typical_size.load(Relaxed)
+    }
+
+    pub(crate) fn note_sizes(&self, counters: &Counters) {
+        let measured = counters
+            .get(Counter::State(TrackedState::Pinned))
+            .saturating_sub(counters.get(Counter::Unmeasured));
+        self.typical_size.store(counters.get(Counter::Bytes) / measured.max(1), Relaxed);
     }
 
     /// Submits `operation`, which pins `wish` on peers that are still to be chosen.
@@ -35,7 +51,12 @@ impl Pinning {
             let as_new = Operation { precondition: Precondition::IfAbsent, ..operation.clone() };
             match submit(as_new).await {
                 Err(SubmitError::Rejected(Rejection::PreconditionFailed)) => {}
-                submitted => return Ok(submitted?),
+                submitted => {
+                    let count = |applied: &Applied| {
+                        self.metrics.allocate(&applied.pin.allocations, self.typical_size())
+                    };
+                    return Ok(submitted.inspect(count)?);
+                }
             }
         }
         if let Some((current, _)) = self.pinset.pin_of(wish.key()).await? {

@@ -10,12 +10,17 @@ use crate::{
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
-    pinset::{TrackedState, TrackerInput, TrackerOutcome, TrackerRow, read},
+    pinset::{
+        TrackedState, TrackerInput, TrackerOutcome, TrackerRow,
+        counters::{Counter, Counters},
+        read,
+    },
+    planner::Progress,
     ports::{
         BoxStream, Datastore, IpfsConnector,
         browse_api::{FoundStatuses, Totals},
         cluster_api::{ApiError, LocalPinStatus, PinStatusOnPeer},
-        rpc::Confirmation,
+        rpc::{Confirmation, Holdings},
     },
     tracker::{InFlight, confirmable},
 };
@@ -62,11 +67,14 @@ impl LocalStatus {
         }
     }
 
-    /// Builds a status that only identifies this peer.
+    /// Builds a status that identifies this peer, and says when all its blocks were last verified.
     pub(super) fn template(&self) -> PinStatusOnPeer {
         let known = self.watch.last();
         let ipfs = known.as_ref().as_ref().map(|id| (id.id, id.addresses.clone()));
-        crate::gather::template(self.id, self.peername.clone(), ipfs)
+        PinStatusOnPeer {
+            verified: self.ipfs.verified_at(),
+            ..crate::gather::template(self.id, self.peername.clone(), ipfs)
+        }
     }
 
     async fn rows_of(&self, key: &PinKey) -> Result<(Option<Pin>, Option<TrackerRow>), ApiError> {
@@ -213,6 +221,17 @@ impl LocalStatus {
     pub(crate) async fn totals(&self) -> Result<Totals, ApiError> {
         let in_flight = self.in_flight.clone();
         read_store(&self.store, move |store| count(store, &in_flight)).await
+    }
+
+    /// Reads from the counters what this peer holds.
+    pub(crate) async fn holdings(&self, progress: Progress) -> Result<Holdings, ApiError> {
+        let repo = self.ipfs.repo_stat().await?;
+        let counters = read_store(&self.store, |store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
+        let [pinned, bytes, unmeasured] =
+            [Counter::State(TrackedState::Pinned), Counter::Bytes, Counter::Unmeasured]
+                .map(|counter| if self.watch.lost_before().is_some() { 0 } else { counters.get(counter) });
+        let assigned = counters.get(Counter::Peer(self.id)) + counters.get(Counter::Everywhere);
+        Ok(Holdings { repo, assigned, pinned, bytes, unmeasured, progress })
     }
 
     /// Returns which of `keys` are allocated to this peer and held by its IPFS daemon

@@ -87,6 +87,11 @@ pub(crate) fn on_peer(
             None => row.error.clone(),
         },
         surplus: if row.state.is_kept() { row.error.clone() } else { String::new() },
+        size: if row.state.may_hold() { row.size } else { 0 },
+        // The embedded node verifies all its blocks in rounds. A round vouches for the copies that are older.
+        verified: row
+            .verified
+            .or(template.verified.filter(|at| row.state == TrackedState::Pinned && *at >= row.since)),
         attempt_count: row.attempts + u32::from(current.is_some()),
         priority_pin: row.state == TrackedState::PinQueuedPriority && status != TrackerStatus::Pinned,
         peer: template.peer,
@@ -98,7 +103,7 @@ pub(crate) fn on_peer(
 
 /// Makes the status of a CID that a peer does not track.
 pub(crate) fn unpinned(template: &PinStatusOnPeer) -> PinStatusOnPeer {
-    PinStatusOnPeer { status: TrackerStatus::Unpinned, ..template.clone() }
+    PinStatusOnPeer { status: TrackerStatus::Unpinned, verified: None, ..template.clone() }
 }
 
 /// Makes the status of a tracked pin.

@@ -2,7 +2,9 @@
 
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
+    facts::Facts,
     pinset::{TrackerInput, TrackerOutcome},
+    ports::rpc::Holdings,
     ports::{
         BoxFuture, BoxStream, Consensus, HeadsExchange, IpfsConnector, KeptBlocks, Network, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -112,6 +114,14 @@ impl PeerCalls for Receiver {
     }
 
     fn statuses_of(&self, _: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        unexpected()
+    }
+
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        unexpected()
+    }
+
+    fn exchange_facts(&self, _: PeerId, _: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
         unexpected()
     }
 
@@ -260,6 +270,10 @@ impl Consensus for Pins {
         };
         let applied = Applied { pin, etag: Etag([0; 16]), durability: AppliedOn::Local, repeated: false };
         Box::pin(async { Ok(applied) })
+    }
+
+    fn merge_facts(&self, _: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+        unexpected()
     }
 
     fn name(&self) -> &'static str {

@@ -9,6 +9,7 @@ mod release;
 use cluster_core::{
     Cid, Metric, PeerId, Pin, PinOptions, ReplicationFactors,
     metric::UnixNanos,
+    planner::PlannerConfig,
     ports::{
         AddApi, IpfsConnector,
         add_api::{
@@ -71,7 +72,15 @@ impl Cluster {
             version: "",
             follower: false,
             replication: ReplicationFactors::EVERYWHERE,
-            repinning: false,
+            planner: PlannerConfig {
+                local: ids[0],
+                heals: false,
+                grace_period: Duration::ZERO,
+                turn_of_others: Duration::ZERO,
+                ping_lifetime: Duration::ZERO,
+                max_copies: 1,
+                max_bytes: 1,
+            },
             allocate_by: vec!["freespace".to_owned()],
             place_on: PlaceOn::All,
             ping_interval: Duration::from_secs(15),

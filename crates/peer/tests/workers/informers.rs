@@ -18,7 +18,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use cluster_peer::{
     DiskInformer, DiskMetric, Informers, InformersConfig, InformersParts, InformersWorker, IpfsWatch,
-    MetricsBoard, MonitorWorker, PingValue, PinqueueInformer, TagsInformer,
+    MetricsBoard, PingValue, PinqueueInformer, TagsInformer, raise_alerts,
 };
 use cluster_runtime::{OnEnd, Tasks, now, start_pinset};
 use std::{
@@ -276,8 +276,12 @@ async fn a_ping_repeats_what_the_ipfs_daemon_last_said() {
         addresses: vec!["/ip4/127.0.0.1/tcp/4001".parse().unwrap(), reachable.clone()],
     };
     r.watch.note(id.clone());
-    let value =
-        PingValue { peername: "me".to_owned(), ipfs_id: Some(id.id), ipfs_addresses: vec![reachable] };
+    let value = PingValue {
+        peername: "me".to_owned(),
+        ipfs_id: Some(id.id),
+        ipfs_addresses: vec![reachable],
+        report: None,
+    };
     for _ in 0..3 {
         assert_eq!(PingValue::decode(&r.next(PING).await.1.value), value);
     }
@@ -445,52 +449,15 @@ fn expired(name: &str, peer: PeerId) -> Metric {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silent_peers_are_reported_once_and_this_one_is_never_among_them() {
-    let board = MetricsBoard::new(PeerId::random());
-    let began = Instant::now();
-    let (worker, mut silent) = MonitorWorker::new(board.clone(), Duration::from_secs(15));
-    let tasks = Tasks::new();
-    tasks.run_until_stop("monitor", OnEnd::Stop, worker.run());
-    let (a, b) = (PeerId::random(), PeerId::random());
-    board.on_own_metric(expired(PING, board.me()));
-    board.on_metric(expired(PING, a));
-    board.on_metric(expired("freespace", a));
-    let alert = silent.recv().await.unwrap();
-    assert_eq!((alert.metric.name.as_str(), alert.metric.peer), (PING, a));
-    assert_eq!(began.elapsed(), Duration::from_secs(15));
-    // All three expired metrics raise alerts, but only another peer's expired ping is sent on the channel.
-    assert_eq!(board.alerts().len(), 3);
-    advance(Duration::from_secs(60)).await;
-    board.on_metric(expired(PING, b));
-    assert_eq!(silent.recv().await.unwrap().metric.peer, b);
-    assert_eq!(board.members(), [board.me()]);
-    assert!(tasks.stop(Duration::from_secs(1)).await);
-    assert!(silent.recv().await.is_none());
-}
-
-#[tokio::test(start_paused = true)]
-async fn alerts_continue_even_if_nobody_handles_them() {
-    for listened in [true, false] {
-        let board = MetricsBoard::new(PeerId::random());
-        let (worker, silent) = MonitorWorker::new(board.clone(), Duration::from_secs(15));
-        let silent = listened.then_some(silent);
-        for _ in 0..300 {
-            board.on_metric(expired(PING, PeerId::random()));
-        }
-        let tasks = Tasks::new();
-        tasks.run_until_stop("monitor", OnEnd::Stop, worker.run());
-        // Tokio auto-advances the paused clock once the worker is idle.
-        tokio::time::sleep(Duration::from_secs(16)).await;
-        board.on_metric(expired(PING, PeerId::random()));
-        tokio::time::sleep(Duration::from_secs(15)).await;
-        assert_eq!(board.alerts().len(), 301);
-        assert!(tasks.stop(Duration::from_secs(1)).await);
-        let mut waiting = 0;
-        if let Some(mut silent) = silent {
-            while silent.recv().await.is_some() {
-                waiting += 1;
-            }
-        }
-        assert_eq!(waiting, if listened { 256 } else { 0 });
+async fn each_expired_metric_raises_one_alert_at_the_next_check() {
+    let (board, tasks) = (MetricsBoard::new(PeerId::random()), Tasks::new());
+    tasks.run_until_stop("monitor", OnEnd::Stop, raise_alerts(board.clone(), Duration::from_secs(15)));
+    let silent = PeerId::random();
+    board.on_metric(expired(PING, silent));
+    board.on_metric(expired("freespace", silent));
+    for (seconds, alerts) in [(14, 0), (2, 2), (60, 2)] {
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+        assert_eq!(board.alerts().len(), alerts);
     }
+    assert!(tasks.stop(Duration::from_secs(1)).await);
 }

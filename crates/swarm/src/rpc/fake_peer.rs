@@ -3,11 +3,13 @@
 use super::fixtures::{TIME, address_1, address_2, peer_a, peer_b};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis, UnixSeconds,
+    facts::Facts,
+    planner::{Obstacle, Progress, Stuck},
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, PinStatusOnPeer, RepoGc},
         ipfs_connector::{ContentBlock, IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
-        rpc::{CallError, Confirmation},
+        rpc::{CallError, Confirmation, Holdings},
     },
 };
 use futures_util::{FutureExt, StreamExt, stream};
@@ -175,8 +177,19 @@ pub(crate) fn status(number: u32) -> LocalPinStatus {
             attempt_count: number,
             priority_pin: number % 2 == 1,
             surplus: String::new(),
+            size: 0,
+            verified: None,
         },
     }
+}
+
+pub(crate) fn holdings() -> Holdings {
+    let stuck =
+        vec![Stuck { obstacle: Obstacle::HolderAway, pins: 7, example: Cid::try_from("bafkqaaa").unwrap() }];
+    let busy_for = std::time::Duration::from_millis(1500);
+    let progress = Progress { copies: 1, bytes: 2, copies_done: 3, bytes_done: 1 << 40, busy_for, stuck };
+    let repo = RepoStat { repo_size: 5, storage_max: u64::MAX };
+    Holdings { repo, assigned: 9, pinned: 8, bytes: 300, unmeasured: 4, progress }
 }
 
 impl PeerCalls for FakePeer {
@@ -220,6 +233,14 @@ impl PeerCalls for FakePeer {
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
         let statuses = keys.iter().map(|key| self.status_of(key)).collect();
         self.stream(format!("statuses_of {} keys", keys.len()), &[statuses])
+    }
+
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        self.answer("holdings".to_owned(), &holdings())
+    }
+
+    fn exchange_facts(&self, _: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+        self.answer("exchange_facts".to_owned(), &facts)
     }
 
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {

@@ -19,11 +19,12 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
+    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         ipfs_connector::{ContentBlock, RepoStat},
-        rpc::{CallError, Confirmation},
+        rpc::{CallError, Confirmation, Holdings},
     },
 };
 use futures_util::{StreamExt, future::ready, stream};
@@ -211,6 +212,14 @@ impl PeerCalls for Fails {
     }
 
     fn confirm(&self, _: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        Self::one()
+    }
+
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        Self::one()
+    }
+
+    fn exchange_facts(&self, _: PeerId, _: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
         Self::one()
     }
 

@@ -56,6 +56,8 @@ methods! {
     ClusterBandwidthByProtocol = "Cluster" "BandwidthByProtocol" Unary,
     ClusterBlockAllocate = "Cluster" "BlockAllocate" Unary,
     ClusterConnectGraph = "Cluster" "ConnectGraph" Unary,
+    ClusterExchangeFacts = "Cluster" "ExchangeFacts" Unary,
+    ClusterHoldings = "Cluster" "Holdings" Unary,
     ClusterId = "Cluster" "ID" Unary,
     ClusterIdStream = "Cluster" "IDStream" Streaming,
     ClusterIpfsId = "Cluster" "IPFSID" Unary,
@@ -117,16 +119,18 @@ impl Method {
     /// Returns who may call the method on this peer.
     pub(super) fn policy(self, follower: bool) -> Policy {
         match self {
-            // Exchanging heads needs no trust: our heads are gossiped to everyone anyway, and heads from untrusted
-            // peers are ignored. Followers have surplus copies too, and must be able to ask for confirmations.
-            Self::ClusterId
+            // Exchanging heads or facts needs no trust: followers need ours, and those of untrusted peers are
+            // ignored. Followers have surplus copies too, and must be able to ask for confirmations.
+            Self::ClusterExchangeFacts
+            | Self::ClusterId
             | Self::ClusterIdStream
             | Self::ClusterPeerAdd
             | Self::ClusterVersion
             | Self::TrackerConfirm
             | Self::CrdtExchangeHeads => Policy::Open,
             Self::ClusterRepoGcLocal if follower => Policy::Closed,
-            Self::ClusterPeerRemove
+            Self::ClusterHoldings
+            | Self::ClusterPeerRemove
             | Self::ClusterPeers
             | Self::ClusterRecoverAllLocal
             | Self::ClusterRecoverLocal
@@ -187,6 +191,8 @@ impl Method {
         matches!(
             self,
             Self::CrdtExchangeHeads
+                | Self::ClusterExchangeFacts
+                | Self::ClusterHoldings
                 | Self::TrackerConfirm
                 | Self::TrackerStatusAllAfter
                 | Self::TrackerStatusOf
@@ -224,7 +230,7 @@ impl Method {
     pub(super) fn argument_limits(self) -> Limits {
         match self {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
-            Self::CrdtExchangeHeads => Limits::VALUE,
+            Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
             Self::IpfsBlockStream => Limits::BLOCK,
             Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,

@@ -13,7 +13,7 @@ pub(super) const LARGE: usize = 2;
 
 /// Short times, so that a peer is soon missed, and a pin without a source soon fails.
 const ENVIRONMENT: [(&str, &str); 9] = [
-    ("CLUSTER_DISABLEREPINNING", "false"),
+    ("CLUSTER_REPINGRACEPERIOD", "0s"),
     ("CLUSTER_REPLICATIONFACTORMIN", "1"),
     ("CLUSTER_REPLICATIONFACTORMAX", "2"),
     ("CLUSTER_MONITORPINGINTERVAL", "1s"),

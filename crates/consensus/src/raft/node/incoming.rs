@@ -6,7 +6,7 @@ use super::{
         cluster_id::{ClusterId, complaint},
         codec::{log_id, position, stored_membership},
         position::LogPosition,
-        proposal::{Proposal, ProposalError},
+        proposal::{Proposal, ProposalError, facts_in},
         rows::{AppliedRow, CLUSTER, cluster_row},
         runs::Speaker,
         snapshot::{Chunks, HeldSpool, SnapshotBody},
@@ -30,6 +30,9 @@ type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
 /// leader's time. Stored request results expire relative to the latest timestamp in the log, so one wrong clock could
 /// otherwise expire them all.
 fn check_proposal(bytes: Vec<u8>, now: UnixMillis) -> Result<Vec<u8>, ProposalError> {
+    if facts_in(&bytes).is_some() {
+        return Ok(bytes);
+    }
     let proposal = Proposal::decode(&bytes)?;
     if proposal.at <= now.plus(MAX_AHEAD) {
         return Ok(bytes);

@@ -4,13 +4,14 @@
 use super::{
     super::{
         chance,
-        proposal::{Proposal, ProposalError},
+        proposal::{Proposal, ProposalError, facts_entry},
         waiters::Waiter,
     },
     Answer, Instance, ProposalBytes, RaftNode, Request, SHORT_PAUSE,
 };
 use cluster_core::{
     PeerId, UnixMillis,
+    facts::Facts,
     pinset::Ordered,
     ports::{
         consensus::{Applied, Operation, Rejection, SubmitError},
@@ -93,6 +94,27 @@ impl RaftNode {
             }
             tokio::time::sleep(SHORT_PAUSE).await;
         }
+    }
+
+    /// Puts `facts` into the log, and waits until this peer has applied them. Doing so twice does no harm.
+    pub(crate) async fn merge_facts(&self, facts: Facts) -> Result<(), SubmitError> {
+        let until = Instant::now() + self.config.submit_wait;
+        while Instant::now() < until {
+            let leader_until = until.min(Instant::now() + self.config.leader_wait);
+            let Some((instance, leader)) = self.wait_for_leader(leader_until).await else {
+                return Err(SubmitError::Busy { cause: self.no_leader() });
+            };
+            self.attempt(&instance, leader, ProposalBytes(facts_entry(&facts).into()), until).await;
+            if self.read_barrier(self.barrier_wait()).await.is_ok() {
+                let store = self.store.clone();
+                let stored = cluster_runtime::blocking(move || Facts::load(&*store.snapshot()?)).await;
+                if matches!(stored, Ok(Ok(stored)) if stored.includes(&facts)) {
+                    return Ok(());
+                }
+            }
+            tokio::time::sleep(SHORT_PAUSE).await;
+        }
+        Err(SubmitError::Unknown { cause: "the cluster did not apply the change in time".to_owned() })
     }
 
     /// Proposes the change to the leader.

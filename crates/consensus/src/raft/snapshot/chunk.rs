@@ -2,6 +2,7 @@
 
 use cluster_core::{
     PinKey,
+    facts::{self, Facts},
     pinset::{RowReader, RowWriter, stored_pin},
     ports::datastore::{Row, Tree},
 };
@@ -23,7 +24,8 @@ pub type Sum = [u8; CHECKSUM];
 pub enum Section {
     /// The pinset.
     Pins,
-    /// The results of client requests that carried a request ID, kept so that members can detect retries.
+    /// The results of client requests that carried a request ID, kept so that members can detect retries, and the facts of
+    /// the cluster.
     Requests,
 }
 
@@ -182,7 +184,10 @@ impl Chunk {
         for (key, row) in &self.rows {
             let is_row = match self.place.section {
                 Section::Pins => PinKey::from_bytes(key).is_ok() && row.first() == Some(&stored_pin::VERSION),
-                Section::Requests => matches!(key.first(), Some(b'r' | b't')),
+                Section::Requests => {
+                    matches!(key.first(), Some(b'r' | b't'))
+                        || (key == facts::KEY && Facts::decode(row).is_some())
+                }
             };
             if !is_row || key.as_slice() <= before {
                 return false;

@@ -101,7 +101,7 @@ fn replace(
     }
 }
 
-/// Returns 1 if `key` belongs to a stored request result, and 0 if it belongs to the time index of those results.
+/// Returns 1 if `key` belongs to a stored request result, and 0 for any other row.
 fn outcomes(key: &[u8]) -> u64 {
     u64::from(key.first() == Some(&b'r'))
 }

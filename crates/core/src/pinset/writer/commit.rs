@@ -122,7 +122,7 @@ impl<B: Backend> Writer<B> {
             let gone = requests::trim(&mut self.staged, requests, now)?;
             self.counters.sub(Counter::Requests, gone);
         }
-        self.counters.stage(&mut self.staged);
+        self.counters.stage(&mut self.staged)?;
         self.fingerprint.stage(&mut self.staged);
         self.position.stage(&mut self.staged);
         let batch = self.staged.take();

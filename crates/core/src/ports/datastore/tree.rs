@@ -10,7 +10,8 @@ pub enum Tree {
     Meta = 0,
     /// The pinset: `PinKey` → a version byte followed by the encoded pin.
     Pins = 1,
-    /// Index of pins by allocated peer, used for repinning. Keys are peer ID ‖ `PinKey`; values are empty.
+    /// Index of pins by allocated peer, for the planner. Keys are peer ID ‖ `PinKey`; values are empty. Pins with too many
+    /// or too few allocations are also listed under an empty peer ID.
     ByPeer = 2,
     /// Index of pins by expiry time. Keys are time ‖ `PinKey`; values are empty.
     ByExpiry = 3,
@@ -28,7 +29,8 @@ pub enum Tree {
     ByNextAttempt = 9,
     /// Running totals, such as the number of pins.
     Counters = 10,
-    /// Deduplicates retried requests: idempotency key → the request's hash and outcome.
+    /// Deduplicates retried requests: idempotency key → the request's hash and outcome. One more row holds the facts of
+    /// the cluster.
     Requests = 11,
     /// The change feed: batch sequence number → the pin changes committed in that batch.
     Events = 12,

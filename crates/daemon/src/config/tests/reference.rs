@@ -48,7 +48,7 @@ const ROWS: &[(&str, &str, bool, &str)] = &[
     ("cluster.mdns_interval", "CLUSTER_MDNSINTERVAL", false, r#""10s""#),
     ("cluster.pin_only_on_trusted_peers", "CLUSTER_PINONLYONTRUSTEDPEERS", false, "false"),
     ("cluster.pin_only_on_untrusted_peers", "CLUSTER_PINONLYONUNTRUSTEDPEERS", false, "false"),
-    ("cluster.disable_repinning", "CLUSTER_DISABLEREPINNING", false, "true"),
+    ("cluster.disable_repinning", "CLUSTER_DISABLEREPINNING", false, "false"),
     ("cluster.follower_mode", "CLUSTER_FOLLOWERMODE", true, "false"),
     ("cluster.peerstore_file", "CLUSTER_PEERSTOREFILE", true, r#""peerstore""#),
     ("cluster.peer_addresses", "CLUSTER_PEERADDRESSES", false, "[]"),

@@ -14,11 +14,12 @@ use crate::{
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
+    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         ipfs_connector::{ContentBlock, RepoStat},
-        rpc::{CallError, Confirmation},
+        rpc::{CallError, Confirmation, Holdings},
     },
 };
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
@@ -316,6 +317,14 @@ impl PeerCalls for RemotePeer {
 
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
         self.call(Call::new(Method::TrackerConfirm, |to| keys.write(to)), ANSWER_LIMIT).boxed()
+    }
+
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        self.call(Call::with_empty_struct(Method::ClusterHoldings), ANSWER_LIMIT).boxed()
+    }
+
+    fn exchange_facts(&self, _: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+        self.call(Call::new(Method::ClusterExchangeFacts, |to| facts.write(to)), ANSWER_LIMIT).boxed()
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

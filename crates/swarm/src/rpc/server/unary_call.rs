@@ -8,6 +8,7 @@ use crate::rpc::{
 };
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, PinKind,
+    facts::Facts,
     ports::{PeerCalls, rpc::CallError},
 };
 
@@ -28,6 +29,8 @@ pub(super) enum UnaryCall {
     LogUnpin(Cid),
     SwarmPeers,
     RepoStat,
+    Holdings,
+    ExchangeFacts(Facts),
     CollectGarbage,
     ExchangeHeads(Vec<u8>),
 }
@@ -54,6 +57,8 @@ impl UnaryCall {
             Method::ConsensusLogUnpin => |value| Ok(Self::LogUnpin(Pin::read(value)?.cid)),
             Method::IpfsSwarmPeers => |_| Ok(Self::SwarmPeers),
             Method::IpfsRepoStat => |_| Ok(Self::RepoStat),
+            Method::ClusterHoldings => |_| Ok(Self::Holdings),
+            Method::ClusterExchangeFacts => |value| Ok(Self::ExchangeFacts(Wire::read(value)?)),
             Method::CrdtExchangeHeads => |value| Ok(Self::ExchangeHeads(Wire::read(value)?)),
             _ => return None,
         })
@@ -78,6 +83,8 @@ impl UnaryCall {
             Self::LogUnpin(cid) => calls.log(PinKey::from_cid(&cid), None).await.map(encoded),
             Self::SwarmPeers => calls.ipfs_swarm_peers().await.map(encoded),
             Self::RepoStat => calls.repo_stat().await.map(encoded),
+            Self::Holdings => calls.holdings().await.map(encoded),
+            Self::ExchangeFacts(facts) => calls.exchange_facts(caller, facts).await.map(encoded),
             Self::CollectGarbage => calls.collect_garbage().await.map(encoded),
             Self::ExchangeHeads(payload) => calls.exchange_heads(caller, payload).await.map(encoded),
         }

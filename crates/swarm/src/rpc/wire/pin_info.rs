@@ -32,6 +32,8 @@ struct Fields<'a> {
     a: Number,
     y: Option<bool>,
     su: Raw<'a>,
+    sz: Number,
+    vt: Time,
 }
 
 impl Wire for LocalPinStatus {
@@ -55,14 +57,17 @@ impl Wire for LocalPinStatus {
             fields.text("e", &on_peer.error);
             fields.int("a", i64::from(on_peer.attempt_count));
             fields.flag("y", on_peer.priority_pin);
-            // Go peers skip this field, which they do not know.
+            // Go peers skip these fields, which they do not know.
             fields.text("su", &on_peer.surplus);
+            fields.uint("sz", on_peer.size);
+            fields.time("vt", on_peer.verified.unwrap_or_default());
         });
     }
 
     /// Reads a status. The type of the pin is not sent, so every pin becomes a data pin.
     fn read(value: &[u8]) -> Result<Self, DecodeError> {
-        let Fields { c, m, p, o, g, t: Time(created), md, pn, i, ia, st, ts, e, a, y, su } = decode(value)?;
+        let Fields { c, m, p, o, g, t: Time(created), md, pn, i, ia, st, ts, e, a, y, su, sz, vt } =
+            decode(value)?;
         let mut pin = Pin::new(c.cid()?);
         pin.allocations = o.peers()?;
         pin.timestamp = (created.0 != 0).then(|| created.seconds());
@@ -80,6 +85,8 @@ impl Wire for LocalPinStatus {
             attempt_count: u32::try_from(a.0.max(0)).unwrap_or(u32::MAX),
             priority_pin: y.unwrap_or_default(),
             surplus: su.text(),
+            size: sz.unsigned(),
+            verified: Some(vt.0).filter(|at| at.0 != 0),
         };
         Ok(Self { pin, created, on_peer })
     }

@@ -80,6 +80,8 @@ fn a_status_matches_the_reference() {
             attempt_count: 0,
             priority_pin: false,
             surplus: String::new(),
+            size: 0,
+            verified: None,
         },
     };
     assert_eq!(read(&value), Ok(status.clone()));
@@ -161,4 +163,11 @@ fn repositories_and_peer_lists_match_the_reference() {
     assert_eq!(read(&value), Ok(garbage));
     let nothing: RepoGc = read(&bytes("82 a170 da0026<A> a16b c0")).unwrap();
     assert_eq!((nothing.keys, nothing.error), (vec![], String::new()));
+}
+
+#[test]
+fn holdings_are_read_as_they_were_written() {
+    let (holdings, mut to) = (crate::rpc::fake_peer::holdings(), Encoder::default());
+    holdings.write(&mut to);
+    assert_eq!(Wire::read(to.bytes()).ok(), Some(holdings));
 }

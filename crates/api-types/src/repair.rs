@@ -1,0 +1,186 @@
+//! The responses about the copies of content, which Go IPFS Cluster does not have (reference/objects.md#copies).
+
+use crate::{CidText, PeerText};
+use cluster_core::ports::repair_api as core;
+use serde::{Deserialize, Serialize};
+
+/// The answer to "is my content safe?".
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ContentHealth {
+    /// Whether every pin has its minimum of living copies.
+    pub safe: bool,
+    /// Pins with all the living copies that they should have.
+    pub at_factor: u64,
+    /// All other pins.
+    pub below_factor: u64,
+    /// Pins with fewer living copies than their minimum.
+    pub below_minimum: u64,
+    /// Pins with exactly one living copy.
+    pub single_copy: u64,
+    /// Pins without a living copy.
+    pub no_copy: u64,
+    /// Copies in flight.
+    pub moving_copies: u64,
+    /// Their bytes.
+    pub moving_bytes: u64,
+    /// Pins that the planner cannot help.
+    pub stuck: u64,
+    /// What is wrong, and why.
+    pub problems: Vec<Problem>,
+    /// The peer that plans.
+    pub planner: Option<PeerText>,
+    /// Whether the planner is paused.
+    pub paused: bool,
+    /// Whether a rebalance is under way.
+    pub rebalancing: bool,
+    /// The peers that are heard or should hold pins.
+    pub peers: Vec<PeerContent>,
+}
+
+/// Something that keeps pins from having their copies.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Problem {
+    /// Number of pins that it concerns; 0 if it concerns the cluster.
+    pub pins: u64,
+    /// The cause and the remedy.
+    pub cause: String,
+    /// One of the pins.
+    pub example: Option<CidText>,
+}
+
+/// A peer and its content.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PeerContent {
+    /// The peer.
+    pub peer: PeerText,
+    /// Its display name; empty if it has not been heard.
+    pub peername: String,
+    /// Whether it and its IPFS daemon answer.
+    pub up: bool,
+    /// Whether it drains.
+    pub draining: bool,
+    /// Whether it was removed.
+    pub retired: bool,
+    /// Number of pins that it should hold.
+    pub pins: u64,
+    /// The sizes of the pins that it holds, added up.
+    pub bytes: u64,
+    /// Bytes that it may store; 0 if it does not answer.
+    pub capacity: u64,
+    /// Only in a [`RebalancePlan`]: the bytes that it would hold afterwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bytes_after: Option<u64>,
+}
+
+/// How far the drain of a peer is.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Drain {
+    /// Whether the peer drains.
+    pub draining: bool,
+    /// Pins that are still allocated to it, or still need its copy.
+    pub pins_left: u64,
+    /// About their bytes; `None` if the peer cannot say.
+    pub bytes_left: Option<u64>,
+    /// About how long they will take; `None` until a copy has moved.
+    pub seconds_left: Option<u64>,
+    /// Whether the peer can be switched off.
+    pub safe_to_switch_off: bool,
+    /// What holds the drain up.
+    pub problems: Vec<Problem>,
+}
+
+/// What a rebalance would move.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RebalancePlan {
+    /// Number of copies.
+    pub copies: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// The peers that take part.
+    pub peers: Vec<PeerContent>,
+}
+
+impl From<core::ContentHealth> for ContentHealth {
+    fn from(health: core::ContentHealth) -> Self {
+        let census = health.census;
+        Self {
+            safe: census.below_minimum == 0,
+            at_factor: census.at_factor,
+            below_factor: census.below_factor,
+            below_minimum: census.below_minimum,
+            single_copy: census.single_copy,
+            no_copy: census.no_copy,
+            moving_copies: health.moving_copies,
+            moving_bytes: health.moving_bytes,
+            stuck: health.stuck,
+            problems: health.problems.into_iter().map(Problem::from).collect(),
+            planner: health.planner.as_ref().map(PeerText::from),
+            paused: health.is_paused,
+            rebalancing: health.is_rebalancing,
+            peers: health.peers.into_iter().map(PeerContent::from).collect(),
+        }
+    }
+}
+
+impl From<core::Problem> for Problem {
+    fn from(core::Problem { pins, cause, example }: core::Problem) -> Self {
+        Self { pins, cause, example: example.as_ref().map(CidText::from) }
+    }
+}
+
+impl From<core::PeerContent> for PeerContent {
+    fn from(content: core::PeerContent) -> Self {
+        let core::PeerContent {
+            peer,
+            peername,
+            is_up: up,
+            is_draining: draining,
+            is_retired: retired,
+            pins,
+            bytes,
+            capacity,
+        } = content;
+        Self {
+            peer: PeerText::from(&peer),
+            peername,
+            up,
+            draining,
+            retired,
+            pins,
+            bytes,
+            capacity,
+            bytes_after: None,
+        }
+    }
+}
+
+impl From<core::Drain> for Drain {
+    fn from(drain: core::Drain) -> Self {
+        Self {
+            draining: drain.is_draining,
+            pins_left: drain.pins_left,
+            bytes_left: drain.bytes_left,
+            seconds_left: drain.time_left.map(|time| time.as_secs().saturating_add(1)),
+            safe_to_switch_off: drain.is_safe,
+            problems: drain.problems.into_iter().map(Problem::from).collect(),
+        }
+    }
+}
+
+impl From<core::RebalancePlan> for RebalancePlan {
+    fn from(core::RebalancePlan { copies, bytes, peers }: core::RebalancePlan) -> Self {
+        let peers =
+            peers.into_iter().map(|(peer, after)| PeerContent { bytes_after: Some(after), ..peer.into() });
+        Self { copies, bytes, peers: peers.collect() }
+    }
+}

@@ -1,0 +1,150 @@
+//! The facts of a cluster that are no pins: who drains, who is retired, and what the planner is to do
+//! (reference/healing.md#facts-of-the-cluster).
+
+use crate::{
+    PeerId, UnixMillis,
+    pinset::{RowReader, RowWriter, Staged},
+    ports::datastore::{Snapshot, StoreError, Tree},
+};
+use crdts::{CvRDT, LWWReg};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+
+const VERSION: u8 = 1;
+
+/// Key of the row with all facts. It is in the tree `Requests`, because Raft's snapshots include that.
+pub const KEY: &[u8] = b"facts";
+
+/// Something that is so or not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fact {
+    /// The peer's pins are to move to other peers.
+    Drains(PeerId),
+    /// The peer was removed with `peers rm --forget`.
+    Retired(PeerId),
+    /// The planner is to change nothing.
+    Paused,
+    /// The planner is to even out the fill of the peers.
+    Rebalancing,
+}
+
+const DRAINS: &str = "drains/";
+const RETIRED: &str = "retired/";
+
+impl Fact {
+    fn name(self) -> String {
+        match self {
+            Self::Drains(peer) => format!("{DRAINS}{peer}"),
+            Self::Retired(peer) => format!("{RETIRED}{peer}"),
+            Self::Paused => "paused".to_owned(),
+            Self::Rebalancing => "rebalancing".to_owned(),
+        }
+    }
+}
+
+/// A value, which is empty if the fact is not so. Of two writes, that with the greater time and author wins.
+type Register = LWWReg<Vec<u8>, (u64, PeerId)>;
+
+/// A map of facts by name. Merging is commutative and idempotent. Names that this release does not know are passed on.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Facts(BTreeMap<String, Register>);
+
+impl Facts {
+    /// Returns whether `fact` is so.
+    pub fn holds(&self, fact: Fact) -> bool {
+        self.0.get(&fact.name()).is_some_and(|register| !register.val.is_empty())
+    }
+
+    /// Lists the peers that drain or are retired.
+    pub fn leaving(&self) -> Vec<PeerId> {
+        let names = self.0.iter().filter(|(_, register)| !register.val.is_empty()).map(|(name, _)| name);
+        names
+            .filter_map(|name| name.strip_prefix(DRAINS).or(name.strip_prefix(RETIRED))?.parse().ok())
+            .collect()
+    }
+
+    /// Returns the change that makes `fact` so or not. It wins over all that is in this map, whatever the clocks say.
+    #[must_use]
+    pub fn change(&self, fact: Fact, is_so: bool, author: PeerId, now: UnixMillis) -> Self {
+        let after = self.0.get(&fact.name()).map_or(0, |register| register.marker.0.saturating_add(1));
+        let register = LWWReg { val: Vec::from_iter(is_so.then_some(1)), marker: (after.max(now.0), author) };
+        Self([(fact.name(), register)].into())
+    }
+
+    /// Takes over the newer writes of `other`.
+    pub fn merge(&mut self, other: Self) {
+        for (name, register) in other.0 {
+            self.0.entry(name).or_insert_with(|| register.clone()).merge(register.clone());
+        }
+    }
+
+    /// Returns whether merging `other` would change nothing.
+    pub fn includes(&self, other: &Self) -> bool {
+        other.0.iter().all(|(name, theirs)| self.0.get(name).is_some_and(|ours| ours.marker >= theirs.marker))
+    }
+
+    /// Returns a number by which two peers can tell whether their facts differ.
+    pub fn digest(&self) -> u32 {
+        u32::from_be_bytes(Sha256::digest(self.encode()).first_chunk().copied().unwrap_or_default())
+    }
+
+    /// Encodes the facts, for the store and for other peers.
+    pub fn encode(&self) -> Vec<u8> {
+        let write = |row: RowWriter, (name, LWWReg { val, marker }): (&String, &Register)| {
+            row.bytes(name.as_bytes()).bytes(val).int(marker.0).bytes(&marker.1.to_bytes())
+        };
+        self.0.iter().fold(RowWriter::new(VERSION), write).finish()
+    }
+
+    /// Decodes facts; `None` if they are malformed.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (mut row, mut facts) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
+        while !row.is_empty() {
+            let (name, val) = (std::str::from_utf8(row.bytes()?).ok()?, row.bytes()?.to_vec());
+            let marker = (row.int()?, PeerId::from_bytes(row.bytes()?).ok()?);
+            facts.insert(name.to_owned(), LWWReg { val, marker });
+        }
+        Some(Self(facts))
+    }
+
+    /// Reads the stored facts.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn load(view: &dyn Snapshot) -> Result<Self, StoreError> {
+        Ok(view.get(Tree::Requests, KEY)?.and_then(|row| Self::decode(&row)).unwrap_or_default())
+    }
+
+    /// Merges these facts into the stored ones.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn stage(mut self, staged: &mut Staged) -> Result<(), StoreError> {
+        self.merge(staged.get(Tree::Requests, KEY)?.and_then(|row| Self::decode(&row)).unwrap_or_default());
+        staged.put(Tree::Requests, KEY.to_vec(), self.encode());
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_later_write_wins_in_any_order_though_its_clock_is_behind() {
+        let [ahead, behind, drained] = [(); 3].map(|()| PeerId::random());
+        let drain = Facts::default().change(Fact::Drains(drained), true, ahead, UnixMillis(9000));
+        let undrain = drain.change(Fact::Drains(drained), false, behind, UnixMillis(1));
+        let pause = Facts::default().change(Fact::Paused, true, behind, UnixMillis(1));
+        assert_eq!(drain.leaving(), [drained]);
+        let merged = [[&drain, &undrain, &pause], [&pause, &undrain, &drain]].map(|writes| {
+            let mut facts = Facts::default();
+            writes.iter().for_each(|write| facts.merge(Facts::decode(&write.encode()).unwrap()));
+            facts
+        });
+        assert_eq!(merged[0], merged[1]);
+        assert!(merged[0].holds(Fact::Paused) && merged[0].leaving().is_empty());
+        assert!(merged[0].includes(&drain) && !drain.includes(&undrain));
+        assert_ne!(drain.digest(), undrain.digest());
+    }
+}

@@ -1,0 +1,23 @@
+//! The planner moves copies: it heals, drains, rebalances, and finds room for pins that do not fit
+//! (reference/healing.md). Each time it *widens* a pin's allocations, *waits* for the new copy, and *narrows* them.
+//!
+//! It stores nothing. What is to be done follows from the pinset, the facts of the cluster and the pings, so another
+//! peer can take over at any time.
+
+mod balance;
+mod census;
+mod engine;
+mod lookout;
+mod progress;
+mod sites;
+mod step;
+mod sweep;
+
+pub use balance::Balance;
+pub use census::Census;
+pub use engine::{Planner, PlannerConfig, Repair};
+pub use lookout::{Candidacy, Role, Seen, Situation};
+pub use progress::{Obstacle, Progress, Stuck};
+pub use sites::{Site, Sites};
+pub use step::{CopyState, Look};
+pub use sweep::{PageRequest, Source};

@@ -1,0 +1,398 @@
+//! The planner's state machine. Its worker goes round: [`Planner::observe`], [`Planner::on_survey`] if one is due,
+//! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
+
+use super::{
+    Balance, Candidacy, Look, Obstacle, PageRequest, Progress, Role, Sites, Situation, Source,
+    lookout::{Lookout, Standing, Standings},
+    step::{Rule, Step},
+    sweep::Sweep,
+};
+use crate::{Backoff, PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The most pins that are read at a time.
+const PAGE: usize = 512;
+
+/// The pauses between sweeps that change nothing, while pins are stuck.
+const SWEEPS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_mins(10) };
+
+/// How long a survey is used while there is work.
+const SURVEY_LASTS: Duration = Duration::from_secs(5);
+
+/// For this long, a copy that fails counts against the budget. Its holder goes on trying afterwards.
+const PATIENCE: Duration = Duration::from_mins(10);
+
+/// The planner's settings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PlannerConfig {
+    /// This peer.
+    pub local: PeerId,
+    /// Whether the copies of lost peers are replaced.
+    pub heals: bool,
+    /// A peer that is silent for this long is lost.
+    pub grace_period: Duration,
+    /// How long Go peers and older releases are given to repin their share of a silent peer's pins.
+    pub turn_of_others: Duration,
+    /// How long a ping is valid.
+    pub ping_lifetime: Duration,
+    /// The most copies in flight.
+    pub max_copies: u64,
+    /// The most bytes in flight. A larger pin moves alone.
+    pub max_bytes: u64,
+}
+
+/// A change of a pin's allocations.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Repair {
+    /// Key of the pin.
+    pub key: PinKey,
+    /// Its new allocations.
+    pub allocations: Vec<PeerId>,
+}
+
+/// The copies of one pin that are in flight.
+#[derive(Debug)]
+struct Move {
+    began: UnixMillis,
+    size: u64,
+    targets: Vec<PeerId>,
+}
+
+/// Decides which copies move, and when.
+#[derive(Debug)]
+pub struct Planner {
+    config: PlannerConfig,
+    lookout: Lookout,
+    work: Work,
+}
+
+/// What only the peer that plans knows.
+#[derive(Debug, Default)]
+struct Work {
+    standings: Standings,
+    /// The lists that have pins to look at.
+    sources: BTreeSet<Source>,
+    /// For each peer, its last count of misfits, and whether some of them may be left.
+    misfits: BTreeMap<PeerId, (u64, bool)>,
+    is_rebalancing: bool,
+    sites: Sites,
+    surveyed: Option<UnixMillis>,
+    sweep: Option<Sweep>,
+    sweep_due: UnixMillis,
+    idle_sweeps: u32,
+    balance: Option<Balance>,
+    moves: BTreeMap<PinKey, Move>,
+    busy_since: Option<UnixMillis>,
+    last_busy: Option<UnixMillis>,
+    progress: Progress,
+}
+
+impl Planner {
+    /// Makes a planner that has observed nothing.
+    pub fn new(config: PlannerConfig) -> Self {
+        Self { config, lookout: Lookout::default(), work: Work::default() }
+    }
+
+    /// Returns this peer's offer to plan, for its ping.
+    pub fn candidacy(&self) -> Option<Candidacy> {
+        self.lookout.candidacy(&self.config)
+    }
+
+    /// Returns what is in flight and what is stuck.
+    pub fn progress(&self) -> &Progress {
+        &self.work.progress
+    }
+
+    /// Takes in the situation. The rest of the round is for [`Role::Plans`] only. `now` is from a steady clock.
+    pub fn observe(&mut self, now: UnixMillis, situation: &Situation) -> Role {
+        let (role, standings) = self.lookout.observe(now, situation, &self.config);
+        let awaits_peer = self.lookout.awaits_peer(now, situation, self.config.grace_period);
+        if role != Role::Plans || situation.is_paused {
+            self.work = Work::default();
+            return if role == Role::Plans { Role::StandsBy } else { role };
+        }
+        self.work.observe(now, situation, standings, situation.is_rebalancing && !awaits_peer);
+        role
+    }
+
+    /// Returns whether the planner needs to know the peers' space. At rest it never does.
+    pub fn wants_survey(&self, now: UnixMillis) -> bool {
+        let work = &self.work;
+        let is_old = work.surveyed.is_none_or(|at| now.since(at) >= SURVEY_LASTS);
+        let is_busy = work.sweep.is_some() || !work.moves.is_empty();
+        work.is_sweep_due(now) || (is_busy && is_old) || (work.may_begin_balance(now) && is_old)
+    }
+
+    /// Takes in the peers' space, and the counts of the pinset.
+    pub fn on_survey(&mut self, now: UnixMillis, mut sites: Sites, sets: &[(HolderSet, u64)]) {
+        let work = &mut self.work;
+        for Move { size, targets, .. } in work.moves.values() {
+            targets.iter().for_each(|target| sites.reserve(target, *size));
+        }
+        (work.sites, work.surveyed) = (sites, Some(now));
+        if work.is_sweep_due(now) {
+            let sweep = work.sweep.insert(Sweep::over(sets, &work.standings));
+            for (peer, (_, some_left)) in &mut work.misfits {
+                if std::mem::take(some_left) {
+                    sweep.add_misfits(*peer);
+                }
+            }
+            work.end_sweep_if_done(now);
+            work.surveyed = work.surveyed.filter(|_| work.sweep.is_some());
+        } else if work.may_begin_balance(now) && !work.sites.is_measuring() {
+            let stays = |peer: &PeerId| work.standings.of(peer) == Standing::Staying;
+            work.balance = Some(Balance::new(work.sites.clone(), stays));
+        }
+    }
+
+    /// Returns whether a rebalance has ended. The worker then tells the cluster.
+    pub fn is_balanced(&self) -> bool {
+        self.work.moves.is_empty()
+            && self.work.balance.as_ref().is_some_and(|balance| balance.place().is_none())
+    }
+
+    /// Lists the pins that are in flight.
+    pub fn moving(&self) -> Vec<PinKey> {
+        self.work.moves.keys().cloned().collect()
+    }
+
+    /// Takes in a look at each pin of [`Planner::moving`] that is still in the pinset.
+    pub fn on_moving(&mut self, now: UnixMillis, looks: &[Look]) -> Vec<Repair> {
+        let mut looks: BTreeMap<_, _> = looks.iter().map(|look| (look.pin.key(), look)).collect();
+        let mut repairs = Vec::new();
+        for key in self.moving() {
+            let (step, look) = match looks.remove(&key) {
+                Some(look) => (self.rule().next_step(look), Some(look)),
+                None => (Step::Rest, None),
+            };
+            let is_young = self.work.moves.get(&key).is_some_and(|moving| now.since(moving.began) < PATIENCE);
+            if matches!(step, Step::Wait(_)) || (step == Step::Stuck(Obstacle::HolderFails) && is_young) {
+                continue;
+            }
+            let Some(ended) = self.work.end_move(&key) else { continue };
+            let done = ended.targets.iter().filter(|peer| look.is_some_and(|look| look.is_complete_on(peer)));
+            let (done, progress) = (done.count() as u64, &mut self.work.progress);
+            progress.copies_done += done;
+            progress.bytes_done = progress.bytes_done.saturating_add(ended.size.saturating_mul(done));
+            match step {
+                Step::Narrow(allocations) => repairs.push(Repair { key, allocations }),
+                Step::Rest => {}
+                _ => self.work.sweep_soon(now),
+            }
+        }
+        repairs
+    }
+
+    /// Notes that a repair was not made.
+    pub fn on_refused(&mut self, now: UnixMillis, key: &PinKey) {
+        self.work.end_move(key);
+        self.work.sweep_soon(now);
+    }
+
+    /// Returns the pins to read next; `None` if there are none, or the budget is spent.
+    pub fn next_page(&self) -> Option<PageRequest> {
+        let Work { sweep, balance, moves, progress, .. } = &self.work;
+        let slots = self.config.max_copies.saturating_sub(progress.copies);
+        let (source, after) = match (sweep, balance) {
+            _ if slots == 0 || progress.bytes >= self.config.max_bytes => return None,
+            (Some(sweep), _) => sweep.place()?,
+            // The next giver may have pins that are still in flight from the last one.
+            (None, Some(balance)) => match balance.place()? {
+                (_, None) if !moves.is_empty() => return None,
+                (giver, after) => (Source::Allocated(giver), after),
+            },
+            (None, None) => return None,
+        };
+        Some(PageRequest { source, after, limit: usize::try_from(slots).unwrap_or(PAGE).clamp(32, PAGE) })
+    }
+
+    /// Returns whether the planner needs a look at `pin`, which is on the page.
+    pub fn concerns(&self, pin: &Pin) -> bool {
+        let Work { sweep, balance, moves, standings, .. } = &self.work;
+        !moves.contains_key(&pin.key())
+            && match (sweep, balance) {
+                (Some(sweep), _) => sweep.concerns(pin, standings),
+                (None, balance) => balance.as_ref().is_some_and(|balance| balance.concerns(pin)),
+            }
+    }
+
+    /// Takes in a look at each pin of the page that [concerns](Planner::concerns) the planner. `last` is the last key of
+    /// the page; `None` if the list ends with it. Also returns whether the whole page was dealt with.
+    pub fn on_page(&mut self, now: UnixMillis, looks: &[Look], last: Option<PinKey>) -> (Vec<Repair>, bool) {
+        let (mut repairs, mut reached) = (Vec::new(), None);
+        let handled = looks.iter().take_while(|look| {
+            let is_handled = match self.work.sweep {
+                Some(_) => self.sweep_pin(now, look, &mut repairs),
+                None => self.balance_pin(now, look, &mut repairs),
+            };
+            reached = is_handled.then(|| look.pin.key()).or(reached.take());
+            is_handled
+        });
+        let (is_whole, work) = (handled.count() == looks.len(), &mut self.work);
+        if is_whole || reached.is_some() {
+            let key = if is_whole { last } else { reached };
+            match (&mut work.sweep, &mut work.balance) {
+                (Some(sweep), _) => sweep.advance(key),
+                (None, balance) => balance.iter_mut().for_each(|balance| balance.advance(key.clone())),
+            }
+        }
+        work.end_sweep_if_done(now);
+        (repairs, is_whole)
+    }
+
+    fn rule(&self) -> Rule<'_> {
+        Rule { standings: &self.work.standings, sites: &self.work.sites, heals: self.config.heals }
+    }
+
+    fn can_afford(&self, copies: usize, size: u64) -> bool {
+        let (progress, copies) = (&self.work.progress, copies as u64);
+        self.work.moves.is_empty()
+            || (progress.copies + copies <= self.config.max_copies
+                && progress.bytes.saturating_add(size.saturating_mul(copies)) <= self.config.max_bytes)
+    }
+
+    /// Returns false if the pin has to wait for the budget.
+    fn sweep_pin(&mut self, now: UnixMillis, look: &Look, repairs: &mut Vec<Repair>) -> bool {
+        let (step, key) = (self.rule().next_step(look), look.pin.key());
+        if matches!(&step, Step::Widen(targets) | Step::Wait(targets) if !self.can_afford(targets.len(), look.size))
+        {
+            return false;
+        }
+        let work = &mut self.work;
+        let Some(sweep) = &mut work.sweep else { return false };
+        sweep.has_acted |= matches!(step, Step::Widen(_) | Step::Narrow(_));
+        if let Some((Source::Misfits(peer), _)) = sweep.place() {
+            work.misfits.entry(peer).or_default().1 = true;
+        }
+        match step {
+            Step::Rest => {}
+            Step::Stuck(obstacle) => sweep.note(obstacle, &look.pin),
+            Step::Narrow(allocations) => {
+                work.last_busy = Some(now);
+                repairs.push(Repair { key, allocations });
+            }
+            Step::Wait(targets) => work.begin_move(now, look, targets),
+            Step::Widen(targets) => {
+                repairs.push(Repair { key, allocations: [&look.pin.allocations[..], &targets].concat() });
+                work.begin_move(now, look, targets);
+            }
+        }
+        true
+    }
+
+    /// Returns false if the pin has to wait for the budget.
+    fn balance_pin(&mut self, now: UnixMillis, look: &Look, repairs: &mut Vec<Repair>) -> bool {
+        if !self.can_afford(1, look.size) {
+            return false;
+        }
+        if let Some(balance) = &mut self.work.balance
+            && let Some((giver, _)) = balance.place()
+            && let Some(taker) = balance.offer(look)
+        {
+            // The giver comes last, so it is the one that goes.
+            let others = look.pin.allocations.iter().copied().filter(|peer| *peer != giver);
+            repairs.push(Repair { key: look.pin.key(), allocations: others.chain([taker, giver]).collect() });
+            self.work.begin_move(now, look, vec![taker]);
+        }
+        true
+    }
+}
+
+impl Work {
+    fn observe(
+        &mut self,
+        now: UnixMillis,
+        situation: &Situation,
+        standings: Standings,
+        is_rebalancing: bool,
+    ) {
+        let mut sources = BTreeSet::new();
+        let mut is_news = standings != self.standings;
+        self.misfits.retain(|peer, _| standings.of(peer).is_up());
+        for (peer, seen) in &situation.peers {
+            if seen.pins > 0 && !standings.of(peer).keeps_pins() {
+                sources.insert(Source::Allocated(*peer));
+                // Its pins may have fewer copies than those that the sweep has reached.
+                self.sweep.take_if(|_| self.standings.of(peer).keeps_pins());
+            }
+            if seen.misfits > 0 && seen.is_up {
+                let (count, some_left) = self.misfits.entry(*peer).or_default();
+                if std::mem::replace(count, seen.misfits) != seen.misfits {
+                    (*some_left, is_news) = (true, true);
+                    self.sweep.iter_mut().for_each(|sweep| sweep.add_misfits(*peer));
+                }
+                sources.extend(some_left.then_some(Source::Misfits(*peer)));
+            }
+        }
+        // Pins in flight are irregular too.
+        sources.extend((situation.irregular > 0 && self.moves.is_empty()).then_some(Source::Irregular));
+        let is_own_doing = |source: &Source| *source == Source::Irregular && self.balance.is_some();
+        if is_news
+            || sources
+                .difference(&self.sources)
+                .any(|new| !is_own_doing(new) && !matches!(new, Source::Misfits(_)))
+        {
+            (self.sweep_due, self.idle_sweeps) = (now, 0);
+        }
+        if !is_rebalancing || standings != self.standings {
+            self.balance = None;
+        }
+        if is_rebalancing && !self.is_rebalancing {
+            self.surveyed = None;
+        }
+        if self.sweep.is_none() && self.moves.is_empty() && self.balance.is_none() {
+            let stuck =
+                if sources.is_empty() { Vec::new() } else { std::mem::take(&mut self.progress.stuck) };
+            (self.progress, self.busy_since) = (Progress { stuck, ..Progress::default() }, None);
+        }
+        self.last_busy = self.last_busy.max((!self.moves.is_empty()).then_some(now));
+        self.progress.busy_for = self.busy_since.map(|since| now.since(since)).unwrap_or_default();
+        (self.standings, self.sources, self.is_rebalancing) = (standings, sources, is_rebalancing);
+    }
+
+    fn is_sweep_due(&self, now: UnixMillis) -> bool {
+        self.sweep.is_none() && !self.sources.is_empty() && now >= self.sweep_due
+    }
+
+    fn may_begin_balance(&self, now: UnixMillis) -> bool {
+        // The fills count a copy that is about to go, and for a moment one that has gone. But some pins stay stuck.
+        let has_settled = self.last_busy.is_none_or(|at| now.since(at) >= SURVEY_LASTS)
+            && (!self.sources.contains(&Source::Irregular) || self.idle_sweeps > 5);
+        self.is_rebalancing
+            && has_settled
+            && self.balance.is_none()
+            && self.sweep.is_none()
+            && self.moves.is_empty()
+    }
+
+    fn sweep_soon(&mut self, now: UnixMillis) {
+        (self.sweep_due, self.idle_sweeps) = (self.sweep_due.min(now.plus(SWEEPS.first)), 0);
+    }
+
+    fn end_sweep_if_done(&mut self, now: UnixMillis) {
+        if let Some(sweep) = self.sweep.take_if(|sweep| sweep.place().is_none()) {
+            self.idle_sweeps = if sweep.has_acted { 1 } else { self.idle_sweeps + 1 };
+            (self.sweep_due, self.progress.stuck) = (now.plus(SWEEPS.after(self.idle_sweeps)), sweep.stuck);
+        }
+    }
+
+    fn begin_move(&mut self, now: UnixMillis, look: &Look, targets: Vec<PeerId>) {
+        targets.iter().for_each(|target| self.sites.reserve(target, look.size));
+        self.progress.copies += targets.len() as u64;
+        self.progress.bytes =
+            self.progress.bytes.saturating_add(look.size.saturating_mul(targets.len() as u64));
+        self.busy_since.get_or_insert(now);
+        self.moves.insert(look.pin.key(), Move { began: now, size: look.size, targets });
+    }
+
+    fn end_move(&mut self, key: &PinKey) -> Option<Move> {
+        let ended = self.moves.remove(key)?;
+        self.progress.copies -= ended.targets.len() as u64;
+        self.progress.bytes =
+            self.progress.bytes.saturating_sub(ended.size.saturating_mul(ended.targets.len() as u64));
+        Some(ended)
+    }
+}

@@ -1,0 +1,168 @@
+//! The rule that says what is to happen next to one pin.
+//!
+//! The order of the allocations says which copies are to go: the *keepers* are the first peers, up to the maximum factor,
+//! that are fit to hold the pin. A replacement is appended, so it drops out by itself if the old holder returns.
+
+use super::{
+    Obstacle, Site, Sites,
+    lookout::{Standing, Standings},
+};
+use crate::{PeerId, Pin, pinset::holder_sets::HolderSet};
+use std::collections::BTreeMap;
+
+/// A peer that has failed this often to fetch what another peer has is replaced.
+const ATTEMPTS: u32 = 5;
+
+/// How far a peer is with its copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CopyState {
+    /// It has pinned the content.
+    Complete,
+    /// It fetches the content, or has queued that.
+    Fetching,
+    /// The content does not fit.
+    NoRoom,
+    /// It could not get the content.
+    NotFetched {
+        /// How often it has tried.
+        attempts: u32,
+    },
+}
+
+/// A pin, and what its running holders say about it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Look {
+    /// The pin.
+    pub pin: Pin,
+    /// The state of each copy. A peer is missing if it did not answer, does not know of the pin yet, or has another error.
+    pub copies: BTreeMap<PeerId, CopyState>,
+    /// Size of the content in bytes; 0 if nobody knows it.
+    pub size: u64,
+}
+
+impl Look {
+    /// Returns whether `peer` has said that its copy is complete.
+    pub fn is_complete_on(&self, peer: &PeerId) -> bool {
+        self.copies.get(peer) == Some(&CopyState::Complete)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Nothing can be improved.
+    Rest,
+    /// Allocate the pin to these peers too.
+    Widen(Vec<PeerId>),
+    /// These keepers are fetching the content.
+    Wait(Vec<PeerId>),
+    /// Allocate the pin to exactly these peers. No complete copy that is needed is among the others.
+    Narrow(Vec<PeerId>),
+    Stuck(Obstacle),
+}
+
+/// What the rule depends on, besides the pin.
+pub(super) struct Rule<'a> {
+    pub(super) standings: &'a Standings,
+    pub(super) sites: &'a Sites,
+    /// Whether a pin with too few allocations gets more, even if none of them is in trouble.
+    pub(super) heals: bool,
+}
+
+impl Rule<'_> {
+    pub(super) fn next_step(&self, look: &Look) -> Step {
+        let Some(HolderSet { min, max, .. }) = HolderSet::of(&look.pin) else { return Step::Rest };
+        let (standing, copy) = (|peer| self.standings.of(peer), |peer| look.copies.get(peer).copied());
+        let has_source = look.pin.allocations.iter().any(|peer| look.is_complete_on(peer));
+        let is_unfit = |peer| match copy(peer) {
+            Some(CopyState::NoRoom) => true,
+            Some(CopyState::NotFetched { attempts }) => has_source && attempts >= ATTEMPTS,
+            _ => false,
+        };
+        let (mut keepers, mut others) = (Vec::new(), Vec::new());
+        for peer in &look.pin.allocations {
+            if !keepers.contains(peer) && !others.contains(peer) {
+                let keeps = keepers.len() < max && standing(peer).keeps_pins() && !is_unfit(peer);
+                if keeps { &mut keepers } else { &mut others }.push(*peer);
+            }
+        }
+        let unfit = look.pin.allocations.iter().filter(|peer| is_unfit(peer)).count();
+
+        if keepers.len() < max && (!others.is_empty() || (keepers.len() < min && self.heals)) {
+            // Each peer that tries keeps what it got. So content that fits nowhere must not go round the whole cluster.
+            let fresh = if unfit > max { Vec::new() } else { self.choose(look, &keepers, &others, max) };
+            let comes_from_outside = unfit > 0 || !look.pin.options.origins.is_empty();
+            if !has_source && !comes_from_outside {
+                let never_came = |peer| matches!(look.copies.get(peer), Some(CopyState::NotFetched { .. }));
+                let may_swap =
+                    !others.is_empty() && others.iter().all(never_came) && keepers.len() + fresh.len() >= min;
+                return if may_swap {
+                    Step::Narrow([keepers, fresh].concat())
+                } else {
+                    Step::Stuck(Obstacle::NoSource)
+                };
+            }
+            if !fresh.is_empty() {
+                return Step::Widen(fresh);
+            }
+            // Narrowing now would leave the pin with fewer copies for good.
+            if self.heals && self.standings.away().any(|peer| !look.pin.allocations.contains(peer)) {
+                return Step::Stuck(Obstacle::HolderAway);
+            }
+        }
+        self.wait_or_narrow(look, keepers, &others, (min, max))
+    }
+
+    fn choose(&self, look: &Look, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {
+        // A peer that gives up its copy does so only on the word of peers that may confirm.
+        let must_confirm =
+            others.iter().filter_map(|peer| self.sites.0.get(peer)).any(|site| site.may_confirm);
+        let mut staying = keepers.to_vec();
+        while staying.len() < max {
+            let holders = [&staying, others].concat();
+            let admit = |peer: &PeerId, site: &Site| {
+                self.standings.of(peer) == Standing::Staying
+                    && (site.may_confirm || !must_confirm)
+                    && self.sites.can_take(peer, &holders, look.size)
+            };
+            let Some(peer) = self.sites.choose(&staying, look.size, admit) else { break };
+            staying.push(peer);
+        }
+        staying.split_off(keepers.len())
+    }
+
+    fn wait_or_narrow(
+        &self,
+        look: &Look,
+        keepers: Vec<PeerId>,
+        others: &[PeerId],
+        (min, max): (usize, usize),
+    ) -> Step {
+        let standing = |peer: &PeerId| self.standings.of(peer);
+        let running = Vec::from_iter(keepers.iter().copied().filter(|peer| standing(peer).is_up()));
+        let lacking = Vec::from_iter(running.iter().copied().filter(|peer| !look.is_complete_on(peer)));
+        if lacking.iter().any(|peer| look.copies.get(peer) == Some(&CopyState::Fetching)) {
+            return Step::Wait(lacking);
+        }
+        if !lacking.is_empty() {
+            return Step::Stuck(Obstacle::HolderFails);
+        }
+        if keepers.len() < min && (self.heals || !others.is_empty()) {
+            return Step::Stuck(Obstacle::NoRoom);
+        }
+        if others.is_empty() {
+            return Step::Rest;
+        }
+        let stands_in = |peer| standing(peer) == Standing::Staying && look.is_complete_on(peer);
+        if running.len() < min || (running.len() < keepers.len() && others.iter().any(stands_in)) {
+            return Step::Stuck(Obstacle::HolderAway);
+        }
+        // A holder that nobody replaces stays: it may yet return, or find room.
+        let unreplaced = others.iter().filter(|peer| !matches!(standing(peer), Standing::Leaving { .. }));
+        let unreplaced = Vec::from_iter(unreplaced.take(max - keepers.len()).copied());
+        if unreplaced.len() == others.len() {
+            Step::Rest
+        } else {
+            Step::Narrow([keepers, unreplaced].concat())
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! API operations on the copies of content: their health, drains, and rebalancing (reference/healing.md).
+
+use super::{BoxFuture, api_error::ApiError};
+use crate::{Cid, PeerId, planner::Census};
+use std::time::Duration;
+
+/// Something that keeps pins from having their copies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// Number of pins that it concerns; 0 if it concerns the cluster.
+    pub pins: u64,
+    /// The cause and the remedy.
+    pub cause: String,
+    /// One of the pins.
+    pub example: Option<Cid>,
+}
+
+/// A peer and its content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PeerContent {
+    /// The peer.
+    pub peer: PeerId,
+    /// Its display name; empty if it has not been heard.
+    pub peername: String,
+    /// Whether it and its IPFS daemon answer.
+    pub is_up: bool,
+    /// Whether it drains.
+    pub is_draining: bool,
+    /// Whether it is retired.
+    pub is_retired: bool,
+    /// Number of pins that it should hold.
+    pub pins: u64,
+    /// The sizes of the pins that it holds, added up. For a Go peer, the size of its repository.
+    pub bytes: u64,
+    /// Bytes that it may store; 0 if it does not answer.
+    pub capacity: u64,
+}
+
+/// The answer to "is my content safe?".
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ContentHealth {
+    /// The pins, by their living copies.
+    pub census: Census,
+    /// Copies that the planner has in flight.
+    pub moving_copies: u64,
+    /// Their bytes.
+    pub moving_bytes: u64,
+    /// Pins that the planner cannot help.
+    pub stuck: u64,
+    /// What is wrong, and why.
+    pub problems: Vec<Problem>,
+    /// The peer that plans.
+    pub planner: Option<PeerId>,
+    /// Whether the planner is paused.
+    pub is_paused: bool,
+    /// Whether a rebalance is under way.
+    pub is_rebalancing: bool,
+    /// The peers that are heard or should hold pins.
+    pub peers: Vec<PeerContent>,
+}
+
+/// How far the drain of a peer is.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Drain {
+    /// Whether the peer drains.
+    pub is_draining: bool,
+    /// Pins that are still allocated to it, or still need its copy.
+    pub pins_left: u64,
+    /// About their bytes; `None` if the peer cannot say.
+    pub bytes_left: Option<u64>,
+    /// About how long they will take; `None` until a copy has moved.
+    pub time_left: Option<Duration>,
+    /// Whether the peer can be switched off.
+    pub is_safe: bool,
+    /// What holds the drain up.
+    pub problems: Vec<Problem>,
+}
+
+/// What a rebalance would move.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RebalancePlan {
+    /// Number of copies.
+    pub copies: u64,
+    /// Their bytes.
+    pub bytes: u64,
+    /// The peers that take part, each with the bytes that it would hold afterwards.
+    pub peers: Vec<(PeerContent, u64)>,
+}
+
+/// What an operator can tell the planner.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Order {
+    /// Move all pins away from a peer.
+    Drain(PeerId),
+    /// Let a peer keep what it still has, and get new pins.
+    Undrain(PeerId),
+    /// Even out the fill of the peers.
+    Rebalance,
+    /// Begin no further move of a rebalance.
+    StopRebalance,
+    /// Change nothing until [`Order::Resume`].
+    Pause,
+    /// End a pause.
+    Resume,
+}
+
+/// Reports on the copies of content, and directs the planner.
+pub trait RepairApi: Send + Sync + 'static {
+    /// Counts the living copies. The cost follows the peers and the incomplete copies, not the pinset.
+    fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>>;
+
+    /// Stores an order for the whole cluster. Repeating an order changes nothing.
+    ///
+    /// # Errors
+    /// [`ApiError::UnknownPeer`] or [`ApiError::Impossible`] if it cannot be carried out. Then nothing has changed.
+    fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>>;
+
+    /// Returns how far the drain of `peer` is.
+    fn drain(&self, peer: PeerId) -> BoxFuture<'_, Result<Drain, ApiError>>;
+
+    /// Works out what a rebalance would move, and moves nothing.
+    fn plan_rebalance(&self) -> BoxFuture<'_, Result<RebalancePlan, ApiError>>;
+}

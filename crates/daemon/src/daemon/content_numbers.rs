@@ -1,0 +1,52 @@
+//! Prometheus metrics of `health content` (reference/observability.md#metrics). A job refreshes them, because they take
+//! calls to the other peers, for which a scrape must not wait.
+
+use cluster_core::ports::{RepairApi, repair_api::ContentHealth};
+use cluster_runtime::{pause_after, round};
+use prometheus::{Gauge, Registry};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+type Read = fn(&ContentHealth) -> u64;
+
+const GAUGES: [(&str, &str, Read); 10] = [
+    ("pins_at_factor", "Pins with all the living copies that they should have", |health| {
+        health.census.at_factor
+    }),
+    ("pins_below_factor", "Pins with fewer living copies than they should have", |health| {
+        health.census.below_factor
+    }),
+    ("pins_below_minimum", "Pins with fewer living copies than their minimum", |health| {
+        health.census.below_minimum
+    }),
+    ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy),
+    ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy),
+    ("pins_stuck", "Pins that the planner cannot help", |health| health.stuck),
+    ("moving_copies", "Copies in flight", |health| health.moving_copies),
+    ("moving_bytes", "Bytes of the copies in flight", |health| health.moving_bytes),
+    ("repairs_paused", "1 while the planner is paused", |health| health.is_paused.into()),
+    ("rebalancing", "1 during a rebalance", |health| health.is_rebalancing.into()),
+];
+
+/// Runs the job. While the figures are not known, the gauges are NaN.
+pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: Duration) {
+    let register = |(name, help, read): (&str, &str, Read)| {
+        let gauge = Gauge::new(format!("ipfscluster_content_{name}"), help).ok()?;
+        gauge.set(f64::NAN);
+        registry.register(Box::new(gauge.clone())).ok().map(|()| (gauge, read))
+    };
+    let gauges = Vec::from_iter(GAUGES.into_iter().filter_map(register));
+    let mut pause = interval;
+    loop {
+        // The pause comes first: right after the start, the other peers have not been heard.
+        tokio::time::sleep(pause).await;
+        let began = Instant::now();
+        let health = round(peer.content_health()).await;
+        gauges.iter().for_each(|(gauge, read)| {
+            gauge.set(health.as_ref().map_or(f64::NAN, |health| read(health) as f64))
+        });
+        pause = pause_after(began, interval).min(4 * interval);
+    }
+}

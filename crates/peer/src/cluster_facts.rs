@@ -1,0 +1,118 @@
+//! Writes the facts of the cluster, and keeps this peer's copy of them up to date
+//! (reference/healing.md#facts-of-the-cluster).
+
+use crate::{Informers, IpfsWatch, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::{
+    PeerId,
+    facts::{Fact, Facts},
+    ports::{Consensus, cluster_api::ApiError},
+};
+use cluster_runtime::{now, round};
+use futures_util::future::join_all;
+use rand::seq::IteratorRandom;
+use std::{sync::Arc, time::Duration};
+
+/// How often the stored facts are read, and compared with what the pings of trusted peers say about theirs.
+const COMPARE_EVERY: Duration = Duration::from_secs(1);
+
+/// How long to wait for a peer's facts. One that takes longer catches up by itself.
+const EXCHANGE_LIMIT: Duration = Duration::from_secs(3);
+
+/// The facts of the cluster, for writing. [`Roster::facts`] reads them.
+pub struct ClusterFacts {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) informers: Informers,
+    pub(crate) watch: IpfsWatch,
+    /// Held while the facts are read, so that an older reading cannot replace a newer one.
+    pub(crate) reading: tokio::sync::Mutex<()>,
+}
+
+impl ClusterFacts {
+    /// Makes `fact` so or not, and tells the running peers before it returns.
+    pub(crate) async fn set(&self, fact: Fact, is_so: bool) -> Result<(), ApiError> {
+        if self.roster.is_follower {
+            return Err(ApiError::FollowerMode);
+        }
+        if let Some(peer) = self.roster.outdated_member() {
+            let cause = format!("the member {peer} runs an older release, or has not been heard yet");
+            return Err(ApiError::Impossible { what: "write this to Raft's log", cause });
+        }
+        // A write wins only over those that its author has seen.
+        match self.roster.has_list {
+            true => self.pinset.read_barrier().await?,
+            false => self.exchange_with(self.differing()).await,
+        }
+        let change = self.reload().await?.change(fact, is_so, self.roster.local, now());
+        self.consensus.merge_facts(change).await?;
+        self.reload().await?;
+        self.exchange_with(self.others().collect()).await;
+        Ok(())
+    }
+
+    /// Takes `fact` back if it is so.
+    pub(crate) async fn clear(&self, fact: Fact) -> Result<(), ApiError> {
+        if self.roster.facts().holds(fact) && !self.roster.is_follower {
+            self.set(fact, false).await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Takes in the facts of `peer`, and returns this peer's.
+    pub(crate) async fn take_in(&self, peer: &PeerId, theirs: Facts) -> Result<Facts, ApiError> {
+        if self.roster.is_trusted(peer) && !self.roster.facts().includes(&theirs) {
+            match self.roster.has_list {
+                true => self.pinset.read_barrier().await?,
+                false => self.consensus.merge_facts(theirs).await?,
+            }
+        }
+        self.reload().await
+    }
+
+    /// Runs the job that keeps the facts, and what this peer's ping says about itself, up to date.
+    pub async fn keep_up(self: Arc<Self>) {
+        loop {
+            round(async {
+                self.informers.report(|report| report.ipfs_down = self.watch.is_down());
+                if self.reload().await.is_ok() && !self.roster.has_list {
+                    self.exchange_with(self.differing()).await;
+                }
+            })
+            .await;
+            tokio::time::sleep(COMPARE_EVERY).await;
+        }
+    }
+
+    async fn reload(&self) -> Result<Facts, ApiError> {
+        let _reading = self.reading.lock().await;
+        let facts = self.pinset.read(|store| Ok(Facts::load(&*store.snapshot()?)?)).await?;
+        self.informers.report(|report| report.facts = facts.digest());
+        self.roster.set_facts(facts.clone());
+        Ok(facts)
+    }
+
+    fn others(&self) -> impl Iterator<Item = PeerId> {
+        let has_facts = |peer: &PeerId| *peer != self.roster.local && self.roster.is_rust_peer(peer);
+        self.roster.heard().into_iter().filter(has_facts)
+    }
+
+    /// Lists some trusted peers whose facts differed at their last ping. A few are enough, as they pass on what they get.
+    fn differing(&self) -> Vec<PeerId> {
+        let ours = self.roster.facts().digest();
+        let differs =
+            |peer: &PeerId| self.roster.last_ping(peer).report.is_some_and(|report| report.facts != ours);
+        let differing = self.others().filter(|peer| self.roster.is_trusted(peer)).filter(differs);
+        differing.choose_multiple(&mut rand::rng(), 3)
+    }
+
+    async fn exchange_with(&self, peers: Vec<PeerId>) {
+        let exchange = async |peer: PeerId| {
+            let ours = Facts::clone(&self.roster.facts());
+            let theirs = self.roster.calls(peer).exchange_facts(self.roster.local, ours).await?;
+            self.take_in(&peer, theirs).await
+        };
+        join_all(peers.into_iter().map(|peer| tokio::time::timeout(EXCHANGE_LIMIT, exchange(peer)))).await;
+    }
+}

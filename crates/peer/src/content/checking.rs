@@ -1,0 +1,85 @@
+//! Reads the blocks of a pin from the IPFS daemon and checks them against their CIDs (reference/healing.md#the-scrub).
+
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    PinDepth,
+    ports::{
+        ContentBlocks, ContentSource,
+        ipfs_connector::{ContentBlock, IpfsError},
+    },
+};
+use cluster_unixfs::{cid_format, links::links};
+use futures_util::stream;
+use std::collections::HashSet;
+
+/// A walk over the blocks of one pin.
+pub(crate) struct Walk {
+    open: Vec<Cid>,
+    /// The blocks whose links were added to `open`. Leaves are not remembered, so this is a small part of the DAG.
+    followed: HashSet<Vec<u8>>,
+    is_recursive: bool,
+}
+
+impl Walk {
+    pub(crate) fn new(root: Cid, depth: PinDepth) -> Self {
+        Self { open: vec![root], followed: HashSet::new(), is_recursive: depth == PinDepth::RECURSIVE }
+    }
+
+    /// Reads the next block, and returns its length; `None` at the end.
+    ///
+    /// # Errors
+    /// [`IpfsError::Damaged`] if the block is missing or wrong. The next call reads it again.
+    pub(crate) async fn check_next(
+        &mut self,
+        blocks: &dyn ContentBlocks,
+    ) -> Result<Option<usize>, IpfsError> {
+        while self.open.pop_if(|cid| self.followed.contains(&cid.to_bytes())).is_some() {}
+        let Some(&cid) = self.open.last() else { return Ok(None) };
+        let data = blocks.get_block(cid).await?;
+        let intact = move || data.filter(|data: &Bytes| cid_format::matches(&cid, data) != Some(false));
+        let Ok(Some(data)) = cluster_runtime::blocking(intact).await else {
+            return Err(IpfsError::Damaged { cid: cid.into(), remedy: "fetching it from another peer" });
+        };
+        self.open.pop();
+        let links = if self.is_recursive { links(&cid, &data).unwrap_or_default() } else { Vec::new() };
+        if !links.is_empty() {
+            self.followed.insert(cid.to_bytes());
+            self.open.extend(links.into_iter().rev());
+        }
+        Ok(Some(data.len()))
+    }
+}
+
+/// Replaces each block of a pin that is missing or wrong by that of `others`, which verify what they return.
+pub(super) async fn mend(
+    blocks: &dyn ContentBlocks,
+    others: &dyn ContentSource,
+    (root, depth): (Cid, PinDepth),
+) -> Result<(), IpfsError> {
+    let (mut walk, mut replaced) = (Walk::new(root, depth), None);
+    loop {
+        let cid = match walk.check_next(blocks).await {
+            Ok(None) => return Ok(()),
+            Ok(Some(_)) => {
+                replaced = None;
+                continue;
+            }
+            Err(IpfsError::Damaged { cid, .. }) => *cid,
+            Err(error) => return Err(error),
+        };
+        let damaged = |remedy| IpfsError::Damaged { cid: cid.into(), remedy };
+        if replaced.replace(cid) == Some(cid) {
+            return Err(damaged("Kubo does not overwrite it; set its Datastore.WriteThrough to true"));
+        }
+        let Some(data) = others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) else {
+            return Err(damaged("no other peer has sent it; bring a holder back, or add the content again"));
+        };
+        // The stream ends with the root, as an upload does, so that pinning the root releases the blocks.
+        let root_data = if cid == root { None } else { blocks.get_block(root).await? };
+        let last = root_data.map(|data| ContentBlock { cid: root, data });
+        blocks
+            .put_blocks(Box::pin(stream::iter([ContentBlock { cid, data }].into_iter().chain(last))))
+            .await?;
+    }
+}

@@ -1,0 +1,30 @@
+//! Runs the planner, takes the operator's orders for it, and reports on the copies of content (reference/healing.md).
+
+mod content_health;
+mod orders;
+mod planning;
+mod survey;
+
+use crate::{
+    ClusterFacts, Informers, MetricsBoard, Pinning, confirming::Confirming, membership::PinsAtRisk,
+    pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
+};
+use cluster_core::planner::{PlannerConfig, Progress};
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+/// Connects the planner's state machine with the pinset and the other peers.
+pub struct Repairs {
+    pub(crate) config: PlannerConfig,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) status: Arc<ClusterStatus>,
+    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) pins_at_risk: Arc<PinsAtRisk>,
+    pub(crate) confirming: Confirming,
+    pub(crate) metrics: MetricsBoard,
+    pub(crate) informers: Informers,
+    /// The work of this peer's planner, as of its last round.
+    pub(crate) progress: Mutex<Progress>,
+}

@@ -1,0 +1,105 @@
+//! Carries out one job of the tracker on the IPFS daemon.
+
+use super::{TrackerPort, running};
+use crate::{Informers, measuring::measure};
+use cluster_core::{
+    Pin, TrackerStatus,
+    pinset::{TrackerInput, TrackerRow},
+    ports::{
+        IpfsConnector,
+        ipfs_connector::{IpfsError, PinProgress, PinRequest, says_no_room},
+    },
+    tracker::{Action, InFlight, InFlightPin, Job, JobResult},
+};
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+/// What every job needs.
+pub(super) struct Tools {
+    pub(super) ipfs: Arc<dyn IpfsConnector>,
+    pub(super) port: Arc<dyn TrackerPort>,
+    pub(super) informers: Informers,
+}
+
+/// The request is boxed, because a job's future is copied several times on its way to the runtime.
+pub(super) fn request_for(pin: Pin) -> Box<PinRequest> {
+    let Pin { cid, depth, options, .. } = pin;
+    Box::new(PinRequest { cid, depth, origins: options.origins, update_from: options.pin_update })
+}
+
+impl Tools {
+    /// `failed` is the pin's row if the job is a retry.
+    pub(super) async fn perform(
+        &self,
+        job: &Job,
+        request: Option<Box<PinRequest>>,
+        failed: Option<Box<TrackerRow>>,
+        in_flight: &InFlight,
+    ) -> JobResult {
+        let ipfs = &self.ipfs;
+        let result = match (job.action, request) {
+            (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
+            // The pin was removed while this job was starting. The tracker is notified of the removal separately.
+            (_, None) => Ok(JobResult::Cancelled),
+            (Action::Check, Some(request)) => {
+                ipfs.pin_status(request.cid, request.depth).await.map(|status| {
+                    if status.satisfies(request.depth) {
+                        JobResult::Done { size: 0 }
+                    } else {
+                        JobResult::Missing
+                    }
+                })
+            }
+            (Action::Pin, Some(request)) => {
+                self.pin(job, request, failed, in_flight).await.map(|size| JobResult::Done { size })
+            }
+        };
+        result.unwrap_or_else(|error| {
+            let status = match job.action {
+                Action::Pin => TrackerStatus::PinError,
+                Action::Unpin => TrackerStatus::UnpinError,
+                Action::Check => TrackerStatus::ClusterError,
+            };
+            tracing::warn!(target: "pintracker", cid = %job.key, %status, %error, "a request to the IPFS daemon failed");
+            JobResult::Failed(error.to_string())
+        })
+    }
+
+    /// Returns the size of the content; 0 if the daemon has not reported it.
+    async fn pin(
+        &self,
+        job: &Job,
+        request: Box<PinRequest>,
+        failed: Option<Box<TrackerRow>>,
+        in_flight: &InFlight,
+    ) -> Result<u64, IpfsError> {
+        let (key, depth) = (&job.key, request.depth);
+        if failed.as_ref().is_some_and(|row| row.is_damaged) {
+            self.ipfs.mend(key.cid(), depth).await?;
+            self.port.transition(TrackerInput::Verified { key: key.clone() }).await;
+            tracing::info!(target: "pintracker", cid = %key, "mended a damaged copy");
+        }
+        let last = Arc::new(Mutex::new(None));
+        let (started, in_flight, seen) = (job.clone(), in_flight.clone(), last.clone());
+        let sink = Arc::new(move |progress: PinProgress| {
+            let mut seen = seen.lock();
+            let request = seen.get_or_insert_with(|| running(&started));
+            request.progress = progress;
+            in_flight.start(started.key.clone(), request.clone());
+        });
+        self.informers.on_pin_event();
+        let pinned = self.ipfs.pin(*request, sink).await;
+        self.informers.on_pin_event();
+        let bytes =
+            last.lock().as_ref().and_then(|request: &InFlightPin| request.progress.bytes).unwrap_or(0);
+        self.informers.on_stored(bytes);
+        if pinned.as_ref().is_err_and(|error| says_no_room(&error.to_string())) {
+            // The planner looks for a peer that has room for this size.
+            let size = Box::pin(measure(&*self.ipfs, key.cid(), depth)).await.unwrap_or(0).max(bytes);
+            self.port.transition(TrackerInput::Measured { key: key.clone(), size }).await;
+            let is_news = failed.is_none_or(|row| !says_no_room(&row.error));
+            self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
+        }
+        pinned.map(|()| bytes)
+    }
+}

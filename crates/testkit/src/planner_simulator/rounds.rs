@@ -1,0 +1,197 @@
+//! Drives a peer's planner as its worker does, and checks each repair against what is really on the disks.
+
+use super::{
+    peer::{Change, Version},
+    world::{PING_LIFETIME, TICK, World},
+};
+use anyhow::{Context as _, Result, ensure};
+use cluster_core::{
+    Pin, PinKey,
+    pinset::holder_sets::HolderSet,
+    planner::{CopyState, Look, PageRequest, Repair, Role, Seen, Site, Sites, Situation, Source},
+};
+use std::collections::BTreeSet;
+
+fn number_of(key: &PinKey) -> usize {
+    key.as_bytes().last_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes) as usize)
+}
+
+impl World {
+    pub(super) fn plan(&mut self, me: usize) -> Result<()> {
+        let (now, situation) = (self.peers[me].clock(self.now), self.situation(me));
+        if self.peers[me].planner.observe(now, &situation) != Role::Plans {
+            return Ok(());
+        }
+        if self.peers[me].planner.wants_survey(now) {
+            let sets =
+                BTreeSet::from_iter((0..self.pins.len()).filter_map(|pin| HolderSet::of(&self.pin(me, pin))));
+            let (sites, sets) = (self.sites(me), Vec::from_iter(sets.into_iter().map(|set| (set, 1))));
+            self.peers[me].planner.on_survey(now, sites, &sets);
+            self.reads += 1;
+        }
+        let looks = Vec::from_iter(
+            self.peers[me].planner.moving().iter().map(|key| self.look(me, self.pin(me, number_of(key)))),
+        );
+        let repairs = self.peers[me].planner.on_moving(now, &looks);
+        repairs.into_iter().try_for_each(|repair| self.submit(me, repair))?;
+        while let Some(request) = self.peers[me].planner.next_page() {
+            let (page, last) = self.page(me, &request);
+            let pins = page
+                .into_iter()
+                .map(|pin| self.pin(me, pin))
+                .filter(|pin| self.peers[me].planner.concerns(pin));
+            let looks = Vec::from_iter(pins.map(|pin| self.look(me, pin)));
+            let (repairs, is_whole) = self.peers[me].planner.on_page(now, &looks, last);
+            repairs.into_iter().try_for_each(|repair| self.submit(me, repair))?;
+            self.reads += 1;
+            if !is_whole {
+                break;
+            }
+        }
+        self.is_rebalancing &= !self.peers[me].planner.is_balanced();
+        Ok(())
+    }
+
+    fn hears(&self, me: usize, other: usize) -> bool {
+        self.peers[me].heard[other].is_some_and(|at| self.now - at < PING_LIFETIME)
+    }
+
+    fn situation(&self, me: usize) -> Situation {
+        let own = &self.peers[me];
+        let known = self
+            .peers
+            .iter()
+            .enumerate()
+            .filter(|(other, _)| own.counts[*other] > 0 || self.hears(me, *other));
+        let seen = known.map(|(other, peer)| {
+            let (is_heard, pins) = (self.hears(me, other), own.counts[other]);
+            let (is_leaving, candidacy, misfits) = (peer.is_draining, peer.planner.candidacy(), peer.misfits);
+            (
+                self.ids[other],
+                Seen {
+                    is_heard,
+                    is_up: is_heard,
+                    is_trusted: true,
+                    is_leaving,
+                    is_foreign: false,
+                    candidacy,
+                    misfits,
+                    pins,
+                },
+            )
+        });
+        let (irregular, wall) = (own.irregular.len() as u64, own.clock(self.now));
+        Situation {
+            peers: seen.collect(),
+            irregular,
+            is_paused: false,
+            is_rebalancing: self.is_rebalancing,
+            wall,
+        }
+    }
+
+    fn answers(&self, me: usize, other: usize) -> bool {
+        self.hears(me, other) && self.reaches(me, other)
+    }
+
+    fn sites(&self, me: usize) -> Sites {
+        let sites = self.peers.iter().enumerate().filter(|(other, _)| self.answers(me, *other)).map(
+            |(other, peer)| {
+                let site = Site {
+                    daemon: self.ids[other],
+                    tags: peer.region.iter().map(u64::to_string).collect(),
+                    capacity: peer.capacity,
+                    free: peer.capacity.saturating_sub(peer.used),
+                    held: Some(peer.copies.difference(&peer.surplus).map(|pin| self.pins[*pin].size).sum()),
+                    is_measuring: false,
+                    takes_pins: !peer.is_draining && peer.used < peer.capacity,
+                    may_confirm: true,
+                };
+                (self.ids[other], site)
+            },
+        );
+        Sites(sites.collect())
+    }
+
+    fn pin(&self, me: usize, pin: usize) -> Pin {
+        let allocations = self.peers[me].pinset[pin].holders.iter().map(|holder| self.ids[*holder]).collect();
+        Pin { allocations, ..self.pins[pin].pin.clone() }
+    }
+
+    fn look(&self, me: usize, pin: Pin) -> Look {
+        let number = number_of(&pin.key());
+        let asked = self.peers[me].pinset[number].holders.iter().filter(|holder| self.answers(me, **holder));
+        let copies = asked
+            .filter_map(|holder| Some((self.ids[*holder], self.peers[*holder].state_of(number)?)))
+            .collect();
+        Look { pin, copies, size: self.pins[number].size }
+    }
+
+    fn page(&self, me: usize, request: &PageRequest) -> (Vec<usize>, Option<PinKey>) {
+        let own = &self.peers[me];
+        let is_listed = |pin: &usize| match request.source {
+            Source::Irregular => own.irregular.contains(pin),
+            Source::Allocated(peer) => {
+                own.pinset[*pin].holders.iter().any(|holder| self.ids[*holder] == peer)
+            }
+            Source::Misfits(peer) => (0..self.peers.len()).any(|other| {
+                self.ids[other] == peer
+                    && self.answers(me, other)
+                    && self.peers[other].state_of(*pin) == Some(CopyState::NoRoom)
+            }),
+        };
+        let first = request.after.as_ref().map_or(0, |after| number_of(after) + 1);
+        let page = Vec::from_iter((first..self.pins.len()).filter(is_listed).take(request.limit));
+        let last = page.last().filter(|_| page.len() == request.limit).map(|pin| self.pins[*pin].pin.key());
+        (page, last)
+    }
+
+    fn submit(&mut self, me: usize, Repair { key, allocations }: Repair) -> Result<()> {
+        let (pin, now) = (number_of(&key), self.now);
+        let holders =
+            allocations.iter().map(|id| self.ids.iter().position(|other| other == id).context("a stranger"));
+        let (before, holders) = (&self.peers[me].pinset[pin], holders.collect::<Result<Vec<_>>>()?);
+        self.note(|| {
+            format!(
+                "peer {me} moves pin {pin} {:?} from {:?} to {holders:?}",
+                self.pins[pin].factors, before.holders
+            )
+        });
+
+        let has_copy = |peer: &&usize| self.peers[**peer].copies.contains(&pin);
+        let (dropped, added) = (
+            Vec::from_iter(before.holders.iter().filter(|peer| !holders.contains(peer))),
+            Vec::from_iter(holders.iter().filter(|peer| !before.holders.contains(peer))),
+        );
+        // A Go peer would unpin at once.
+        let is_covered = !dropped.iter().any(has_copy)
+            || holders.iter().filter(has_copy).count() >= self.pins[pin].factors.0;
+        ensure!(is_covered, "at {now} s, peer {me} takes a needed copy of pin {pin} from {dropped:?}");
+        ensure!(
+            !added.iter().any(|peer| self.peers[**peer].is_draining),
+            "at {now} s, a draining peer gets pin {pin}"
+        );
+        let has_noticed = self.partition.is_some_and(|began| now - began > PING_LIFETIME);
+        ensure!(
+            !(has_noticed && self.peers[me].on_small_side),
+            "at {now} s, peer {me} plans on the small side of a partition"
+        );
+        if !added.is_empty() {
+            self.widened.push(before.holders.iter().filter(|peer| self.peers[**peer].is_running).count());
+        }
+
+        let version = Version { number: before.number + 1, author: me, holders };
+        let side = self.partition.map(|_| self.peers[me].on_small_side);
+        for peer in self.peers.iter_mut().filter(|peer| !peer.is_destroyed) {
+            peer.inbox.push_back(Change {
+                arrives: now + TICK * self.dice.below(3),
+                side,
+                pin,
+                version: version.clone(),
+            });
+        }
+        self.peers[me].apply(me, pin, version, self.pins[pin].factors);
+        self.summary.repairs += 1;
+        Ok(())
+    }
+}
