@@ -1,7 +1,12 @@
-//! Resolves `/dnsaddr/<domain>` to the peers listed in the domain's DNS records.
+//! Resolves `/dnsaddr/<domain>` to what the domain's DNS records list. That requires the `libp2p` feature; without it,
+//! no text counts as a domain.
 
 use crate::failure::Failure;
-use cluster_client::{Multiaddr, PeerId};
+#[cfg(feature = "libp2p")]
+use cluster_client::api_types::core::Named;
+use cluster_client::{Host, Multiaddr, PeerId};
+#[cfg(feature = "libp2p")]
+use cluster_swarm::{DomainError, look_up, look_up_with};
 use std::collections::BTreeMap;
 
 /// Addresses by peer ID, without the `/p2p/<peer ID>` suffix.
@@ -10,23 +15,49 @@ type Peers = BTreeMap<PeerId, Vec<Multiaddr>>;
 /// Resolves `/dnsaddr/<domain>` to the peers in the domain's DNS records. Returns `None` for any other input.
 #[cfg(feature = "libp2p")]
 pub(crate) async fn peers_at(text: &str) -> Result<Option<Peers>, Failure> {
-    use cluster_client::api_types::core::Named;
-    let Ok(address) = text.trim().parse::<Multiaddr>() else { return Ok(None) };
-    if Named::by(&address) != Some(Named::Domain) {
-        return Ok(None);
-    }
-    let named = cluster_swarm::look_up(&address)
-        .await
-        .map_err(|error| Failure::client("looking up a domain", format!("{address}: {error}")))?;
+    let Some(domain) = domain(text) else { return Ok(None) };
     let mut peers = Peers::new();
-    for (peer, place) in named {
+    for (peer, place) in look_up(&domain).await.map_err(|error| failure(&domain, error))? {
         peers.entry(peer).or_default().push(place);
     }
     Ok(Some(peers))
 }
 
-/// Always returns `None`: resolving `/dnsaddr` addresses requires the `libp2p` feature.
+/// Resolves `/dnsaddr/<domain>` to the REST APIs in the domain's DNS records: TCP addresses and libp2p hosts. Returns
+/// `None` for any other input.
+#[cfg(feature = "libp2p")]
+pub(crate) async fn hosts_at(text: &str) -> Result<Option<Vec<Host>>, Failure> {
+    let Some(domain) = domain(text) else { return Ok(None) };
+    let host = |address: &Multiaddr| match Host::parse(&address.to_string()).ok()? {
+        // A name server has no say over the sockets of this machine.
+        Host::Unix(_) => None,
+        Host::Libp2p { address, .. } if address.is_empty() => None,
+        host => Some(host),
+    };
+    look_up_with(&domain, host).await.map(Some).map_err(|error| match error {
+        DomainError::NobodyNamed => {
+            failure(&domain, format!("{error}, and none such as dnsaddr=/dns4/<name>/tcp/<port>"))
+        }
+        error => failure(&domain, error),
+    })
+}
+
+#[cfg(feature = "libp2p")]
+fn domain(text: &str) -> Option<Multiaddr> {
+    text.trim().parse().ok().filter(|address| Named::by(address) == Some(Named::Domain))
+}
+
+#[cfg(feature = "libp2p")]
+fn failure(domain: &Multiaddr, error: impl std::fmt::Display) -> Failure {
+    Failure::client("looking up a domain", format!("{domain}: {error}"))
+}
+
 #[cfg(not(feature = "libp2p"))]
 pub(crate) async fn peers_at(_: &str) -> Result<Option<Peers>, Failure> {
+    Ok(None)
+}
+
+#[cfg(not(feature = "libp2p"))]
+pub(crate) async fn hosts_at(_: &str) -> Result<Option<Vec<Host>>, Failure> {
     Ok(None)
 }

@@ -4,7 +4,7 @@
 use crate::{cli::HiddenText, libp2p::AnyConnector};
 use crate::{
     cli::{Consistency, GlobalArgs},
-    domains::peers_at,
+    domains::hosts_at,
     failure::Failure,
     output::Output,
     remedy,
@@ -75,15 +75,13 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     })
 }
 
-/// Parses the `--host` list, expanding each `/dnsaddr` entry to the peers it resolves to.
+/// Parses the `--host` list, expanding each `/dnsaddr` entry to the hosts it resolves to.
 async fn hosts(list: &str) -> Result<Vec<Host>, Failure> {
     let mut hosts = Vec::new();
     for text in list.split(',') {
-        match peers_at(text).await? {
+        match hosts_at(text).await? {
             None => hosts.push(Host::parse(text).map_err(host_failure)?),
-            Some(peers) => hosts.extend(peers.into_iter().flat_map(|(peer, places)| {
-                places.into_iter().map(move |address| Host::Libp2p { address, peer: Box::new(peer) })
-            })),
+            Some(named) => hosts.extend(named),
         }
     }
     Ok(hosts)

@@ -44,7 +44,7 @@ mod wrong_secret_alarm;
 
 pub use config::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 pub use counters::SwarmCounters;
-pub use dnsaddr::{DomainError, look_up};
+pub use dnsaddr::{DomainError, look_up, look_up_with};
 pub use error::SwarmError;
 pub use gossip::heads_topic;
 pub use handle::Host;

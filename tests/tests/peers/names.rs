@@ -62,3 +62,29 @@ async fn a_domain_stands_for_the_peers_that_it_names() {
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(said.contains(added.peer.id()), "{said}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_domain_can_name_the_tcp_address_of_a_rest_api() {
+    let programs = Programs::build().unwrap();
+    let test = "names::a_domain_can_name_the_tcp_address_of_a_rest_api";
+    let Some(network) = OwnNetwork::enter(test).unwrap() else { return };
+    network.resolve_by(NameServer::RESOLV_CONF).unwrap();
+    let names = NameServer::start().await.unwrap();
+    let one = OnePeer::with_mock(&[]).await.unwrap();
+    let port = one.peer.socket().unwrap().parse::<std::net::SocketAddr>().unwrap().port();
+    let id = async |addresses: &[&str]| {
+        names.set(RECORDS, addresses.iter().map(|address| Record::Txt(format!("dnsaddr={address}"))));
+        let mut ctl = tokio::process::Command::new(&programs.ctl);
+        let output = ctl.args(["--host", DOMAIN, "--force-http", "id"]).output().await.unwrap();
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let (direct, named) = (format!("/ip4/127.0.0.1/tcp/{port}"), format!("/dns4/localhost/tcp/{port}"));
+    names.set("_dnsaddr.more.example", [Record::Txt(format!("dnsaddr={direct}"))]);
+    let (dead, useless) = ("/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/udp/9094");
+    for addresses in [&[&*direct][..], &[&named], &["/dnsaddr/more.example"], &[dead, &direct, useless]] {
+        let said = id(addresses).await;
+        assert!(said.contains(one.peer.id()), "{addresses:?}: {said}");
+    }
+    let said = id(&[useless, "/unix/nothing.sock"]).await;
+    assert!(said.contains("has no TXT record") && said.contains("/tcp/<port>"), "{said}");
+}

@@ -50,20 +50,35 @@ pub enum DomainError {
 /// # Errors
 /// When there are no such peers, or the name servers do not answer.
 pub async fn look_up(address: &Multiaddr) -> Result<Vec<(PeerId, Multiaddr)>, DomainError> {
-    timeout(LIMIT, search(address)).await.unwrap_or(Err(DomainError::Late))
+    let peer = |address: &Multiaddr| {
+        peerstore::split(address).filter(|(_, place)| !place.is_empty() && routing::is_plain(place))
+    };
+    look_up_with(address, peer).await
 }
 
-/// Resolves `start` recursively, following nested `/dnsaddr/` records and collecting peer addresses.
-async fn search(start: &Multiaddr) -> Result<PeerAddresses, DomainError> {
+/// Like [`look_up`], but `take` decides which addresses count, and what is returned for each.
+///
+/// # Errors
+/// When `take` accepts no address, or the name servers do not answer.
+pub async fn look_up_with<T: PartialEq>(
+    address: &Multiaddr,
+    take: impl Fn(&Multiaddr) -> Option<T>,
+) -> Result<Vec<T>, DomainError> {
+    timeout(LIMIT, search(address, take)).await.unwrap_or(Err(DomainError::Late))
+}
+
+/// Resolves `start` recursively, following nested `/dnsaddr/` records.
+async fn search<T: PartialEq>(
+    start: &Multiaddr,
+    take: impl Fn(&Multiaddr) -> Option<T>,
+) -> Result<Vec<T>, DomainError> {
     let resolver = names::resolver()
         .map_err(|error| DomainError::Unresolved { domain: start.to_string(), cause: error.to_string() })?;
     let (mut pending, mut queried) = (vec![start.clone()], HashSet::new());
-    let (mut found, mut failure) = (PeerAddresses::new(), DomainError::NobodyNamed);
+    let (mut found, mut failure) = (Vec::new(), DomainError::NobodyNamed);
     while let Some(address) = pending.pop() {
         let Some(Protocol::Dnsaddr(domain)) = address.iter().next() else {
-            if let Some(place) = peerstore::split(&address)
-                && !place.1.is_empty()
-                && routing::is_plain(&place.1)
+            if let Some(place) = take(&address)
                 && found.len() < MAX_FOUND
                 && !found.contains(&place)
             {
