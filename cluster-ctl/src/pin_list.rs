@@ -1,43 +1,65 @@
-//! Reads lists of pins in several formats (reference/cluster-ctl.md#pinning-a-list): one CID per line, the output of
-//! `ipfs pin ls`, a state export, or a table with a header.
+//! Reads lists of pins (reference/cluster-ctl.md#pinning-a-list): JSON, a table with a header, or lines with CIDs.
+//!
+//! No CID is left out in silence. It is pinned, or it becomes an entry that the peer rejects, or a note names its line.
 
 mod entry;
+mod header;
 mod json;
+mod line_ends;
 mod lines;
+mod link;
+mod row;
 mod table;
 
-pub(crate) use entry::Entries;
+pub(crate) use entry::{Entries, Entry, Listed};
 
 use cluster_client::api_types::core::text::TextReader;
-use entry::{ListFormatError, is_comment};
-use std::io::{self, BufRead, BufReader, Read};
+use entry::{ListError, is_comment, is_filler};
+use header::Header;
+use line_ends::LineEnds;
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+
+/// How many lines are searched for the first CID. They are held in memory.
+const MAX_TOP: usize = 10_000;
 
 /// Detects the format and the encoding of a list, and returns its entries.
 ///
 /// # Errors
 /// When the file cannot be read, or its format is unknown.
 pub(crate) fn entries(input: impl Read + Send + 'static) -> io::Result<Entries> {
-    let mut input = BufReader::new(TextReader::new(input));
-    // Detect the format from the first line that is neither blank nor a comment.
-    let (mut first, mut before) = (String::new(), 0);
-    while first.trim().is_empty() || is_comment(&first) {
-        first.clear();
-        if input.read_line(&mut first)? == 0 {
-            return Ok(Box::new(std::iter::empty()));
+    let mut input = BufReader::new(LineEnds::new(TextReader::new(input)));
+    // The lines above the first CID, and the line that has it.
+    let (mut top, mut first) = (Vec::new(), String::new());
+    while top.len() < MAX_TOP && input.read_line(&mut first)? > 0 {
+        if json::begins(&first) || (!is_comment(&first) && link::mentions_cid(&first)) {
+            break;
         }
-        before += 1;
+        top.push(std::mem::take(&mut first));
     }
-    let whole = io::Cursor::new(first.clone()).chain(input);
-    if first.trim_start().starts_with(['{', '[']) {
-        return Ok(json::entries(whole));
+    let is_json = json::begins(&first);
+    let header = if is_json { None } else { Header::find(&top, &first) };
+    let title_end = header.as_ref().map_or(top.len(), |header| header.above);
+    let title = top[..title_end].iter().position(|line| is_text(line)).map(|at| at as u64 + 1);
+    if let (Some(line), None, "") = (title, &header, first.as_str()) {
+        return Err(ListError::NoCid { line }.into());
     }
-    if lines::parse(&first).is_some() {
-        return Ok(lines::entries(whole));
-    }
-    match table::separator(&first) {
-        Some(separator) => table::entries(whole, separator),
-        None => Err(io::Error::new(io::ErrorKind::InvalidData, ListFormatError::Line { line: before })),
-    }
+    // Blank lines in place of what is skipped keep the line numbers right.
+    top[..title_end]
+        .iter_mut()
+        .filter(|line| is_json || is_text(line))
+        .for_each(|line| *line = "\n".to_owned());
+    let note = title.map(|line| Ok(Entry::Note(format!("line {line} has no CID, and is taken for a title"))));
+    let from = |line: usize| Cursor::new(top[line..].concat() + &first).chain(input);
+    let entries = match header {
+        Some(header) => table::entries(from(header.above), header),
+        None if is_json => json::entries(from(0)),
+        None => lines::entries(from(0)),
+    };
+    Ok(Box::new(note.into_iter().chain(entries)))
+}
+
+fn is_text(line: &str) -> bool {
+    !is_filler(line) && !is_comment(line)
 }
 
 #[cfg(test)]

@@ -36,8 +36,8 @@ pub(crate) struct PinAddArgs {
     /// What to pin
     #[arg(value_name = "CID|Path", required_unless_present = "from", conflicts_with = "from")]
     pub(crate) path: Option<String>,
-    /// Pin everything in a list: one CID per line, the output of "ipfs pin ls", a state export, or a table with a
-    /// header
+    /// Pin everything in a list: CIDs or links, a table, the output of "ipfs pin ls", a state export, or the JSON of
+    /// a pinning service
     #[arg(long, value_name = "file", conflicts_with_all = ["wait", "no_status"])]
     pub(crate) from: Option<PathBuf>,
     /// With --from: write the failed pins to this file [default: <file>.failed]

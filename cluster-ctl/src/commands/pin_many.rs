@@ -4,13 +4,14 @@ use super::pin_options::add_options;
 use crate::{
     cli::PinAddArgs,
     failure::Failure,
-    pin_list::{Entries, entries},
+    pin_list::{Entries, Entry, Listed, entries},
     session::Session,
 };
 use cluster_client::{
-    PinMode,
-    api_types::{BulkChange, BulkOutcome, PinOptions, json},
+    Client, ClientError, IpfsPath, PinMode,
+    api_types::{BulkChange, PinOptions, json},
 };
+use futures_util::{StreamExt, stream};
 use serde::Serialize;
 use std::{
     fs::File,
@@ -21,6 +22,9 @@ use std::{
 /// Number of pins per request. Larger batches are no faster, and would update the progress line less often.
 const PINS_PER_REQUEST: usize = 1000;
 
+/// Number of paths that the peer resolves at once, so that one whose content is far away does not hold up the others.
+const PATHS_AT_ONCE: usize = 16;
+
 /// Pins every CID listed in the file `from`.
 pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddArgs) -> Result<(), Failure> {
     let reading = |error: io::Error| Failure::client("reading pins", format!("{}: {error}", from.display()));
@@ -29,34 +33,88 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
     let mut failures = Failures::new(from, args.failed.clone())?;
     let mut pinned = 0_u64;
     loop {
-        let batch: io::Result<Vec<BulkChange>> = list.by_ref().take(PINS_PER_REQUEST).collect();
-        let mut batch = batch.map_err(reading)?;
-        if batch.is_empty() {
+        let entries: io::Result<Vec<Entry>> = list.by_ref().take(PINS_PER_REQUEST).collect();
+        let entries = entries.map_err(reading)?;
+        if entries.is_empty() {
             break;
         }
-        batch.iter_mut().for_each(|change| override_options(&mut change.options, &options));
-        let mut outcomes = session.client.change(&batch).await?;
-        let mut answered = 0;
-        while let Some(outcome) = outcomes.next().await {
-            let outcome = outcome?;
-            // `outcome.line` is 1-based and relative to this batch.
-            let line = usize::try_from(outcome.line).unwrap_or_default();
-            let Some(change) = line.checked_sub(1).and_then(|at| batch.get(at)) else { break };
-            answered = line;
-            if outcome.code == 200 {
-                pinned += 1;
-            } else {
-                failures.add(change, &outcome)?;
+        let (mut cids, mut paths) = (Vec::new(), Vec::new());
+        for entry in entries {
+            match entry {
+                Entry::Note(note) => {
+                    session.output.progress().suspend(|| eprintln!("{}: {note}", from.display()))
+                }
+                Entry::Pin(mut listed) => {
+                    override_options(&mut listed.change.options, &options);
+                    match path_of(&listed.change) {
+                        Some(path) => paths.push((path, *listed)),
+                        None => cids.push(*listed),
+                    }
+                }
             }
         }
-        for change in &batch[answered..] {
-            let error = "the peer did not report an outcome".to_owned();
-            failures.add(change, &BulkOutcome { error, ..BulkOutcome::default() })?;
-        }
+        pinned += pin_cids(&session.client, cids, &mut failures).await?;
+        pinned += pin_paths(&session.client, &paths, &mut failures).await?;
         session.output.progress().set_message(format!("{pinned} pinned, {} failed", failures.count));
     }
     session.output.object(&format!("pinned {pinned}, failed {}", failures.count))?;
     failures.finish()
+}
+
+/// Pins `batch` in one request. Returns how many pins succeeded.
+async fn pin_cids(client: &Client, batch: Vec<Listed>, failures: &mut Failures) -> Result<u64, Failure> {
+    if batch.is_empty() {
+        return Ok(0);
+    }
+    let (lines, batch): (Vec<_>, Vec<_>) = batch.into_iter().map(|pin| (pin.line, pin.change)).unzip();
+    let mut outcomes = client.change(&batch).await?;
+    let (mut answered, mut pinned) = (0, 0);
+    while let Some(outcome) = outcomes.next().await {
+        let outcome = outcome?;
+        // `outcome.line` is 1-based and relative to this batch.
+        let number = usize::try_from(outcome.line).unwrap_or_default();
+        let Some(at) = number.checked_sub(1).filter(|at| *at < batch.len()) else { break };
+        answered = number;
+        if outcome.code == 200 {
+            pinned += 1;
+        } else {
+            failures.add(&batch[at], lines[at], &outcome.error)?;
+        }
+    }
+    for (change, line) in batch.iter().zip(lines).skip(answered) {
+        failures.add(change, line, "the peer did not report an outcome")?;
+    }
+    Ok(pinned)
+}
+
+/// Pins paths, which a request with many changes cannot have. Returns how many pins succeeded.
+async fn pin_paths(
+    client: &Client,
+    paths: &[(IpfsPath, Listed)],
+    failures: &mut Failures,
+) -> Result<u64, Failure> {
+    let mut outcomes = stream::iter(paths)
+        .map(async |(path, listed)| (listed, client.pin(path, &listed.change.options).await))
+        .buffered(PATHS_AT_ONCE);
+    let mut pinned = 0;
+    while let Some((listed, outcome)) = outcomes.next().await {
+        match outcome {
+            Ok(_) => pinned += 1,
+            Err(ClientError::Server(error)) if ![401, 403].contains(&error.code) => {
+                failures.add(&listed.change, listed.line, &error.message)?;
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(pinned)
+}
+
+/// Returns the path that `change` has in place of a CID, unless the change is more than a pin with options.
+fn path_of(change: &BulkChange) -> Option<IpfsPath> {
+    let path = IpfsPath::parse(&change.cid).ok()?;
+    let plain =
+        BulkChange { cid: change.cid.clone(), options: change.options.clone(), ..BulkChange::default() };
+    (plain == *change).then_some(path)
 }
 
 fn open(from: &Path) -> io::Result<Entries> {
@@ -101,6 +159,8 @@ struct Failures {
 struct Failed<'a> {
     #[serde(flatten)]
     change: &'a BulkChange,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    line: Option<u64>,
     error: &'a str,
 }
 
@@ -120,9 +180,9 @@ impl Failures {
         Ok(Self { path, file: None, count: 0 })
     }
 
-    fn add(&mut self, change: &BulkChange, outcome: &BulkOutcome) -> Result<(), Failure> {
-        let mut line = Vec::new();
-        let written = json::to_line(&Failed { change, error: &outcome.error }, &mut line);
+    fn add(&mut self, change: &BulkChange, line: Option<u64>, error: &str) -> Result<(), Failure> {
+        let mut text = Vec::new();
+        let written = json::to_line(&Failed { change, line, error }, &mut text);
         written.map_err(|error| write_failure(&self.path, &error.into()))?;
         let file = match &mut self.file {
             Some(file) => file,
@@ -131,7 +191,7 @@ impl Failures {
                 none.insert(BufWriter::new(file))
             }
         };
-        file.write_all(&line).map_err(|error| write_failure(&self.path, &error))?;
+        file.write_all(&text).map_err(|error| write_failure(&self.path, &error))?;
         self.count += 1;
         Ok(())
     }

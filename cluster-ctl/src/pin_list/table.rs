@@ -1,50 +1,80 @@
-//! Reads tables with a header, as spreadsheets export them.
+//! Reads tables with a header, as spreadsheets and databases export them.
 
-use super::entry::{Entries, ListFormatError, pin};
-use cluster_client::parse_cid;
-use csv::{ReaderBuilder, StringRecord, Trim};
-use std::io::{self, Read};
+use super::{
+    entry::{Entries, Entry, ListError, Once, is_comment, is_filler, pin},
+    header::Header,
+    link::{cid_like, mentions_cid},
+    row,
+};
+use csv::StringRecord;
+use std::{
+    io::{self, Read},
+    iter,
+};
 
-/// Recognized headers for the CID column, in order of preference.
-const CID_COLUMNS: [&str; 7] = ["cid", "ipfs_hash", "ipfs hash", "ipfs_pin_hash", "ipfshash", "hash", "root"];
-
-/// Recognized headers for the pin name column, in order of preference.
-const NAME_COLUMNS: [&str; 5] = ["name", "pin name", "filename", "file name", "title"];
-
-/// Detects the separator between the columns of a header. `None` if the line is not a header.
-pub(super) fn separator(header: &str) -> Option<u8> {
-    let found = [b',', b';', b'\t'].into_iter().max_by_key(|mark| count(header, *mark))?;
-    let has_one_column = column(&StringRecord::from(vec![header.trim()]), &CID_COLUMNS).is_some();
-    (count(header, found) > 0 || has_one_column).then_some(found)
-}
-
-fn count(text: &str, mark: u8) -> usize {
-    text.bytes().filter(|byte| *byte == mark).count()
-}
-
-pub(super) fn entries(input: impl Read + Send + 'static, separator: u8) -> io::Result<Entries> {
-    let mut reader =
-        ReaderBuilder::new().delimiter(separator).flexible(true).trim(Trim::All).from_reader(input);
-    let header = reader.headers()?.clone();
-    let mut rows = reader.into_records().peekable();
-    // Fallback for when the header does not identify the CID column: look for a CID in the first data row.
-    let shown = || match rows.peek() {
-        Some(Ok(row)) => row.iter().position(|field| parse_cid(field).is_ok()),
-        _ => None,
-    };
-    let cid = column(&header, &CID_COLUMNS).or_else(shown);
-    let cid = cid.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, ListFormatError::NoColumn))?;
-    let name = column(&header, &NAME_COLUMNS).filter(|name| *name != cid);
-    Ok(Box::new(rows.filter_map(move |row| match row {
-        Err(error) => Some(Err(error.into())),
-        Ok(row) => {
-            let cid = row.get(cid).filter(|cid| !cid.is_empty())?;
-            let cid = cid.strip_prefix("/ipfs/").unwrap_or(cid);
-            Some(Ok(pin(cid, name.and_then(|name| row.get(name)).unwrap_or_default())))
+/// Reads a table. `input` begins with the header.
+pub(super) fn entries(input: impl Read + Send + 'static, header: Header) -> Entries {
+    let mut reader = row::reader(input.chain(&b"\n"[..]), header.separator);
+    let above = header.above as u64;
+    let rows = iter::from_fn(move || {
+        let (mut row, from) = (StringRecord::new(), reader.position().line());
+        match reader.read_record(&mut row) {
+            Ok(false) => None,
+            Ok(true) => {
+                // The reader's position before a row is also before the blank lines above it, so count from its end.
+                let height = row.as_slice().matches('\n').count() as u64 + 1;
+                row.trim();
+                Some(Ok((above + from.max(reader.position().line() - height), row)))
+            }
+            Err(error) => Some(Err(io::Error::from(error))),
         }
-    })))
+    });
+    let other_columns = Once::new("a CID outside the column of CIDs is not pinned");
+    let mut table = Table { header, labels: None, comments: Once::about_comments(), other_columns };
+    Box::new(rows.flat_map(move |row| match row.and_then(|(line, row)| table.read(line, &row)) {
+        Ok(entries) => entries.into_iter().map(Ok).collect(),
+        Err(error) => vec![Err(error)],
+    }))
 }
 
-fn column(header: &StringRecord, names: &[&str]) -> Option<usize> {
-    names.iter().find_map(|name| header.iter().position(|field| field.eq_ignore_ascii_case(name)))
+struct Table {
+    header: Header,
+    labels: Option<StringRecord>,
+    comments: Once,
+    other_columns: Once,
+}
+
+impl Table {
+    fn read(&mut self, line: u64, row: &StringRecord) -> io::Result<Vec<Entry>> {
+        let Header { separator, cid, is_named, name, .. } = self.header;
+        let is_row = |text: &str| text.contains(char::from(separator)) && mentions_cid(text);
+        let others = || row.iter().enumerate().filter(|(at, _)| *at != cid);
+        if others().any(|(_, cell)| cell.lines().skip(1).any(is_row)) {
+            return Err(ListError::OpenQuote { line }.into());
+        }
+        // Tables that were joined repeat their header.
+        if *self.labels.get_or_insert_with(|| row.clone()) == *row {
+            return Ok(Vec::new());
+        }
+        let cell = row.get(cid).unwrap_or_default();
+        // In a column before that of the CIDs, `#` can begin a name or a number.
+        if row.get(0).is_some_and(is_comment) && (cid == 0 || !mentions_cid(cell)) {
+            return Ok(Vec::from_iter(
+                row.iter().any(mentions_cid).then(|| self.comments.note(line)).flatten(),
+            ));
+        }
+        let rest = others().filter(|(at, _)| Some(*at) != name).map(|(_, cell)| cell);
+        let name = name.and_then(|name| row.get(name)).unwrap_or_default();
+        let mut pins = row::pins([cell].into_iter().chain(rest.clone().filter(|_| !is_named)), name);
+        if !is_filler(cell) && !mentions_cid(cell) {
+            pins.push(pin(cell, name));
+        } else if pins.is_empty() && row.iter().any(mentions_cid) {
+            // The row has slipped, or has another separator. As a whole it is no CID, so the peer rejects it.
+            pins.push(pin(&Vec::from_iter(row).join(" | "), ""));
+        }
+        let is_left_out = |run: &str| !pins.iter().any(|pin| pin.cid.contains(run));
+        let note =
+            (is_named && rest.flat_map(cid_like).any(is_left_out)).then(|| self.other_columns.note(line));
+        Ok(pins.into_iter().map(|pin| Entry::pin(Some(line), pin)).chain(note.flatten()).collect())
+    }
 }

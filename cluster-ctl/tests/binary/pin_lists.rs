@@ -52,3 +52,22 @@ async fn a_list_is_pinned_and_failed_pins_can_be_retried() {
     assert!(nonsense.err.starts_with("error reading pins: "), "{nonsense:?}");
     assert_eq!(run("pin add --from x --wait").await.code, 1);
 }
+
+#[tokio::test]
+async fn a_link_with_a_path_is_resolved_and_a_failure_names_its_line() {
+    let outcome = format!("{{\"line\":1,\"cid\":\"{OTHER}\",\"code\":200}}\n");
+    let server = FakeServer::start([("POST /pins", vec![ok(outcome)])]).await;
+    let folder = tempfile::tempdir().unwrap();
+    let list = folder.path().join("links");
+    fs::write(&list, format!("Links\nipfs://{OTHER}\nhttps://ipfs.example/ipfs/{CID}/a%20b.png\n")).unwrap();
+    let ran = run(&format!("--host {} pin add --from {}", server.host, list.display())).await;
+    assert_eq!((ran.code, ran.out.as_str()), (1, "pinned 1, failed 1\n"));
+    assert!(ran.err.contains("line 1 has no CID"), "{ran:?}");
+    let requests = server.requests();
+    assert!(requests[1].contains(&format!("POST /pins/ipfs/{CID}/a%20b.png")), "{requests:?}");
+    let failed = fs::read_to_string(folder.path().join("links.failed")).unwrap();
+    assert!(
+        failed.contains(&format!("\"cid\":\"/ipfs/{CID}/a b.png\"")) && failed.contains("\"line\":3"),
+        "{failed}"
+    );
+}
