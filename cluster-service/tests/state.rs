@@ -4,6 +4,7 @@
 mod run_program;
 
 use run_program::run_as;
+use serde_json::json;
 use std::{
     fmt::Write as _,
     fs,
@@ -88,15 +89,70 @@ fn a_fixture_of_five_keys_is_imported() {
         ("allocations", vec![PEER].into()),
         ("replication_factor_min", 1.into()),
         ("replication_factor_max", 2.into()),
-        // Keys missing from the imported JSON default to Go's zero values.
-        ("type", "bad-type".into()),
-        ("max_depth", 0.into()),
-        ("mode", "direct".into()),
+        ("type", "pin".into()),
+        ("max_depth", (-1).into()),
+        ("mode", "recursive".into()),
         ("timestamp", "0001-01-01T00:00:00Z".into()),
         ("user_allocations", serde_json::Value::Null),
     ] {
         assert_eq!(pins[0][key], value, "{key}");
     }
+}
+
+#[test]
+fn null_is_a_missing_key() {
+    let base = Base::new();
+    assert!(base.import(&[], &json!({"cid": FIRST}).to_string()).status.success());
+    let expected = base.export();
+    let mut nulls = expected[0].clone();
+    nulls.as_object_mut().unwrap().values_mut().for_each(|value| *value = json!(null));
+    nulls["cid"] = json!(FIRST);
+    for metadata in [json!(null), json!({"key": null})] {
+        nulls["metadata"] = metadata;
+        let output = base.import(&[], &nulls.to_string());
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(base.export(), expected);
+    }
+}
+
+#[test]
+fn somebody_holds_a_pin_that_names_no_peers() {
+    let base = Base::new();
+    let identity: serde_json::Value =
+        serde_json::from_slice(&fs::read(base.path().join("identity.json")).unwrap()).unwrap();
+    let factors = json!({"cid": FIRST, "replication_factor_min": 1, "replication_factor_max": 2});
+    let mut exported = factors.clone();
+    (exported["type"], exported["allocations"]) = (json!("bad-type"), json!([]));
+    for (pin, expected) in [
+        (json!({"cid": FIRST}), json!(["pin", -1, -1, []])),
+        (json!({"cid": FIRST, "mode": "direct"}), json!(["pin", 0, -1, []])),
+        (factors, json!(["pin", -1, 1, [identity["id"]]])),
+        (exported, json!(["bad-type", 0, 1, []])),
+    ] {
+        assert!(base.import(&[], &pin.to_string()).status.success());
+        let found = base.export().remove(0);
+        let found = ["type", "max_depth", "replication_factor_min", "allocations"].map(|key| &found[key]);
+        assert_eq!(json!(found), expected, "{pin}");
+    }
+}
+
+#[test]
+fn the_replaced_pins_are_kept_in_a_file_that_the_import_names() {
+    let base = Base::new();
+    let import = |input: &str| {
+        let output = base.import(&["--loglevel", "error"], input);
+        assert!(output.status.success(), "{output:?}");
+        let said = String::from_utf8(output.stderr).unwrap();
+        said.split_whitespace().find(|word| word.starts_with('/')).map(str::to_owned)
+    };
+    assert_eq!(import(&minimal(FIRST)), None, "an empty pinset is not worth a file");
+    let first = base.export();
+    let kept = import("").unwrap();
+    // The script that imported the empty file runs again.
+    assert_eq!(import(&minimal(SECOND)), None);
+    assert_ne!(import("").unwrap(), kept);
+    assert!(base.import(&[&kept], "").status.success());
+    assert_eq!(base.export(), first);
 }
 
 #[test]
@@ -172,7 +228,7 @@ fn factors_and_allocations_are_replaced_by_flags() {
         let output = base.import(&flags, &(minimal(FIRST) + &minimal(SECOND)));
         assert!(output.status.success(), "{output:?}");
         for pin in base.export() {
-            assert_eq!(pin["allocations"], serde_json::json!([PEER, OTHER]));
+            assert_eq!(pin["allocations"], json!([PEER, OTHER]));
             assert_eq!(
                 (&pin["replication_factor_min"], &pin["replication_factor_max"]),
                 (&2.into(), &3.into())
@@ -209,6 +265,7 @@ fn bad_input_is_pointed_at_and_changes_nothing() {
             &[],
             "object 1 of the input is not a pin, nothing was changed: cid: a value is required",
         ),
+        (format!("{{\"cid\":\"{SECOND}\",\"type\":\"recursive\"}}"), &[], "unknown type \"recursive\""),
         (
             good.clone(),
             &["--rmin", "3"],

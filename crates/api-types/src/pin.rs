@@ -4,7 +4,7 @@ use crate::{CidText, PeerText, PinOptions, Timestamp};
 use cluster_core::PinKind;
 use serde::{Deserialize, Serialize};
 
-/// One entry of the pinset. For the meaning of missing keys, see reference/state.md#exports.
+/// One entry of the pinset. Missing keys get the zero values of Go IPFS Cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pin {
     /// The options that the user chose.

@@ -10,7 +10,7 @@ use cluster_api_types::{Pin, TextCache, json};
 use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
     pinset::{counters::Counters, read},
-    ports::datastore::{Cursor, Tree},
+    ports::datastore::{Cursor, Datastore, Tree},
 };
 use std::path::Path;
 
@@ -28,7 +28,7 @@ pub(super) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
         );
     }
     let file = options.file.as_deref();
-    let count = output::write(file, |out| write_pins(&opened, out, file))?;
+    let count = output::write(file, |out| write_pins(&*opened.store, out, file))?;
     opened.store.close()?;
     tracing::info!(target: "service", pins = count, "state exported");
     Ok(())
@@ -36,11 +36,11 @@ pub(super) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
 
 /// Writes all pins, and returns how many there are.
 pub(super) fn write_pins(
-    opened: &OpenedState,
+    store: &dyn Datastore,
     out: &mut Output<'_>,
     file: Option<&Path>,
 ) -> Result<u64, StateError> {
-    let snapshot = opened.store.long_snapshot()?;
+    let snapshot = store.long_snapshot()?;
     let progress = Progress::of_pins("exporting", Some(Counters::load(&*snapshot)?.pins()), file);
     let mut cursor = Cursor::all(Tree::Pins);
     let mut cache = TextCache::default();

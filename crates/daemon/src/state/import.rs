@@ -1,18 +1,22 @@
 //! `state import`: replaces the pinset with the pins read from a file (reference/state.md#exports).
 //!
 //! The pins are committed to a new store as ordinary pin operations, so they replicate to other peers as usual. The new
-//! store replaces the current one only after the whole input has been read, so invalid input changes nothing.
+//! store replaces the current one only after the whole input has been read, so invalid input changes nothing. Valid
+//! input can still be the wrong one, such as the empty file of a failed export, so the old pins are kept as an export.
 
 use super::{
-    StateError, StateImport, cleanup,
+    StateError, StateImport, cleanup, export,
     fill::{fill, sort_failed},
     go_store,
     opened::{OldState, make_ready},
-    pin_reader,
+    output, pin_reader,
     progress::Progress,
 };
 use crate::prepared::Prepared;
-use cluster_core::Pin;
+use cluster_core::{
+    Pin,
+    ports::datastore::{Cursor, Datastore, Tree},
+};
 use cluster_datastore::BuildPurpose;
 use cluster_runtime::Sorter;
 use std::{
@@ -56,7 +60,7 @@ fn import(
     go_store::accept_empty(&*store)?;
     let sort_failed = |source| sort_failed(&old.path, source);
     let mut sorter = Sorter::new(old.path.clone());
-    let total = pin_reader::read(input, options, |row| sorter.add(row).map_err(sort_failed))?;
+    let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
     drop(progress);
     let progress = Progress::of_pins_to_store("importing", total);
     let pins = sorter.finish().map_err(sort_failed)?.map(|row| {
@@ -64,11 +68,36 @@ fn import(
         row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
     });
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
-    drop(store);
+    drop((store, progress));
+    if let Some(store) = &old.store {
+        keep_pins(&**store, &prepared.base)?;
+    }
     old.close()?;
     // `finish` also closes the new store, which flushes any unsynced commits to disk.
     cleanup::finish(prepared, building)?;
-    drop(progress);
     tracing::info!(target: "service", pins = count, "state imported");
+    Ok(())
+}
+
+/// Exports the pins of `store`, if it has any, to a new file in `folder`. Earlier such files stay: the next import may
+/// be as wrong as this one.
+fn keep_pins(store: &dyn Datastore, folder: &Path) -> Result<(), StateError> {
+    let first = store.snapshot().and_then(|view| Cursor::all(Tree::Pins).next_page_of(&*view, 1));
+    if first.is_ok_and(|rows| rows.is_empty()) {
+        return Ok(());
+    }
+    let mut names = (1..=u32::MAX).map(|number| folder.join(format!("pins-before-import-{number}.json")));
+    let file = names.find(|file| !file.exists()).unwrap_or_default();
+    let kept = output::write(Some(&file), |out| match export::write_pins(store, out, Some(&file)) {
+        Ok(count) => Ok(format!("the previous pins ({count})")),
+        // An import is the remedy for a damaged store, so damage must not stop it.
+        Err(damage) if damage.is_damage() => {
+            tracing::warn!(target: "service", "the peer's existing data is damaged and will be replaced: {damage}");
+            Ok("the previous pins up to the damage (perhaps none)".to_owned())
+        }
+        Err(error) => Err(error),
+    })?;
+    // Not a line of the log, which a log level could hide.
+    eprintln!("{kept} are kept in {} (`state import` of this file brings them back)", file.display());
     Ok(())
 }

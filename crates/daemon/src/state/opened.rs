@@ -84,7 +84,7 @@ pub(super) struct OldState {
     pub(super) generations: Generations,
     pub(super) path: PathBuf,
     /// `None` if the store is damaged.
-    store: Option<Arc<dyn Datastore>>,
+    pub(super) store: Option<Arc<dyn Datastore>>,
 }
 
 impl OldState {

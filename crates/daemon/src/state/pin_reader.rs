@@ -2,11 +2,14 @@
 //! export`) or a JSON array (as written by `jq -s` and the REST API).
 
 use super::{StateError, StateImport};
+use crate::prepared::Prepared;
 use cluster_api_types::Pin as WirePin;
-use cluster_core::{Pin, pin::ReplicationError, pinset::plan::MAX_VALUE, text::TextReader};
+use cluster_core::{
+    Pin, PinDepth, PinKind, PinMode, pin::ReplicationError, pinset::plan::MAX_VALUE, text::TextReader,
+};
 use cluster_runtime::KeyedRow;
 use serde::{
-    Deserializer,
+    Deserialize, Deserializer,
     de::{Error, SeqAccess, Visitor},
 };
 use std::{
@@ -21,17 +24,25 @@ const BUFFER: usize = 64 * 1024;
 /// pin, or the first error of `take`.
 pub(super) fn read(
     input: impl Read,
+    prepared: &Prepared,
     options: &StateImport,
     take: impl FnMut(KeyedRow) -> Result<(), StateError>,
 ) -> Result<u64, StateError> {
     let mut input = BufReader::with_capacity(BUFFER, TextReader::new(input));
     let is_list = first_letter(&mut input) == Some(b'[');
     let mut objects = serde_json::Deserializer::from_reader(input);
-    let mut reading = Reading { options, take, number: 0, failure: None };
+    let mut reading = Reading { prepared, options, take, number: 0, placed_here: 0, failure: None };
     if !is_list {
         objects.into_iter().try_for_each(|object| reading.object(object))?;
     } else if let Err(error) = objects.deserialize_seq(&mut reading).and_then(|()| objects.end()) {
         reading.failure.take().map_or_else(|| reading.object(Err(error)), Err)?;
+    }
+    if reading.placed_here > 0 {
+        tracing::warn!(
+            target: "service", pins = reading.placed_here,
+            "the input names no peers for some pins, so they are allocated to this peer alone. To let the cluster \
+             choose the peers, give the file to `cluster-ctl pin add --from` once they all run"
+        );
     }
     Ok(reading.number)
 }
@@ -48,28 +59,76 @@ fn first_letter(input: &mut impl BufRead) -> Option<u8> {
     }
 }
 
+/// A pin in the input. People and scripts leave out keys that an export always has.
+#[derive(Deserialize)]
+#[serde(expecting = "a pin")]
+struct Written {
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    max_depth: Option<i32>,
+    #[serde(flatten)]
+    rest: WirePin,
+}
+
+impl Written {
+    /// Returns the pin. Unless the input says otherwise, it is an ordinary pin of the whole content.
+    fn complete(self) -> Result<WirePin, serde_json::Error> {
+        let name = self.kind.as_deref().filter(|name| !name.is_empty()).unwrap_or(PinKind::Data.name());
+        let kind = PinKind::from_name(name);
+        if kind.name() != name {
+            return Err(Error::custom(format!(
+                "unknown type \"{name}\": an ordinary pin has the type \"pin\""
+            )));
+        }
+        let is_whole = kind == PinKind::Data && self.rest.options.mode != PinMode::Direct;
+        let depth = if is_whole { PinDepth::RECURSIVE } else { PinDepth::DIRECT };
+        Ok(WirePin { kind, max_depth: self.max_depth.unwrap_or(depth.0), ..self.rest })
+    }
+}
+
 struct Reading<'a, F> {
+    prepared: &'a Prepared,
     options: &'a StateImport,
     take: F,
     /// Position in the input of the most recently read JSON object, starting at 1.
     number: u64,
+    /// How many pins were allocated to this peer because the input names no other.
+    placed_here: u64,
     /// Why a pin in a JSON array was not taken. The parser can only return errors of its own type.
     failure: Option<StateError>,
 }
 
 impl<F: FnMut(KeyedRow) -> Result<(), StateError>> Reading<'_, F> {
-    fn object(&mut self, object: Result<WirePin, serde_json::Error>) -> Result<(), StateError> {
+    fn object(&mut self, object: Result<Written, serde_json::Error>) -> Result<(), StateError> {
         self.number += 1;
         let number = self.number;
-        let object = object.map_err(|source| StateError::Json { number, source })?;
+        let is_exported =
+            object.as_ref().is_ok_and(|object| object.kind.is_some() && object.rest.allocations.is_some());
+        let object =
+            object.and_then(Written::complete).map_err(|source| StateError::Json { number, source })?;
         let mut pin = Pin::try_from(object).map_err(|source| StateError::Pin { number, source })?;
         adjust(&mut pin, self.options);
+        if !is_exported && pin.kind == PinKind::Data && pin.allocations.is_empty() {
+            self.place(&mut pin);
+        }
         check(&pin).map_err(|source| StateError::Replication { number, source })?;
         let value = pin.encode();
         if value.len() > MAX_VALUE {
             return Err(StateError::TooLarge { number, size: value.len(), limit: MAX_VALUE });
         }
         (self.take)((pin.key(), value))
+    }
+
+    /// Sees to it that somebody holds a pin without allocations. No other peer is known while this one is stopped.
+    fn place(&mut self, pin: &mut Pin) {
+        let factors = &mut pin.options.replication;
+        if (factors.min, factors.max) == (0, 0) {
+            *factors = self.prepared.config.cluster.replication();
+        }
+        if !pin.is_everywhere() {
+            pin.allocations.push(self.prepared.identity.id());
+            self.placed_here += 1;
+        }
     }
 }
 

@@ -14,7 +14,7 @@ pub(super) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), Sta
     }
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
     let file = options.export.clone().unwrap_or_else(|| prepared.base.join(EXPORT));
-    let count = output::write(Some(&file), |out| export::write_pins(&opened, out, Some(&file)))?;
+    let count = output::write(Some(&file), |out| export::write_pins(&*opened.store, out, Some(&file)))?;
     tracing::info!(target: "service", pins = count, "exported the current pins to {}", file.display());
     let recovered = recover_from_lost_majority(&*opened.store, prepared.identity.id())?;
     opened.store.close()?;
