@@ -29,6 +29,12 @@ pub enum DaemonError {
     /// The embedded node cannot be opened or closed.
     #[error("opening or closing the content: {0}")]
     Node(IpfsError),
+    /// The embedded node's folder cannot be written. Usually the disk is fine, and a sandbox forbids it.
+    #[error(
+        "opening the content: {0} is on a read-only file system. If systemd runs this peer, allow the folder with \
+         `systemctl edit cluster-service`: add ReadWritePaths={0} to the section [Service]"
+    )]
+    ReadOnlyContent(PathBuf),
     /// No client for the configured gateways can be made.
     #[error("preparing the requests to ipfs_connector.embedded.gateways: {0}")]
     Gateways(SourceError),

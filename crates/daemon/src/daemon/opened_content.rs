@@ -8,7 +8,7 @@ use cluster_node::Node;
 use cluster_peer::{ContentPeers, Supplied};
 use cluster_swarm::{Swarm, Trusted};
 use prometheus::Registry;
-use std::sync::Arc;
+use std::{io::ErrorKind, path::Path, sync::Arc};
 
 pub(super) struct OpenedContent {
     own: Arc<dyn IpfsConnector>,
@@ -26,7 +26,14 @@ impl OpenedContent {
         for url in &embedded.gateways {
             gateways.push(Arc::new(TrustlessGateway::new(url.clone()).map_err(DaemonError::Gateways)?));
         }
-        let node = content::node(prepared, embedded).map_err(DaemonError::Node)?;
+        let node = content::node(prepared, embedded).map_err(|error| {
+            let folder = prepared.base.join(&embedded.folder);
+            if is_read_only(&folder) {
+                DaemonError::ReadOnlyContent(folder)
+            } else {
+                DaemonError::Node(error)
+            }
+        })?;
         node_numbers::register(numbers, &node)?;
         Ok(Self { own: Arc::new(node.clone()), node: Some(node), gateways })
     }
@@ -52,4 +59,10 @@ impl OpenedContent {
             None => Supplied::kubo(self.own.clone(), peers),
         })
     }
+}
+
+/// Returns whether `folder`, which need not exist yet, is on a read-only file system.
+fn is_read_only(folder: &Path) -> bool {
+    let tried = folder.ancestors().find(|folder| folder.exists()).map(tempfile::tempfile_in);
+    matches!(tried, Some(Err(error)) if error.kind() == ErrorKind::ReadOnlyFilesystem)
 }
