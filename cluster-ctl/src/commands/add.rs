@@ -53,18 +53,20 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
         if !entry.cid.is_defined() {
             continue;
         }
-        root = Some(entry.cid.clone());
+        root = (!entry.name.contains('/')).then(|| entry.cid.clone());
         printer.take(session, entry)?;
     }
+    // Go peers and older releases report a late error only in a trailer, which a reverse proxy may drop.
+    let root = root.ok_or_else(|| {
+        Failure::client("reading the answer", "it ends before the root: the add has failed")
+    })?;
     printer.finish(session)?;
-    match root {
-        Some(cid) if args.wait && !args.pin.no_pin => {
-            session.output.flush()?;
-            let cid = cid.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
-            wait(session, cid, args.pin.replication_min, bound).await
-        }
-        _ => Ok(()),
+    if !args.wait || args.pin.no_pin {
+        return Ok(());
     }
+    session.output.flush()?;
+    let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
+    wait(session, cid, args.pin.replication_min, bound).await
 }
 
 /// Waits until enough peers have pinned the root: as many as its minimum replication factor.

@@ -184,6 +184,11 @@ async fn failures_of_the_server_are_shown() {
     let run2 = run(&format!("--host {} add {}", late.host, file.display())).await;
     let text = format!("added {OTHER} d/a\nAn error occurred:\n  Code: 500\n  Message: the disk is full\n");
     assert_eq!((run2.code, run2.out), (2, text));
+    // The same from a Go peer behind a reverse proxy, which drops the trailer.
+    let cut = ok(added().split_inclusive('\n').next().unwrap());
+    let cut = FakeServer::start([("GET /version", vec![ok(VERSION)]), ("POST /add", vec![cut])]).await;
+    let run3 = run(&format!("--host {} add -Q {}", cut.host, file.display())).await;
+    assert_eq!((run3.code, run3.out.as_str()), (1, ""), "{run3:?}");
 }
 
 #[tokio::test]

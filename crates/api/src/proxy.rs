@@ -8,6 +8,7 @@ mod answer;
 mod arguments;
 mod browser_check;
 mod call;
+mod cid_base;
 mod copied_headers;
 mod embedded;
 mod error;
@@ -15,6 +16,7 @@ mod error;
 pub(crate) mod fuzzing;
 mod hop_headers;
 mod import;
+mod import_settings;
 mod ipfs_daemon;
 mod lines;
 mod pin_list;
@@ -43,6 +45,7 @@ use crate::{
         request_body::{self, BodyUse},
     },
 };
+use arguments::Arguments;
 use axum::{
     body::Body,
     extract::{Request, State},
@@ -57,6 +60,7 @@ use cluster_core::{
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
 use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
+use import_settings::KnownSettings;
 use ipfs_daemon::{IpfsDaemon, NodeError};
 use service::Service;
 use std::{sync::Arc, time::Duration};
@@ -122,7 +126,13 @@ impl HttpServer {
         let daemon = daemon.map_or(Upstream::Embedded, |daemon| Upstream::Daemon(daemon.into()));
         let copied =
             CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
-        let service = Service { cluster, daemon, peer: config.peer, uploads: Uploads::default() };
+        let service = Service {
+            cluster,
+            daemon,
+            peer: config.peer,
+            uploads: Uploads::default(),
+            import_settings: KnownSettings::default(),
+        };
         let web_pages = WebPages::new(&config.server);
         let proxy = Arc::new(Proxy { service: Arc::new(service), credentials, web_pages, copied });
         let limit = from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
@@ -138,7 +148,7 @@ impl Proxy {
         let daemon = &self.service.daemon;
         match self.web_pages.check(head, effect) {
             Err(unlisted) => browser_check::check_listed(daemon, &head.headers, &unlisted).await,
-            Ok(()) if call.is_some() => browser_check::check(daemon, &head.headers).await,
+            Ok(()) if call.is_some() => browser_check::check(daemon, head).await,
             // The daemon judges a forwarded request itself.
             Ok(()) => Ok(HeaderMap::new()),
         }
@@ -162,6 +172,7 @@ impl Service {
         if call == Call::PinList && !self.cluster.is_readable() {
             return Err(ApiError::NotReady.into());
         }
+        Arguments::of(&head.uri).check_switches(call.switches())?;
         match call {
             Call::PinAdd => pins::add(&*self.cluster, &head, body).await,
             Call::PinRemove => pins::remove(&*self.cluster, &head, body).await,

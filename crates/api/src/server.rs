@@ -17,6 +17,7 @@ pub(crate) mod listener;
 pub(crate) mod reply;
 pub(crate) mod request_body;
 pub(crate) mod responder;
+pub(crate) mod reverse_proxy;
 pub(crate) mod routes;
 #[cfg(test)]
 mod tests;

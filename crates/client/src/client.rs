@@ -16,7 +16,7 @@ use crate::{
     AnswerProblem, BodyFrames, ClientError, Connector, Credentials, Host, Lines, lines::read_whole, percent,
 };
 use bytes::Bytes;
-use cluster_api_types::{Error, json};
+use cluster_api_types::{Error, StreamEnd, json};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};
 use std::sync::Arc;
@@ -79,6 +79,8 @@ struct Answer {
     request: String,
     status: StatusCode,
     next_cursor: Option<String>,
+    /// Whether the server has promised to end the body with a [`StreamEnd`].
+    has_end_line: bool,
     body: BodyFrames,
 }
 
@@ -120,9 +122,7 @@ impl Client {
     async fn stream<T: DeserializeOwned>(&self, call: Call) -> Result<Lines<T>, ClientError> {
         let answer = self.send(call).await?;
         match answer.status {
-            StatusCode::OK | StatusCode::NO_CONTENT => {
-                Ok(Lines::new(answer.body, answer.host, answer.request))
-            }
+            StatusCode::OK | StatusCode::NO_CONTENT => Ok(answer.into_lines()),
             other => Err(answer.fail(AnswerProblem::Status(other))),
         }
     }
@@ -152,7 +152,8 @@ impl Client {
             .method(call.method.clone())
             .uri(target)
             // Without `TE: trailers`, an HTTP/1 server omits the trailer that reports an error in a streamed response.
-            .header(header::TE, HeaderValue::from_static("trailers"));
+            .header(header::TE, HeaderValue::from_static("trailers"))
+            .header(StreamEnd::HEADER, HeaderValue::from_static("line"));
         if let Some(credentials) = &self.credentials {
             request = request.header(header::AUTHORIZATION, credentials.header());
         }
@@ -178,9 +179,14 @@ impl Answer {
             request: format!("{} {path}", call.method),
             status,
             next_cursor: next_cursor.map(str::to_owned),
+            has_end_line: response.headers().contains_key(StreamEnd::HEADER),
             body: response.into_body(),
         };
         if status.as_u16() < 400 { Ok(answer) } else { Err(answer.into_error().await) }
+    }
+
+    fn into_lines<T: DeserializeOwned>(self) -> Lines<T> {
+        Lines::new(self.body, self.has_end_line, self.host, self.request)
     }
 
     fn fail(&self, problem: AnswerProblem) -> ClientError {

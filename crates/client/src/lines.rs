@@ -1,8 +1,8 @@
 //! Streams of one JSON object per line, read in constant memory.
 
-use crate::{AnswerProblem, BodyFrames, ClientError, Host};
+use crate::{AnswerProblem, BodyFrames, ClientError, Host, TransportError};
 use bytes::{Buf, Bytes, BytesMut};
-use cluster_api_types::{Error, json};
+use cluster_api_types::{Error, StreamEnd, json};
 use futures_core::Stream;
 use http::HeaderMap;
 use serde::de::DeserializeOwned;
@@ -27,14 +27,24 @@ pub struct Lines<T> {
     buffer: BytesMut,
     /// How many bytes at the start of the buffer were already searched for a line ending.
     searched: usize,
+    /// Whether a [`StreamEnd`] is still to come.
+    awaits_end: bool,
     host: Host,
     request: String,
     item: PhantomData<fn() -> T>,
 }
 
 impl<T: DeserializeOwned> Lines<T> {
-    pub(crate) fn new(body: BodyFrames, host: Host, request: String) -> Self {
-        Self { body: Some(body), buffer: BytesMut::new(), searched: 0, host, request, item: PhantomData }
+    pub(crate) fn new(body: BodyFrames, awaits_end: bool, host: Host, request: String) -> Self {
+        Self {
+            body: Some(body),
+            buffer: BytesMut::new(),
+            searched: 0,
+            awaits_end,
+            host,
+            request,
+            item: PhantomData,
+        }
     }
 
     /// Returns the host that is sending this response.
@@ -76,9 +86,15 @@ impl<T: DeserializeOwned> Lines<T> {
     }
 
     fn end(&mut self, error: ClientError) -> Poll<Option<Result<T, ClientError>>> {
-        self.body = None;
+        (self.body, self.awaits_end) = (None, false);
         self.buffer.clear();
         Poll::Ready(Some(Err(error)))
+    }
+
+    /// Ends the stream because its end line is missing. A reverse proxy may end a broken response like a whole one.
+    fn end_as_cut(&mut self) -> Poll<Option<Result<T, ClientError>>> {
+        let source = TransportError::new("the answer was cut off before its end");
+        self.end(ClientError::Transport { host: self.host.clone(), source })
     }
 
     fn problem(&self, problem: AnswerProblem) -> ClientError {
@@ -93,15 +109,26 @@ impl<T: DeserializeOwned> Stream for Lines<T> {
         let this = self.get_mut();
         loop {
             if let Some(line) = this.take_line() {
+                if line.starts_with(StreamEnd::PREFIX) {
+                    match json::from_slice::<Error>(&line) {
+                        Ok(error) if error.code != 0 => return this.end(error.into()),
+                        Ok(_) => this.awaits_end = false,
+                        Err(_) => return this.end_as_cut(),
+                    }
+                    continue;
+                }
                 return match json::from_slice(&line) {
                     Ok(item) => Poll::Ready(Some(Ok(item))),
+                    Err(_) if this.awaits_end && this.body.is_none() => this.end_as_cut(),
                     Err(error) => {
                         let error = this.problem(AnswerProblem::Json(error.to_string()));
                         this.end(error)
                     }
                 };
             }
-            let Some(body) = this.body.as_mut() else { return Poll::Ready(None) };
+            let Some(body) = this.body.as_mut() else {
+                return if this.awaits_end { this.end_as_cut() } else { Poll::Ready(None) };
+            };
             match ready!(body.as_mut().poll_next(cx)) {
                 None => this.body = None,
                 Some(Err(source)) => {
@@ -158,4 +185,45 @@ pub(crate) async fn read_whole(
         }
     }
     Ok(whole.freeze())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use http_body::Frame;
+    use std::task::Waker;
+
+    /// A body that ends in order, without trailers.
+    struct Relayed(Option<&'static str>);
+
+    impl Stream for Relayed {
+        type Item = Result<Frame<Bytes>, TransportError>;
+
+        fn poll_next(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+            Poll::Ready(self.0.take().map(|text| Ok(Frame::data(text.into()))))
+        }
+    }
+
+    #[test]
+    fn the_end_line_tells_a_whole_answer_from_a_cut_one() {
+        for (body, expected) in [
+            ("1\n{\"end\":true}\n", None),
+            ("1\n{\"end\":true,\"code\":500,\"message\":\"full\"}\n", Some("full (500)")),
+            ("1\n", Some("cut off")),
+            ("1\n{\"na", Some("cut off")),
+            ("1\n{\"end\":true", Some("cut off")),
+        ] {
+            let host = Host::Tcp(([127, 0, 0, 1], 1).into());
+            let mut lines = Lines::<u8>::new(Box::pin(Relayed(Some(body))), true, host, String::new());
+            let mut next = || Pin::new(&mut lines).poll_next(&mut Context::from_waker(Waker::noop()));
+            assert!(matches!(next(), Poll::Ready(Some(Ok(1)))), "{body}");
+            if let Some(text) = expected {
+                assert!(
+                    matches!(next(), Poll::Ready(Some(Err(error))) if error.to_string().contains(text)),
+                    "{body}"
+                );
+            }
+            assert!(matches!(next(), Poll::Ready(None)), "{body}");
+        }
+    }
 }

@@ -179,6 +179,10 @@ impl KeptBlocks for Node {
         let id = stream.id.parse();
         Box::pin(self.write(move |store| store.release(id.map_err(failed)?)))
     }
+
+    fn release_newest(&self, last: Cid) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.write(move |store| store.release_newest(&last)))
+    }
 }
 
 impl IpfsConnector for Node {

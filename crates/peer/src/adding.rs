@@ -42,13 +42,13 @@ impl Adding {
         wish: AddWish,
         pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
-        if self.roster.is_follower {
+        if self.roster.is_follower && !wish.only_hash {
             return Err(ApiError::FollowerMode);
         }
         if wish.wrap && wish.format == AddFormat::Car {
             return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));
         }
-        let options = ImportOptions::new(&wish.import)?;
+        let options = ImportOptions::new(&wish.import, &wish.sharding)?;
         let (reports, receiver) = mpsc::channel(REPORTS);
         let upload = Upload::new(self.clone(), wish, reports.clone());
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.

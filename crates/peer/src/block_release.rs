@@ -1,9 +1,9 @@
 //! Uploaded blocks are protected from IPFS garbage collection until their root is pinned. This job releases that
 //! protection once the root is pinned, or after giving up on the pin (reference/behaviour.md#blocks-on-their-way).
 
-use crate::pages::read_store;
+use crate::{pages::read_store, upload_notice::UploadNotice};
 use cluster_core::{
-    Pin, PinDepth, PinKey, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, UnixMillis,
     pinset::{TrackedState, read},
     ports::{Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
 };
@@ -69,12 +69,11 @@ impl BlockRelease {
         Ok(())
     }
 
-    /// Returns whether the last block of an upload's block stream (usually the root) has been pinned recursively since
-    /// the stream ended.
+    /// Returns whether the root of an upload has been pinned recursively since the upload ended.
     async fn is_pinned(&self, stream: &KeptStream) -> Result<bool, ApiError> {
-        let (Some(last), ended) = (stream.last, stream.ended) else { return Ok(false) };
+        let (Some(root), ended) = (root_of(stream), stream.ended) else { return Ok(false) };
         read_store(&self.store, move |store| {
-            let (view, key) = (store.snapshot()?, PinKey::from_cid(&last));
+            let (view, key) = (store.snapshot()?, PinKey::from_cid(&root));
             let is_whole = read::pin(&*view, &key)?.is_some_and(|(pin, _)| pin.depth == PinDepth::RECURSIVE);
             let row = read::tracker_row(&*view, &key)?;
             Ok(is_whole && row.is_some_and(|row| row.state == TrackedState::Pinned && row.since >= ended))
@@ -84,7 +83,8 @@ impl BlockRelease {
 
     /// Removes from `late` (the block streams that timed out and are about to be released) any stream that a pending
     /// pin or a surplus copy may still need, meaning that it ended within [`PIN_LIMIT`] of the pin's creation. A pin is ignored if the
-    /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content.
+    /// IPFS daemon lacks its root block, because such a pin may wait forever for unavailable content. Streams
+    /// with the pin's own root always stay: the pieces of a CAR file may take many hours to arrive.
     async fn keep_awaited(&self, late: &mut Vec<KeptStream>) -> Result<(), ApiError> {
         let waiting: Vec<TrackedState> =
             TrackedState::ALL.into_iter().filter(|state| state.wants_pin() || state.is_kept()).collect();
@@ -97,6 +97,7 @@ impl BlockRelease {
                 break;
             }
             for pin in page.into_iter().filter_map(|tracked| tracked.pin) {
+                late.retain(|stream| root_of(stream) != Some(pin.cid));
                 if late.iter().any(|stream| may_need(&pin, stream.ended))
                     && self.ipfs.has_block(pin.cid).await?
                 {
@@ -106,6 +107,14 @@ impl BlockRelease {
         }
         Ok(())
     }
+}
+
+/// Returns the root that the last block of `stream` is or names.
+fn root_of(stream: &KeptStream) -> Option<Cid> {
+    stream.last.map(|last| match UploadNotice::of(&last) {
+        Some(UploadNotice::PieceOf(root)) => root,
+        _ => last,
+    })
 }
 
 fn may_need(pin: &Pin, ended: UnixMillis) -> bool {

@@ -32,6 +32,7 @@ mod status;
 mod tracker_worker;
 mod trust_watch;
 mod turns;
+mod upload_notice;
 
 pub use alerts::raise_alerts;
 pub use block_release::BlockRelease;

@@ -235,7 +235,10 @@ fn the_proxy_of_a_node_serves_kubos_command_line_and_refuses_the_rest_clearly() 
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap().trim().to_owned()
     };
     fs::write(node.path("file"), "hello").unwrap();
+    let hashed = ipfs(&["add", "-Q", "--only-hash", node.path("file").to_str().unwrap()]);
+    assert!(node.own_blocks(&hashed).is_err() && ipfs(&["pin", "ls"]).is_empty());
     let cid = ipfs(&["add", "-Q", node.path("file").to_str().unwrap()]);
+    assert_eq!(cid, hashed);
     node.until_pinned(&cid).unwrap();
     assert_eq!(ipfs(&["pin", "ls"]), format!("{cid} recursive"));
     for other in [&["cat", &cid][..], &["swarm", "peers"], &["name", "publish", &cid]] {

@@ -308,3 +308,65 @@ async fn stored_blocks_are_allocated_to_this_peer_and_repo_stat_adds_up_all() {
         assert_eq!((&stat["NumObjects"], &stat["RepoPath"]), (&own["NumObjects"], &own["RepoPath"]));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn options_and_settings_mean_what_they_mean_to_kubo() {
+    let proxied = Proxied::start(&[]).await;
+    let (kubo, folder) = (&proxied.one.ipfs, proxied.one.path("site"));
+    let form = [("Content-Type", "multipart/form-data; boundary=b".to_owned())];
+    let part = "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n";
+    let body = format!("{part}{}\r\n--b--\r\n", "content".repeat(100));
+    let kubo_port = kubo.api().rsplit('/').next().unwrap().parse().unwrap();
+    for query in [
+        "w=true&s=size-10&t=true",
+        "wrap-with-directory&raw-leaves=&chunker=",
+        "cid-base=base36",
+        "n&w&cid-base=f",
+    ] {
+        let [of_proxy, of_kubo] = [port_of(&proxied.one.peer), kubo_port].map(|port| {
+            let path = format!("/api/v0/add?{query}");
+            let answer =
+                Connection::open(port).unwrap().request_with_headers("POST", &path, &form, body.as_bytes());
+            String::from_utf8(answer.unwrap().body).unwrap()
+        });
+        assert_eq!(of_proxy, of_kubo, "{query}");
+    }
+    assert_eq!(proxied.ipfs(&["pin", "ls"]).lines().count(), 3, "`n` pins nothing");
+
+    fill_folder(&folder).unwrap();
+    let path = folder.to_str().unwrap();
+    let root = proxied.ipfs(&["add", "-r", "-Q", "-n", path]);
+    assert_eq!(proxied.ipfs(&["add", "-r", "--silent", "--cid-base=base32", "--to-files=/", path]), "");
+    assert!(proxied.name_of(&root).await.is_some());
+    let link = format!("ipfs://{root}");
+    for arguments in
+        [&["pin", "ls", "--cid-base=base32", &link][..], &["pin", "add", "--cid-base=base16", &link]]
+    {
+        assert_eq!(proxied.ipfs(arguments), kubo.ipfs(arguments).unwrap(), "{arguments:?}");
+    }
+    assert!(proxied.fails(&["pin", "rm", "--recursive=false", &root]).ends_with("is pinned recursively"));
+    assert_eq!(proxied.request("POST", &format!("/api/v0/pin/rm?arg={root}&r=no"), &[]).status, 500);
+    assert!(proxied.name_of(&root).await.is_some());
+    let direct = made_up_cid(1).unwrap().to_string();
+    proxied.ipfs(&["pin", "add", "--recursive=false", &direct]);
+    proxied.ipfs(&["pin", "rm", "--recursive=false", &direct]);
+
+    let settings = r#"{"CidVersion":1,"HashFunction":"blake3","UnixFSChunker":"size-500","UnixFSRawLeaves":false,
+        "UnixFSFileMaxLinks":3,"UnixFSDAGLayout":"trickle","UnixFSHAMTDirectoryMaxFanout":16,
+        "UnixFSHAMTDirectorySizeThreshold":"0.1kB","UnixFSHAMTDirectorySizeEstimation":"block"}"#;
+    kubo.ipfs(&["config", "--json", "Import", settings]).unwrap();
+    let repo = tempfile::tempdir().unwrap();
+    let offline = |arguments: &[&str]| {
+        let mut command = Command::new(KuboBinary::find_or_build(None).unwrap().path());
+        let output = command.env("IPFS_PATH", repo.path()).args(arguments).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    };
+    // A running Kubo takes the threshold only at its next start, so another one says what is right.
+    offline(&["init", "--profile=test"]);
+    offline(&["config", "--json", "Import", settings]);
+    for options in [&[][..], &["-n"], &["--trickle=false", "--raw-leaves", "--hash=sha2-256"]] {
+        let arguments = [&["add", "-r", "-Q", path], options].concat();
+        assert_eq!(proxied.ipfs(&arguments), offline(&arguments), "{options:?}");
+    }
+}

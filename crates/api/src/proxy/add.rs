@@ -3,14 +3,16 @@
 use super::{
     answer::{line, streamed},
     arguments::Arguments,
+    cid_base::CidBase,
     error::ProxyError,
+    import_settings::ImportSettings,
     service::Service,
 };
 use crate::{
     rest::{
         add::{
             SILENCE_LIMIT,
-            answer::{Reports, WHOLE_LIMIT, read_ahead},
+            answer::{Reports, WHOLE_LIMIT, driven},
             multipart::Multipart,
             pieces::pieces,
             query::AddQuery,
@@ -29,28 +31,68 @@ use http::{HeaderValue, Response, header::CONNECTION, request::Parts};
 use std::future::ready;
 use tokio::sync::OwnedSemaphorePermit;
 
+/// The short names of Kubo's options, and their long names.
+const SHORT_NAMES: [(&str, &str); 7] = [
+    ("H", "hidden"),
+    ("n", "only-hash"),
+    ("p", "progress"),
+    ("r", "recursive"),
+    ("s", "chunker"),
+    ("t", "trickle"),
+    ("w", "wrap-with-directory"),
+];
+
 pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
     let form = Multipart::of(&head.headers)?;
-    let AddQuery { mut wish, kept, is_streamed } = AddQuery::parse(&Query::parse(head.uri.query()), now())?;
     let arguments = Arguments::of(&head.uri);
+    // A profile is a whole set of defaults, and takes the place of the daemon's.
+    let settings = match arguments.text(&["profile"]) {
+        Some(_) => ImportSettings::default(),
+        None => service.import_settings.read(&service.daemon, &head.headers).await,
+    };
+    let AddQuery { mut wish, kept, is_streamed } = query(&arguments, &settings)?;
+    let base = CidBase::of(&arguments)?;
     if let Some(name) = arguments.text(&["pin-name"]) {
         name.clone_into(&mut wish.pin.name);
     }
     let is_silent = arguments.switch(&["silent"]) == Some(true);
     let permit = service.uploads.clone().begin().map_err(|_| ProxyError::Busy)?;
     let silence = BodyTimeout::of(&head.extensions);
+    // Go IPFS Cluster leaves `only-hash` to Kubo, which always streams.
+    let is_streamed = is_streamed || wish.only_hash;
     let reports = service.cluster.add(wish, pieces(body, form, silence.max(SILENCE_LIMIT), kept))?;
     let mut reply = match is_streamed {
-        true => streamed(lines(read_ahead(reports, permit), is_silent)).await,
-        false => whole(reports, permit).await?,
+        true => streamed(lines(driven(reports, permit, &head.extensions), base, is_silent)).await,
+        false => whole(reports, base, permit).await?,
     };
     // Close the connection, so that the rest of a failed upload is not read as the next request.
     reply.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     Ok(reply)
 }
 
+/// Reads the options as Kubo does, by writing them as a query of the REST API.
+pub(super) fn query(arguments: &Arguments, settings: &ImportSettings) -> Result<AddQuery, ProxyError> {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    let mut given = Vec::new();
+    for (name, value) in arguments.options() {
+        let name = SHORT_NAMES.into_iter().find(|(short, _)| *short == name).map_or(name, |(_, long)| long);
+        match value {
+            "" if ["chunker", "hash"].contains(&name) => continue,
+            // This turns a switch on, and leaves other options unset.
+            "" => query.append_key_only(name),
+            value => query.append_pair(name, value),
+        };
+        given.push(if name == "layout" { "trickle" } else { name });
+    }
+    query.extend_pairs(settings.defaults().filter(|(name, _)| !given.contains(name)));
+    let mut query = AddQuery::parse(&Query::parse(Some(&query.finish())), now())?;
+    query.wish.sharding = settings.sharding()?;
+    Ok(query)
+}
+
 fn lines(
     reports: Reports,
+    base: CidBase,
     is_silent: bool,
 ) -> impl Stream<Item = Result<Bytes, String>> + Unpin + Send + 'static {
     let mut is_empty = true;
@@ -58,7 +100,7 @@ fn lines(
         let nothing_came = std::mem::take(&mut is_empty);
         ready(match report {
             Some(Ok(_)) if is_silent => None,
-            Some(Ok(report)) => Some(Ok(line(&event(report)))),
+            Some(Ok(report)) => Some(Ok(line(&event(report, base)))),
             Some(Err(error)) => Some(Err(ErrorChain(&error).to_string())),
             None => nothing_came.then(|| Err(ProxyError::NothingToAdd.to_string())),
         })
@@ -66,13 +108,17 @@ fn lines(
 }
 
 /// Responds with one array when everything is added, as Go IPFS Cluster does for clients that cannot read streams.
-async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -> Result<Reply, ProxyError> {
+async fn whole(
+    mut reports: Reports,
+    base: CidBase,
+    _permit: OwnedSemaphorePermit,
+) -> Result<Reply, ProxyError> {
     let mut array = b"[".to_vec();
     while let Some(report) = reports.next().await {
         if array.len() > 1 {
             array.push(b',');
         }
-        array.extend_from_slice(line(&event(report?)).trim_ascii_end());
+        array.extend_from_slice(line(&event(report?, base)).trim_ascii_end());
         if array.len() > WHOLE_LIMIT {
             return Err(ProxyError::LongAnswer);
         }
@@ -84,12 +130,15 @@ async fn whole(mut reports: Reports, _permit: OwnedSemaphorePermit) -> Result<Re
     Ok(Response::new(Body::from(array)))
 }
 
-fn event(report: AddReport) -> AddEvent {
+fn event(report: AddReport, base: CidBase) -> AddEvent {
     let name = |path: Vec<u8>| String::from_utf8_lossy(&path).into_owned();
     match report {
         AddReport::Read { path, bytes } => AddEvent { name: name(path), bytes, ..AddEvent::default() },
-        AddReport::Added(entry) => {
-            AddEvent { name: name(entry.path), hash: entry.cid, bytes: 0, size: entry.size.to_string() }
-        }
+        AddReport::Added(entry) => AddEvent {
+            name: name(entry.path),
+            hash: base.rewrite(entry.cid),
+            bytes: 0,
+            size: entry.size.to_string(),
+        },
     }
 }

@@ -1,4 +1,5 @@
-//! Streaming responses. An error before the first chunk results in status 500; a later error is sent in the trailer.
+//! Streaming responses. An error before the first chunk results in status 500; a later error is sent in the
+//! trailer, and as a last line, which Kubo's clients understand and no reverse proxy drops.
 
 use super::error;
 use crate::{
@@ -17,10 +18,12 @@ use http_body_util::StreamBody;
 use std::convert::Infallible;
 
 /// Streams `pieces` as the response body, stopping at the first error.
-pub(super) async fn streamed<S>(mut pieces: S) -> Reply
+pub(super) async fn streamed<S>(pieces: S) -> Reply
 where
     S: Stream<Item = Result<Bytes, String>> + Unpin + Send + 'static,
 {
+    // It is polled again even if it is empty.
+    let mut pieces = pieces.fuse();
     let first = match pieces.next().await {
         Some(Err(text)) => return error::answer(StatusCode::INTERNAL_SERVER_ERROR, &text),
         first => first,
@@ -35,16 +38,22 @@ fn frames<S>(pieces: S) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>>
 where
     S: Stream<Item = Result<Bytes, String>> + Unpin,
 {
-    stream::unfold(Some(pieces), async |pieces| {
-        let mut pieces = pieces?;
-        let error = match pieces.next().await {
-            Some(Ok(bytes)) => return Some((Ok(Frame::data(bytes)), Some(pieces))),
+    let frames = stream::unfold(Some((pieces, true)), async |state| {
+        let (mut pieces, is_line_whole) = state?;
+        let text = match pieces.next().await {
+            Some(Ok(bytes)) => {
+                let is_line_whole = bytes.last().map_or(is_line_whole, |last| *last == b'\n');
+                return Some(([Some(Frame::data(bytes)), None], Some((pieces, is_line_whole))));
+            }
             Some(Err(text)) => text,
             None => String::new(),
         };
-        let trailers = HeaderMap::from_iter([(STREAM_ERROR, stream_error::value(&error))]);
-        Some((Ok(Frame::trailers(trailers)), None))
-    })
+        // An object that breaks off shows the failure by itself.
+        let last = (is_line_whole && !text.is_empty()).then(|| Frame::data(line(&error::of(&text))));
+        let trailers = HeaderMap::from_iter([(STREAM_ERROR, stream_error::value(&text))]);
+        Some(([last, Some(Frame::trailers(trailers))], None))
+    });
+    frames.flat_map(|frames| stream::iter(frames.into_iter().flatten().map(Ok)))
 }
 
 pub(super) fn line<T: serde::Serialize>(value: &T) -> Bytes {

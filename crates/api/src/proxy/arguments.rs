@@ -1,5 +1,6 @@
 //! Parses arguments and options of a call. Kubo's RPC has them in the path and in the query.
 
+use super::error::ProxyError;
 use http::Uri;
 use percent_encoding::percent_decode_str;
 
@@ -41,11 +42,22 @@ impl Arguments {
 
     /// Returns a boolean option, or `None` if it is missing or invalid. An option given without a value is `true`.
     pub(super) fn switch(&self, names: &[&str]) -> Option<bool> {
-        match self.find(names)? {
-            "" | "1" | "t" | "T" | "true" | "True" | "TRUE" => Some(true),
-            "0" | "f" | "F" | "false" | "False" | "FALSE" => Some(false),
+        match self.find(names)?.to_ascii_lowercase().as_str() {
+            "" | "1" | "t" | "true" => Some(true),
+            "0" | "f" | "false" => Some(false),
             _ => None,
         }
+    }
+
+    /// Fails if one of these options has a value that is not a boolean.
+    pub(super) fn check_switches(&self, names: &[&'static str]) -> Result<(), ProxyError> {
+        let invalid = names.iter().find(|name| self.has(name) && self.switch(&[name]).is_none());
+        invalid.map_or(Ok(()), |name| Err(ProxyError::Switch(name)))
+    }
+
+    /// Returns the options of the query, with their values.
+    pub(super) fn options(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.in_query.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     fn find(&self, names: &[&str]) -> Option<&str> {

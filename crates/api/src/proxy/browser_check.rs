@@ -9,13 +9,17 @@ use super::{
     error::{ProxyError, answer},
     upstream::Upstream,
 };
-use crate::server::{admission::web_pages::Unlisted, reply::Reply};
+use crate::server::{
+    admission::web_pages::{Unlisted, is_desktop_app},
+    reply::Reply,
+};
 use http::{
-    HeaderMap, HeaderValue, StatusCode,
+    HeaderMap, HeaderValue, Method, StatusCode,
     header::{
         ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS,
         AUTHORIZATION, ORIGIN, REFERER, USER_AGENT, VARY,
     },
+    request::Parts,
     uri::PathAndQuery,
 };
 use std::time::Duration;
@@ -54,8 +58,16 @@ pub(super) async fn check_listed(
 
 /// Checks whether the daemon accepts a browser's request headers. Returns the daemon's CORS headers if so, and an error
 /// response otherwise. Non-browser clients always pass.
-pub(super) async fn check(daemon: &Upstream, client: &HeaderMap) -> Result<HeaderMap, Box<Reply>> {
-    if is_browser(client) { accepted(probe(daemon, passed_on(client)).await?) } else { Ok(HeaderMap::new()) }
+pub(super) async fn check(daemon: &Upstream, head: &Parts) -> Result<HeaderMap, Box<Reply>> {
+    if !is_browser(&head.headers) {
+        return Ok(HeaderMap::new());
+    }
+    let mut headers = passed_on(&head.headers);
+    if head.method != Method::POST && is_desktop_app(&headers) {
+        // The probe is a POST, and would pass. But this may be an image in a page that the application shows.
+        headers.insert(USER_AGENT, HeaderValue::from_static("Mozilla/5.0"));
+    }
+    accepted(probe(daemon, headers).await?)
 }
 
 fn passed_on(client: &HeaderMap) -> HeaderMap {

@@ -59,20 +59,28 @@ impl Call {
                 let pins = arguments.switch(&["pin-roots"]).unwrap_or(true) && !is_on("local-only");
                 pins.then_some(Self::Import)
             }
-            // With `only-hash` the daemon only computes CIDs, so there is nothing to pin.
-            ("add", "") if arguments.switch(&["only-hash", "n"]) == Some(true) => None,
             ("add", "") => {
                 let is_for_daemon = FOR_THE_DAEMON.iter().any(|name| match *name {
                     "nocopy" => is_on(name),
                     name => arguments.has(name),
                 });
-                match is_for_daemon || arguments.switch(&["empty-dirs"]) == Some(false) {
-                    false => Some(Self::Add),
-                    true if arguments.switch(&["pin"]) == Some(false) => None,
-                    true => Some(Self::Put(Put::Files)),
-                }
+                let skips_folders = arguments.switch(&["empty-dirs", "E"]) == Some(false);
+                Some(if is_for_daemon || skips_folders { Self::Put(Put::Files) } else { Self::Add })
             }
             _ => None,
+        }
+    }
+
+    /// Returns the boolean options that the proxy reads itself, by their long and short names.
+    pub(super) fn switches(self) -> &'static [&'static str] {
+        match self {
+            Self::PinAdd | Self::PinRemove => &["recursive", "r"],
+            Self::PinUpdate => &["unpin"],
+            Self::PinList => &["stream", "s", "names"],
+            Self::Add | Self::Put(Put::Files) => &["silent", "empty-dirs", "E"],
+            Self::Put(_) | Self::Import => &[],
+            Self::RepoStat => &["size-only", "s"],
+            Self::CollectGarbage => &["stream-errors", "silent"],
         }
     }
 }
@@ -97,10 +105,10 @@ mod tests {
             ("pin/update/x", None),
             ("pin", None),
             ("add", Some(Call::Add)),
-            ("add?only-hash=true", None),
+            ("add?only-hash=true", Some(Call::Add)),
             ("add?only-hash=false&nocopy=false", Some(Call::Add)),
             ("add?to-files=", Some(Call::Put(Put::Files))),
-            ("add?to-files=/&pin=false", None),
+            ("add?E=false&pin=false", Some(Call::Put(Put::Files))),
             ("add?empty-dirs=false", Some(Call::Put(Put::Files))),
             ("block/put", None),
             ("block/put?pin=true", Some(Call::Put(Put::Block))),

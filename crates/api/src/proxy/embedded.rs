@@ -1,7 +1,10 @@
 //! Stands in for the IPFS daemon on a peer with an embedded node (reference/ipfs-proxy.md#with-an-embedded-node).
 
 use super::error;
-use crate::server::reply::{Reply, object};
+use crate::server::{
+    admission::web_pages::is_desktop_app,
+    reply::{Reply, object},
+};
 use http::{HeaderMap, StatusCode, header};
 use std::collections::BTreeMap;
 
@@ -15,7 +18,7 @@ const REFUSAL: &str = "this peer has an embedded IPFS node, so its proxy answers
 /// Answers a call that the cluster does not handle.
 pub(super) fn answer(path: &str, headers: &HeaderMap) -> Reply {
     // Like Kubo by default: otherwise any web page could change the pinset through this machine's browser.
-    if is_browser(headers) {
+    if is_browser(headers) && !is_desktop_app(headers) {
         return error::answer(
             StatusCode::FORBIDDEN,
             "web pages may not use the proxy of a peer with an embedded IPFS node",

@@ -29,6 +29,14 @@ pub(super) enum ProxyError {
     /// The message combines Kubo's wording, which clients match on, with Go IPFS Cluster's.
     #[error("not pinned or pinned indirectly: pin is not part of the pinset")]
     NotPinned,
+    #[error("{0} is pinned recursively")]
+    PinnedRecursively(String),
+    #[error("could not convert the value of the option \"{0}\" to a boolean")]
+    Switch(&'static str),
+    #[error("unsupported multibase encoding: {0}")]
+    Base(String),
+    #[error("cannot read the IPFS daemon's setting Import.UnixFSHAMTDirectorySizeThreshold: {0}")]
+    Threshold(String),
     #[error("invalid type '{0}', must be one of {{direct, indirect, recursive, all}}")]
     Type(String),
     #[error("error parsing options:{0}")]
@@ -68,5 +76,9 @@ impl ProxyError {
 }
 
 pub(super) fn answer(status: StatusCode, message: &str) -> Reply {
-    object(status, &kubo::Error { message, code: 0, r#type: "error" })
+    object(status, &of(message))
+}
+
+pub(super) fn of(message: &str) -> kubo::Error<'_> {
+    kubo::Error { message, code: 0, r#type: "error" }
 }

@@ -1,8 +1,8 @@
 //! The fuzz target of the IPFS proxy.
 
-use super::{arguments::Arguments, call::Call, pin_list::Selection, pins};
-use crate::rest::{add::query::AddQuery, request::query::Query};
-use cluster_runtime::now;
+use super::{
+    add, arguments::Arguments, call::Call, import_settings::ImportSettings, pin_list::Selection, pins,
+};
 use http::Request;
 
 /// Parses `bytes` as the path and query of a Kubo RPC request.
@@ -16,7 +16,7 @@ pub(crate) fn call(bytes: &[u8]) {
     let _ = pins::wish(&head);
     match Call::of(&head) {
         Some(Call::PinList) => _ = Selection::of(&arguments),
-        Some(Call::Add) => _ = AddQuery::parse(&Query::parse(head.uri.query()), now()),
+        Some(Call::Add) => _ = add::query(&arguments, &ImportSettings::default()),
         _ => {}
     }
 }

@@ -1,6 +1,6 @@
 //! `pin/ls`: lists the pinset of the cluster, no matter which peers hold the content.
 
-use super::{answer::streamed, arguments::Arguments, error::ProxyError, pins::resolve};
+use super::{answer::streamed, arguments::Arguments, cid_base::CidBase, error::ProxyError, pins::resolve};
 use crate::{rest::ndjson::push_line, server::reply::Reply};
 use axum::body::Body;
 use bytes::Bytes;
@@ -22,6 +22,7 @@ pub(super) struct Selection {
     /// Only pins whose name contains this text.
     name: Option<String>,
     has_names: bool,
+    base: CidBase,
     is_streamed: bool,
     /// Set if only indirect pins were requested. The cluster has none, so the result is empty.
     is_empty: bool,
@@ -89,6 +90,7 @@ impl Selection {
             mode,
             has_names: name.is_some() || arguments.switch(&["names"]) == Some(true),
             name,
+            base: CidBase::of(arguments)?,
             is_streamed: arguments.switch(&["stream", "s"]) == Some(true),
             is_empty: kind == "indirect",
         })
@@ -106,7 +108,7 @@ impl Selection {
 
     fn push_line(&self, pin: &Pin, out: &mut Vec<u8>) {
         if self.has(pin) {
-            let (cid, name) = (CidText::from(&pin.cid), self.name_of(pin));
+            let (cid, name) = (CidText::from(self.base.write(&pin.cid)), self.name_of(pin));
             push_line(&ListedPin { cid, name, r#type: pin.depth.mode().name() }, out);
         }
     }
@@ -120,7 +122,7 @@ impl Selection {
             out.push(b',');
         }
         let value = KeyedPin { r#type: pin.depth.mode().name(), name: self.name_of(pin) };
-        out.extend_from_slice(format!("\"{}\":", pin.cid).as_bytes());
+        out.extend_from_slice(format!("\"{}\":", self.base.write(&pin.cid)).as_bytes());
         push_line(&value, out);
         // Remove the line ending.
         out.pop();

@@ -1,6 +1,6 @@
 //! `pin/add`, `pin/rm` and `pin/update`, which change the pinset of the cluster.
 
-use super::{answer::line, arguments::Arguments, error::ProxyError, piped_arguments};
+use super::{answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError, piped_arguments};
 use crate::{
     rest::request::{pin_options, query::Query},
     server::reply::Reply,
@@ -8,7 +8,7 @@ use crate::{
 use axum::body::Body;
 use cluster_api_types::{CidText, kubo::Pins};
 use cluster_core::{
-    Cid, Pin, PinDepth, PinKey,
+    Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
         ClusterApi,
         cluster_api::{ApiError, IpfsPath, PinWish},
@@ -31,43 +31,53 @@ pub(super) async fn add(api: &dyn ClusterApi, head: &Parts, body: Body) -> Resul
     if let Some(name) = arguments.text(&["n"]) {
         name.clone_into(&mut wish.pin.options.name);
     }
-    let wish = &wish;
+    let (wish, base) = (&wish, CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
-    all(paths.map(|path| async move {
-        let cid = resolve(api, &path).await?;
-        api.pin(of(wish, cid)).await?;
-        Ok(cid)
-    }))
+    all(
+        base,
+        paths.map(|path| async move {
+            let cid = resolve(api, &path).await?;
+            api.pin(of(wish, cid)).await?;
+            Ok(cid)
+        }),
+    )
     .await
 }
 
 pub(super) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Result<Reply, ProxyError> {
+    let arguments = Arguments::of(&head.uri);
+    let (only_direct, base) =
+        (arguments.switch(&["recursive", "r"]) == Some(false), CidBase::of(&arguments)?);
     let paths = paths(head, body).await?.into_iter();
-    all(paths.map(|path| async move {
-        let cid = resolve(api, &path).await?;
-        unpin(api, cid).await?;
-        Ok(cid)
-    }))
+    all(
+        base,
+        paths.map(|path| async move {
+            let cid = resolve(api, &path).await?;
+            let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
+            unpin(api, cid, precondition).await?;
+            Ok(cid)
+        }),
+    )
     .await
 }
 
 pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
-    let plain = arguments.plain();
+    let (plain, base) = (arguments.plain(), CidBase::of(&arguments)?);
     let from = resolve(api, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
     let to = resolve(api, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;
     if PinKey::from_cid(&from) == PinKey::from_cid(&to) {
         // `from` and `to` are the same pin, so only check that it exists. Unpinning `from` would also remove `to`.
         api.allocation(PinKey::from_cid(&from)).await?;
-        return Ok(pins(&[from, to]));
+        return Ok(pins(&[from, to], base));
     }
     let mut wish = wish(head)?;
     wish.pin.options.pin_update = Some(from);
     api.pin(of(&wish, to)).await?;
     if arguments.switch(&["unpin"]) != Some(false) {
-        unpin(api, from).await?;
+        unpin(api, from, Precondition::None).await?;
     }
-    Ok(pins(&[from, to]))
+    Ok(pins(&[from, to], base))
 }
 
 /// Parses the cluster's pin options from the query. Also accepts `pin-name`, which Kubo uses for the name in calls
@@ -93,13 +103,16 @@ pub(super) async fn resolve(api: &dyn ClusterApi, text: &str) -> Result<Cid, Pro
     }
 }
 
-/// Parses an IPFS path, prepending `/ipfs/` if there is no leading slash.
+/// Parses an IPFS path, a link such as `ipfs://<cid>/a`, or a path without its `/ipfs/`.
 pub(super) fn path(text: &str) -> Result<IpfsPath, ProxyError> {
-    Ok(if text.starts_with('/') {
-        IpfsPath::parse(text)?
-    } else {
-        IpfsPath::parse(&format!("/ipfs/{text}"))?
-    })
+    let link = text.split_once(':').map(|(scheme, rest)| (scheme.to_ascii_lowercase(), rest));
+    Ok(IpfsPath::parse(&match link {
+        Some((scheme, rest)) if ["ipfs", "ipns", "ipld"].contains(&scheme.as_str()) => {
+            format!("/{scheme}/{}", rest.strip_prefix("//").unwrap_or(rest))
+        }
+        _ if text.starts_with('/') => text.to_owned(),
+        _ => format!("/ipfs/{text}"),
+    })?)
 }
 
 /// Returns the paths to pin or unpin, from the URL and from the body, in which the `ipfs` CLI sends its stdin.
@@ -111,14 +124,27 @@ async fn paths(head: &Parts, body: Body) -> Result<Vec<String>, ProxyError> {
 
 /// Runs `changes` concurrently. Not atomic: if one fails, the earlier changes and some later ones still take effect.
 async fn all(
+    base: CidBase,
     changes: impl Iterator<Item: Future<Output = Result<Cid, ProxyError>>>,
 ) -> Result<Reply, ProxyError> {
     let cids: Vec<Cid> = stream::iter(changes).buffered(MAX_CONCURRENT).try_collect().await?;
-    Ok(pins(&cids))
+    Ok(pins(&cids, base))
 }
 
-async fn unpin(api: &dyn ClusterApi, cid: Cid) -> Result<(), ProxyError> {
-    match api.unpin(PinKey::from_cid(&cid), Precondition::None, None).await {
+/// Fails unless `cid` has a direct pin. Returns the condition that this pin has not changed since.
+async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, ProxyError> {
+    match api.allocation(PinKey::from_cid(&cid)).await {
+        Ok((pin, etag)) if pin.depth == PinDepth::DIRECT && pin.kind == PinKind::Data => {
+            Ok(Precondition::IfMatch(etag))
+        }
+        Ok(_) => Err(ProxyError::PinnedRecursively(cid.to_string())),
+        Err(ApiError::NotPinned) => Err(ProxyError::NotPinned),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn unpin(api: &dyn ClusterApi, cid: Cid, precondition: Precondition) -> Result<(), ProxyError> {
+    match api.unpin(PinKey::from_cid(&cid), precondition, None).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
         }
@@ -126,6 +152,8 @@ async fn unpin(api: &dyn ClusterApi, cid: Cid) -> Result<(), ProxyError> {
     }
 }
 
-fn pins(cids: &[Cid]) -> Reply {
-    Response::new(Body::from(line(&Pins { pins: cids.iter().map(CidText::from).collect() })))
+fn pins(cids: &[Cid], base: CidBase) -> Reply {
+    Response::new(Body::from(line(&Pins {
+        pins: cids.iter().map(|cid| CidText::from(base.write(cid))).collect(),
+    })))
 }

@@ -3,7 +3,9 @@
 
 use super::{
     answer::streamed,
+    arguments::Arguments,
     call::Put,
+    cid_base::CidBase,
     error::ProxyError,
     lines::Lines,
     pins::{self, resolve},
@@ -30,18 +32,26 @@ pub(super) async fn put(
     mut head: Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
-    let wish = service.wish_to_keep(&head)?;
+    let (wish, arguments) = (service.wish_to_keep(&head)?, Arguments::of(&head.uri));
+    let is_on = |names| put == Put::Files && arguments.switch(names) == Some(true);
+    let (is_silent, base) = (is_on(&["silent"]), CidBase::of(&arguments)?);
+    let pins = arguments.switch(&["pin"]) != Some(false) && !is_on(&["only-hash", "n"]);
+    if put == Put::Files {
+        // The cluster must learn the roots, and in the version in which the daemon pins them.
+        head.uri = rewritten(&head.uri, &[&CidBase::OPTIONS[..], &["silent"]].concat(), None);
+    }
     // Let the local daemon pin the content only if this peer is a preferred allocation. That pin prevents garbage
     // collection until the cluster's pin takes effect.
-    if !wish.pin.options.user_allocations.contains(&service.peer) {
-        head.uri = without_pin(&head.uri);
+    if pins && !wish.pin.options.user_allocations.contains(&service.peer) {
+        head.uri = rewritten(&head.uri, &PIN_OPTIONS, Some("pin=false"));
     }
     let reply = service.daemon.forward(Request::from_parts(head, body)).await?;
     if reply.status() != StatusCode::OK {
         return Ok(reply);
     }
     let lines = Lines::new(reply.into_body());
-    let running = RunningPut { service, put, wish, lines, last: None, roots: Vec::new() };
+    let running =
+        RunningPut { service, put, wish: pins.then_some(wish), base, lines, last: None, roots: Vec::new() };
     let lines = stream::unfold(Some(running), async |running| {
         let mut running = running?;
         match running.next().await {
@@ -49,7 +59,7 @@ pub(super) async fn put(
             Err(text) => Some((Err(text), None)),
         }
     });
-    Ok(streamed(lines.boxed()).await)
+    Ok(streamed(lines.filter(move |line| std::future::ready(!is_silent || line.is_err())).boxed()).await)
 }
 
 impl Service {
@@ -68,7 +78,9 @@ impl Service {
 struct RunningPut {
     service: Arc<Service>,
     put: Put,
-    wish: PinWish,
+    /// `None` if the client wants no pin.
+    wish: Option<PinWish>,
+    base: CidBase,
     lines: Lines,
     /// The latest response line, held back until pinning succeeds. For a single-line response, this allows a pinning
     /// failure to be reported in the HTTP status rather than the trailer.
@@ -79,16 +91,17 @@ struct RunningPut {
 impl RunningPut {
     async fn next(&mut self) -> Result<Option<Bytes>, String> {
         while let Some(line) = self.lines.next().await? {
-            self.note(&line)?;
+            let line = self.note(line)?;
             if let Some(before) = self.last.replace(line) {
                 return Ok(Some(before));
             }
         }
         let last = self.last.take();
+        let Some(wish) = &self.wish else { return Ok(last) };
         for root in std::mem::take(&mut self.roots) {
             let pinned = async {
                 let cid = resolve(&*self.service.cluster, &root).await?;
-                Ok::<_, ProxyError>(self.service.cluster.pin(pins::of(&self.wish, cid)).await?)
+                Ok::<_, ProxyError>(self.service.cluster.pin(pins::of(wish, cid)).await?)
             };
             pinned.await.map_err(|error| ErrorChain(&error).to_string())?;
         }
@@ -96,11 +109,16 @@ impl RunningPut {
     }
 
     /// Parses a line of the daemon's response. If the line names a root CID, remembers that root for pinning later.
-    fn note(&mut self, line: &[u8]) -> Result<(), String> {
+    /// Returns the line for the client.
+    fn note(&mut self, mut line: Bytes) -> Result<Bytes, String> {
         let root = match self.put {
-            Put::Block => json::from_slice(line).map(|PutBlock { key }| Some(key.to_string())),
-            Put::Object => json::from_slice(line).map(|PutObject { cid }| Some(cid.cid.to_string())),
-            Put::Files => json::from_slice(line).map(|AddEvent { name, hash, .. }| {
+            Put::Block => json::from_slice(&line).map(|PutBlock { key }| Some(key.to_string())),
+            Put::Object => json::from_slice(&line).map(|PutObject { cid }| Some(cid.cid.to_string())),
+            Put::Files => json::from_slice(&line).map(|AddEvent { name, hash, .. }| {
+                // Only the CID is replaced, because the line may have keys that `AddEvent` lacks.
+                let [old, new] =
+                    [hash.clone(), self.base.rewrite(hash.clone())].map(|cid| format!("\"Hash\":\"{cid}\""));
+                line = String::from_utf8_lossy(&line).replacen(&old, &new, 1).into();
                 // The unnamed entry is the wrapping folder. It contains all other entries, so it is the only root to
                 // pin.
                 if name.is_empty() {
@@ -110,15 +128,15 @@ impl RunningPut {
             }),
         };
         self.roots.extend(root.map_err(|error| format!("cannot read the IPFS daemon's answer: {error}"))?);
-        Ok(())
+        Ok(line)
     }
 }
 
-/// Changes the query so that the daemon does not pin the content itself. Everything else stays as the client wrote it.
-fn without_pin(uri: &Uri) -> Uri {
+/// Removes options from the query, and adds one. Everything else stays as the client wrote it.
+fn rewritten(uri: &Uri, removed: &[&str], added: Option<&str>) -> Uri {
     let options = uri.query().unwrap_or_default().split('&').filter(|option| !option.is_empty());
-    let kept = options.filter(|option| !PIN_OPTIONS.contains(&option.split('=').next().unwrap_or_default()));
-    let query = kept.chain(["pin=false"]).collect::<Vec<_>>().join("&");
+    let kept = options.filter(|option| !removed.contains(&option.split('=').next().unwrap_or_default()));
+    let query = kept.chain(added).collect::<Vec<_>>().join("&");
     let path: Result<PathAndQuery, _> = format!("{}?{query}", uri.path()).parse();
     // The fallback is unreachable: a valid URI stays valid when query parameters are removed.
     path.map_or_else(|_| uri.clone(), Uri::from)
@@ -130,7 +148,8 @@ mod tests {
 
     #[test]
     fn only_the_pin_options_are_removed() {
-        let rewritten = |uri: &str| without_pin(&uri.parse().unwrap()).to_string();
+        let rewritten =
+            |uri: &str| rewritten(&uri.parse().unwrap(), &PIN_OPTIONS, Some("pin=false")).to_string();
         assert_eq!(
             rewritten("/api/v0/dag/put?pin=true&hash=sha2-256&x=%27+'&pin-name=a"),
             "/api/v0/dag/put?hash=sha2-256&x=%27+'&pin=false"

@@ -1,6 +1,6 @@
 //! The state that the handlers share.
 
-use super::upstream::Upstream;
+use super::{import_settings::KnownSettings, upstream::Upstream};
 use crate::rest::add::Uploads;
 use cluster_core::{PeerId, ports::ClusterApi};
 use std::sync::Arc;
@@ -12,4 +12,5 @@ pub(super) struct Service {
     pub(super) daemon: Upstream,
     pub(super) peer: PeerId,
     pub(super) uploads: Uploads,
+    pub(super) import_settings: KnownSettings,
 }

@@ -15,7 +15,7 @@ use super::{
     request::query::Query,
 };
 use crate::server::{reply::Reply, request_body::BodyTimeout};
-use answer::{streamed, whole};
+use answer::{driven, streamed, whole};
 use axum::extract::{Request, State};
 use cluster_runtime::now;
 use http::{HeaderValue, StatusCode, header};
@@ -72,7 +72,11 @@ pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Req
         Ok(reports) => reports,
         Err(error) => return of_api(&error),
     };
-    let mut reply = if is_streamed { streamed(reports, permit).await } else { whole(reports, permit).await };
+    let mut reply = if is_streamed {
+        streamed(driven(reports, permit, &head.extensions)).await
+    } else {
+        whole(reports, permit).await
+    };
     let headers = reply.headers_mut();
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     // Close the connection, so that the rest of a failed upload is not read as the next request.

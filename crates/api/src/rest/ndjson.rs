@@ -58,7 +58,10 @@ where
     S: Stream<Item = Result<Vec<T>, ApiError>> + Unpin + Send + 'static,
     W: FnMut(&T, &mut Vec<u8>) + Send + Unpin + 'static,
 {
-    lines(pages, Vec::new(), write, Vec::new())
+    let mut reply = lines(pages, Vec::new(), write, Vec::new());
+    // Otherwise nginx keeps the lines until its buffer is full.
+    reply.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+    reply
 }
 
 fn lines<T, S, W>(pages: S, first: Vec<T>, write: W, errors: Vec<HeaderValue>) -> Reply

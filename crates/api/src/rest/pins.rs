@@ -57,7 +57,7 @@ pub(crate) async fn list_allocations(Readable(api): Readable, request: Request) 
     let mut cache = TextCache::default();
     let write = move |pin: &_, lines: &mut Vec<u8>| push_line(&Pin::from_core(pin, &mut cache), lines);
     if search.is_all() && !Paging::is_requested(&query) {
-        let at_once = query.get("at-once") == Some("true");
+        let at_once = query.switch("at-once") == Some("true");
         let pins = if at_once { api.pinset_at_once(filter) } else { api.allocations(filter) };
         return Ok(ndjson::answer(pins, write).await);
     }

@@ -1,5 +1,6 @@
 //! The response type and response helpers shared by all APIs.
 
+pub(crate) mod end_line;
 pub(crate) mod stream_error;
 
 use axum::body::Body;

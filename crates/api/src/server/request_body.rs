@@ -3,7 +3,10 @@
 //! The limits of tower-http answer with a fixed text, and do not drain a body that the handler ignores. Clients need
 //! errors in the format of the API, and a connection that stays usable: see the test `the_size_of_bodies_is_limited`.
 
-use super::reply::{ErrorForm, Reply};
+use super::{
+    reply::{ErrorForm, Reply},
+    reverse_proxy,
+};
 use axum::{
     body::Body,
     extract::{Request, State},
@@ -78,7 +81,10 @@ pub(crate) async fn limit(
         return next.run(request).await;
     }
     if usage == BodyUse::Streamed {
-        let reply = next.run(request).await;
+        let reply = match reverse_proxy::is_relayed(&request) {
+            true => Box::pin(reverse_proxy::answer_after_upload(request, next)).await,
+            false => next.run(request).await,
+        };
         // The rest of a refused upload was not read, so the connection cannot be used again.
         return if reply.status().is_success() { reply } else { close(reply) };
     }

@@ -8,11 +8,12 @@ use super::{
     access_log::{self, file::AccessLogFile},
     activity::{Activity, Busy},
     api_name::ApiName,
-    reply::{Reply, stream_error},
+    reply::{Reply, end_line, stream_error},
     request_body::{BodyTimeout, Upload},
 };
 use axum::{body::Body, extract::Request};
 use bytes::Bytes;
+use cluster_api_types::StreamEnd;
 use http::{HeaderMap, Response, Version, header};
 use http_body::{Body as _, Frame, SizeHint};
 use http_metrics::HttpMetrics;
@@ -70,9 +71,12 @@ impl Responder {
             bytes: 0,
             responder: self,
         };
+        let asks_for_end =
+            matches!(recorded.responder.name, ApiName::Rest) && head.headers.contains_key(StreamEnd::HEADER);
         let body = Upload::wrap(&head, body);
         let reply = recorded.responder.api.clone().oneshot(Request::from_parts(head, body));
-        let (head, body) = reply.with_context(recorded.traced.context()).await?.into_parts();
+        let reply = reply.with_context(recorded.traced.context()).await?;
+        let (head, body) = end_line::append(reply, asks_for_end).into_parts();
         recorded.traced.answered(head.status);
         (recorded.status, recorded.inner) = (head.status.as_u16(), body);
         Ok(Response::from_parts(head, recorded))

@@ -134,6 +134,18 @@ async fn with_an_embedded_node_no_web_page_may_call() {
 }
 
 #[tokio::test]
+async fn ipfs_desktop_is_no_web_page() {
+    const AGENT: &str = "User-Agent: Mozilla/5.0 (X11) ipfs-desktop/0.41.0 Chrome/130.0 Electron/33.2.1";
+    let proxy = TestProxy::with(VERSION, |config| config.node = None).await;
+    for call in ["POST /api/v0/version", "POST /api/v0/pin/ls"] {
+        let headers = [AGENT, "Accept-Language: en", "Sec-Fetch-Site: cross-site"];
+        assert_eq!(proxy.send(call, &headers).await.status, 200, "{call}");
+        is_error(&proxy.send(call, &[AGENT, "Origin: https://page.example"]).await, 403, "web pages may not");
+    }
+    is_error(&proxy.send("GET /api/v0/pin/rm?arg=bafkqaaa", &[AGENT]).await, 403, "web pages may not");
+}
+
+#[tokio::test]
 async fn configured_headers_are_copied_from_the_daemon() {
     let extra = |config: &mut cluster_api::ProxyConfig| config.copied_headers = vec!["X-Own".to_owned()];
     let proxy = TestProxy::with(VERSION, extra).await;

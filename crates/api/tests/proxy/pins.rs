@@ -173,8 +173,14 @@ async fn repositories_are_those_of_all_members() {
     ]);
     let collected = proxy.post("repo/gc").await;
     let key = format!("{{\"Key\":{{\"/\":\"{FAILING}\"}}}}\n");
-    assert_eq!((&collected.body, collected.trailer("x-stream-error")), (&key, vec!["e; a: away;"]));
+    let error = |text| format!("{{\"Message\":\"{text}\",\"Code\":0,\"Type\":\"error\"}}\n");
+    assert_eq!(collected.body, key.clone() + &error("e; a: away; "));
+    assert_eq!(collected.trailer("x-stream-error"), ["e; a: away;"]);
     let streamed = proxy.post("repo/gc?stream-errors=true").await;
-    assert_eq!(streamed.body, key + "{\"Key\":null,\"Error\":\"e\"}\n{\"Key\":null,\"Error\":\"a: away\"}\n");
+    assert_eq!(
+        streamed.body,
+        key + "{\"Key\":null,\"Error\":\"e\"}\n{\"Key\":null,\"Error\":\"a: away\"}\n"
+            + &error("encountered errors during gc run")
+    );
     assert_eq!(streamed.trailer("x-stream-error"), ["encountered errors during gc run"]);
 }

@@ -143,9 +143,13 @@ async fn failed_uploads_have_their_status() {
     let truncated = "the multipart upload is incomplete: its closing boundary is missing";
     upload(server.address, "", half).await.is_error(400, truncated);
     upload(server.address, "?stream-channels=false", half).await.is_error(400, truncated);
-    // Once the first response line has been sent, errors are reported in the trailer.
+    // Once the first response line has been sent, errors are reported in a last line and in the trailer.
     let late = upload(server.address, "", &form[..form.len() - 10]).await;
-    assert_eq!((late.status, late.body.lines().count()), (200, 2));
+    assert_eq!((late.status, late.body.lines().count()), (200, 3));
+    assert!(
+        late.body.ends_with(&format!("{{\"end\":true,\"code\":500,\"message\":\"{truncated}\"}}\n")),
+        "{late:?}"
+    );
     assert_eq!(late.trailer("x-stream-error"), [truncated]);
 
     server.api.fail_with(|| ApiError::AddInput(AddInputError::Malformed("no".to_owned())));
@@ -203,4 +207,26 @@ async fn an_aborted_upload_ends_with_an_error() {
     stream.shutdown().await.unwrap();
     let rest = String::from_utf8(read_all(&mut stream).await).unwrap();
     assert!(rest.contains("X-Stream-Error: the upload was interrupted: "), "{rest}");
+}
+
+#[tokio::test]
+async fn behind_a_reverse_proxy_a_late_error_is_the_status() {
+    let server = TestServer::start().await;
+    let form = include_str!("forms/curl.form");
+    let cut = &form[..form.len() - 10];
+    let request = head("", cut, "HTTP/1.1", cut.len()) + "X-Forwarded-For: 192.0.2.1\r\n\r\n" + cut;
+    let answer = parse(&exchange(server.address, request.as_bytes()).await);
+    answer.is_error(400, "the multipart upload is incomplete: its closing boundary is missing");
+}
+
+#[tokio::test]
+async fn a_client_may_ask_for_a_line_that_ends_the_answer() {
+    let server = TestServer::start().await;
+    let form = include_str!("forms/curl.form");
+    let request = head("", form, "HTTP/1.1", form.len()) + "X-Stream-End: line\r\n\r\n" + form;
+    let answer = parse(&exchange(server.address, request.as_bytes()).await);
+    assert_eq!(
+        (answer.header("x-stream-end"), answer.body.lines().nth(2)),
+        (Some("line"), Some("{\"end\":true}"))
+    );
 }

@@ -94,8 +94,7 @@ impl Client {
         request.headers_mut().insert(header::CONTENT_TYPE, content_type);
         let response = self.connector.upload(&host, request).await;
         let response = response.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
-        let Answer { host, request, body, .. } = Answer::read(&host, &call, response).await?;
-        Ok(Lines::new(body, host, request))
+        Ok(Answer::read(&host, &call, response).await?.into_lines())
     }
 
     /// Finds the first reachable host. This also catches invalid credentials before the upload starts.

@@ -1,7 +1,7 @@
 //! Pagination of pin and status listings.
 
 use super::{Call, Client};
-use crate::{ClientError, Lines};
+use crate::ClientError;
 use serde::de::DeserializeOwned;
 
 /// One page of a list.
@@ -22,9 +22,9 @@ impl Client {
     ) -> Result<Page<T>, ClientError> {
         let limit = limit.to_string();
         let query = [("limit", limit.as_str())].into_iter().chain(cursor.map(|cursor| ("cursor", cursor)));
-        let answer = self.send(call.query(query)).await?;
-        let mut page = Page { entries: Vec::new(), next: answer.next_cursor };
-        let mut lines = Lines::new(answer.body, answer.host, answer.request);
+        let mut answer = self.send(call.query(query)).await?;
+        let mut page = Page { entries: Vec::new(), next: answer.next_cursor.take() };
+        let mut lines = answer.into_lines();
         while let Some(entry) = lines.next().await {
             page.entries.push(entry?);
         }

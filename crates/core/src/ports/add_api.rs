@@ -13,6 +13,8 @@ use std::time::Duration;
 pub struct AddWish {
     /// Options for chunking files and building the DAG.
     pub import: ImportChoices,
+    /// When folders are sharded, where that differs from the profile of `import`.
+    pub sharding: ShardingChoices,
     /// The format of the upload.
     pub format: AddFormat,
     /// Options for pinning the root CID.
@@ -23,6 +25,8 @@ pub struct AddWish {
     pub is_local: bool,
     /// Whether to skip pinning the added content.
     pub no_pin: bool,
+    /// Whether to only compute the CIDs, and neither store nor pin anything.
+    pub only_hash: bool,
     /// Whether to wrap the upload in an unnamed directory.
     pub wrap: bool,
     /// Whether to report how much of each file was read.
@@ -62,6 +66,15 @@ pub struct ImportChoices {
     pub inline: Option<usize>,
     /// The `profile` option: a named set of defaults for the other options. Explicit options take precedence.
     pub profile: Option<String>,
+}
+
+/// Settings of Kubo that change the CIDs of large folders, and that `ipfs add` has no flags for.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ShardingChoices {
+    /// `Import.UnixFSHAMTDirectorySizeThreshold`, in bytes.
+    pub threshold: Option<usize>,
+    /// `Import.UnixFSHAMTDirectorySizeEstimation`.
+    pub estimation: Option<String>,
 }
 
 /// Optional mode and modification time to store with a file, folder or symlink.

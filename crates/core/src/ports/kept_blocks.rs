@@ -23,4 +23,15 @@ pub trait KeptBlocks: Send + Sync + 'static {
 
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
+
+    /// Releases the newest finished upload whose last block is `last`, if there is one.
+    fn release_newest(&self, last: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(async move {
+            let ended = self.ended().await?.into_iter().filter(|stream| stream.last == Some(last));
+            match ended.max_by_key(|stream| stream.ended) {
+                Some(newest) => self.release(&newest).await,
+                None => Ok(()),
+            }
+        })
+    }
 }

@@ -10,11 +10,16 @@ pub(super) use records::Records;
 
 use super::Kubo;
 use batch::{Batch, next_batch};
-use cluster_core::ports::{
-    BoxStream,
-    ipfs_connector::{ContentBlock, IpfsError},
+use cid::Cid;
+use cluster_core::{
+    UnixMillis,
+    ports::{
+        BoxStream,
+        ipfs_connector::{ContentBlock, IpfsError},
+    },
 };
-use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
+use cluster_runtime::now;
+use futures_util::{Stream, StreamExt, TryStreamExt, stream::FuturesUnordered};
 use records::Record;
 use std::pin::{Pin, pin};
 
@@ -28,8 +33,29 @@ impl Kubo {
         if Pin::new(&mut blocks).peek().await.is_none() {
             return Err(IpfsError::NoBlocks);
         }
-        let (mut last, record) = (None, self.kept.as_ref().map(Records::begin));
-        let mut imports = FuturesUnordered::new();
+        let record = self.kept.as_ref().map(Records::begin);
+        let stored = self.put_batches(blocks, record.as_ref()).await;
+        match (&record, &stored) {
+            (Some(record), Ok(last)) => record.end(now(), *last).await?,
+            // The daemon has refused, perhaps for lack of space. As an upload of long ago, this one is released next. If
+            // that cannot be noted, it is released after the usual time.
+            (Some(record), Err(IpfsError::Api { .. })) => _ = record.end(UnixMillis(0), None).await,
+            _ => {}
+        }
+        if let Some(root) = stored? {
+            // Sending only fails if no running pin is subscribed, which is fine.
+            _ = self.stored_roots.send(root);
+        }
+        Ok(())
+    }
+
+    /// Returns the CID of the last block.
+    async fn put_batches(
+        &self,
+        mut blocks: impl Stream<Item = ContentBlock> + Unpin,
+        record: Option<&Record>,
+    ) -> Result<Option<Cid>, IpfsError> {
+        let (mut last, mut imports) = (None, FuturesUnordered::new());
         loop {
             let mut next = pin!(next_batch(&mut blocks, &mut last));
             let batch = loop {
@@ -39,21 +65,14 @@ impl Kubo {
                 }
             };
             let Some(batch) = batch else { break };
-            imports.push(self.put_batch(batch, record.as_ref()));
+            imports.push(self.put_batch(batch, record));
             // Apply backpressure: read no more blocks until one of the in-flight batches is stored.
             while imports.len() >= AT_ONCE {
                 imports.next().await.unwrap_or(Ok(()))?;
             }
         }
         imports.try_collect::<()>().await?;
-        if let Some(record) = &record {
-            record.end(last).await?;
-        }
-        if let Some(root) = last {
-            // Sending only fails if no running pin is subscribed, which is fine.
-            _ = self.stored_roots.send(root);
-        }
-        Ok(())
+        Ok(last)
     }
 
     async fn put_batch(&self, batch: Batch, record: Option<&Record>) -> Result<(), IpfsError> {

@@ -48,6 +48,16 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
 }
 
 #[tokio::test]
+async fn an_upload_that_the_daemon_refuses_is_due_for_release() {
+    let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
+    let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(folder.path().join("kept"));
+    let refusal = br#"{"Message":"no space left on device","Code":0,"Type":"error"}"#;
+    mock.script(Endpoint::DagImport, Script::ending(End::Status(500, refusal.to_vec())));
+    kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap_err();
+    assert_eq!(kubo.ended().await.unwrap()[0].ended.0, 0);
+}
+
+#[tokio::test]
 async fn a_batch_waits_for_a_garbage_collection_and_not_for_a_daemon_that_hangs() {
     let mock = MockKubo::start().await.unwrap();
     let second = Duration::from_secs(1);

@@ -160,6 +160,7 @@ impl BlockStore {
 
     /// Garbage counts as free: it goes as soon as somebody asks for its space, and nobody asks a full peer.
     pub(crate) fn repo_stat(&self) -> Result<RepoStat> {
+        self.release_aborted();
         self.space.measure_index(&*self.index)?;
         let (garbage, (used, limit)) = (self.collectable_bytes()?, self.space.used_and_limit()?);
         let repo_size = used.saturating_sub(garbage);

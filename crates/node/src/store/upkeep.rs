@@ -97,6 +97,7 @@ impl BlockStore {
             *self.due.restored.lock() = Some(Instant::now());
             self.restore_lost(cancel)?;
         }
+        self.release_aborted();
         if self.needs_recount()? {
             self.due.on_unpin();
         }

@@ -24,7 +24,7 @@ use std::{
     ops::Bound::Unbounded,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
 
@@ -35,20 +35,24 @@ const PAGE: usize = 16;
 pub(super) struct Uploads {
     next_number: AtomicU64,
     running: Arc<Mutex<HashSet<u64>>>,
+    /// The uploads that have failed or were cancelled, and are not released yet.
+    aborted: Arc<Mutex<Vec<u64>>>,
 }
 
-/// A running upload. It counts as ended once this is dropped.
+/// A running upload. It counts as aborted if it is dropped before [`BlockStore::end_upload`] has succeeded.
 pub(crate) struct Upload {
     number: u64,
     batches: AtomicU64,
+    is_complete: AtomicBool,
     running: Arc<Mutex<HashSet<u64>>>,
+    aborted: Arc<Mutex<Vec<u64>>>,
 }
 
 impl Uploads {
     pub(super) fn open(index: &dyn Datastore) -> Result<Self> {
         let last = index.snapshot().and_then(|view| view.page_back(UPLOADS, Unbounded, Unbounded, 1));
         let last = last.map_err(index_failed)?.first().map_or(Ok(0), |(key, _)| rows::number_in(key))?;
-        Ok(Self { next_number: AtomicU64::new(last + 1), running: Arc::default() })
+        Ok(Self { next_number: AtomicU64::new(last + 1), running: Arc::default(), aborted: Arc::default() })
     }
 }
 
@@ -74,6 +78,9 @@ impl Upload {
 
 impl Drop for Upload {
     fn drop(&mut self) {
+        if !*self.is_complete.get_mut() && *self.batches.get_mut() > 0 {
+            self.aborted.lock().push(self.number);
+        }
         self.running.lock().remove(&self.number);
     }
 }
@@ -82,7 +89,8 @@ impl BlockStore {
     pub(crate) fn begin_upload(&self) -> Upload {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
         self.uploads.running.lock().insert(number);
-        Upload { number, batches: AtomicU64::default(), running: self.uploads.running.clone() }
+        let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
+        Upload { number, batches: AtomicU64::default(), is_complete: false.into(), running, aborted }
     }
 
     /// Makes the upload durable, and notes its last block, which is usually the root of its content.
@@ -96,12 +104,12 @@ impl BlockStore {
         for page in pages(&*self.index, batches_of(upload.number), PAGE) {
             batches += page?.len() as u64;
         }
-        match batches == upload.batches.load(Relaxed) {
-            true => Ok(()),
-            false => Err(IpfsError::Storage {
-                cause: "a failed write to its index lost part of the upload".to_owned(),
-            }),
+        if batches != upload.batches.load(Relaxed) {
+            let cause = "a failed write to its index lost part of the upload".to_owned();
+            return Err(IpfsError::Storage { cause });
         }
+        upload.is_complete.store(true, Relaxed);
+        Ok(())
     }
 
     /// Lists the ended uploads that no pin holds. Their roots are left out: an upload may have several, and the caller
@@ -116,6 +124,21 @@ impl BlockStore {
             }
         }
         Ok(ended)
+    }
+
+    /// Releases the aborted uploads. No pin will come for them, and they may have taken all space. What was fetched for a
+    /// pin stays, because that pin reaches it.
+    pub(super) fn release_aborted(&self) {
+        let aborted = std::mem::take(&mut *self.uploads.aborted.lock());
+        for upload in aborted {
+            if let Err(error) = self.release(upload) {
+                tracing::warn!(target: "node", %error, "cannot free the blocks of an aborted upload now; trying again in an hour");
+            }
+        }
+    }
+
+    pub(crate) fn release_newest(&self, last: &Cid) -> Result<()> {
+        self.uploads_of(last)?.into_iter().max().map_or(Ok(()), |upload| self.release(upload))
     }
 
     pub(crate) fn release(&self, upload: u64) -> Result<()> {

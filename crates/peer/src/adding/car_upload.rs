@@ -69,7 +69,9 @@ impl Upload {
             Ok(Content::File(size)) => size,
             _ => 0,
         };
-        self.send(root_block).await?;
+        if let Some(root) = cid_format::shorten(&root) {
+            self.end_piece(root, root_block).await?;
+        }
         self.roots.push(root);
         self.report_entry(path, root.to_string(), size, bytes).await
     }
@@ -78,6 +80,9 @@ impl Upload {
         while let Some(block) = car.reader.next_block().map_err(malformed)? {
             car.bytes += block.data.len() as u64;
             let root = car.root()?.as_ref().and_then(cid_format::shorten);
+            if let Some(root) = root {
+                self.join_holders(&root).await?;
+            }
             if root == Some(block.cid) {
                 car.root_block = Some(block);
             } else {

@@ -4,11 +4,12 @@ use super::{
     destinations::Destinations,
     window::{Offered, Window},
 };
-use crate::roster::Roster;
+use crate::{roster::Roster, upload_notice::UploadNotice};
 use cluster_core::{
-    PeerId,
+    Cid, PeerId,
     ports::{cluster_api::ApiError, ipfs_connector::ContentBlock, rpc::CallError},
 };
+use futures_util::{StreamExt, future::join_all, stream};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
@@ -25,10 +26,13 @@ const ENDED_EARLY: &str = "it stopped taking blocks";
 
 /// Streams the blocks of one upload to the destination peers.
 pub(super) struct Delivery {
+    /// One streaming RPC per destination peer. Dropped before `receivers`, so that an aborted upload does not seem to end
+    /// in order.
+    calls: JoinMap<PeerId, Result<(), CallError>>,
     /// The peers that are still accepting blocks.
     receivers: Vec<Receiver>,
-    /// One streaming RPC per destination peer.
-    calls: JoinMap<PeerId, Result<(), CallError>>,
+    /// The last block that was sent.
+    last: Option<Cid>,
     /// Minimum number of peers that must receive every block for the upload to succeed.
     wanted: usize,
     began: Instant,
@@ -55,7 +59,7 @@ impl Delivery {
         });
         let receivers = receivers.collect();
         let wanted = destinations.wanted;
-        Self { receivers, calls, wanted, began: Instant::now(), cause: String::new() }
+        Self { calls, receivers, last: None, wanted, began: Instant::now(), cause: String::new() }
     }
 
     /// Sends `block` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
@@ -64,6 +68,7 @@ impl Delivery {
     /// # Errors
     /// When too few peers are left.
     pub(super) async fn send(&mut self, block: &ContentBlock) -> Result<(), ApiError> {
+        self.last = Some(block.cid);
         let mut at = 0;
         while at < self.receivers.len() {
             // A slow peer is normally dropped. Wait for it indefinitely if dropping it would leave too few replicas.
@@ -96,26 +101,37 @@ impl Delivery {
     ///
     /// # Errors
     /// When fewer peers than needed have all blocks.
-    pub(super) async fn finish(mut self) -> Result<usize, ApiError> {
+    pub(super) async fn finish(mut self, roster: &Roster) -> Result<usize, ApiError> {
         // Dropping a `Receiver` closes its block queue, which ends the stream to that peer.
         let sent_all: Vec<PeerId> = self.receivers.drain(..).map(|receiver| receiver.peer).collect();
-        let mut complete = 0;
+        let mut complete = Vec::new();
         let mut limit = Duration::MAX;
         while let Ok(Some((peer, outcome))) = timeout(limit, self.calls.join_next()).await {
             match outcome {
-                Ok(Ok(())) if sent_all.contains(&peer) => complete += 1,
+                Ok(Ok(())) if sent_all.contains(&peer) => complete.push(peer),
                 Ok(Ok(())) => self.note_failure(&peer, ENDED_EARLY),
                 Ok(Err(error)) => self.note_failure(&peer, error),
                 Err(error) if error.is_cancelled() => {}
                 Err(error) => self.note_failure(&peer, error),
             }
-            if complete >= self.wanted {
+            if complete.len() >= self.wanted {
                 limit = PATIENCE + self.began.elapsed() / SHARE;
-            } else if complete + self.calls.len() < self.wanted {
-                return Err(self.too_few(complete));
+            } else if complete.len() + self.calls.len() < self.wanted {
+                // The upload has failed, but the other peers may still finish, and must then be told.
+                limit = PATIENCE;
             }
         }
-        if complete < self.wanted { Err(self.too_few(complete)) } else { Ok(complete) }
+        if complete.len() >= self.wanted {
+            return Ok(complete.len());
+        }
+        if let Some(notice) = self.last.and_then(|last| UploadNotice::Failed(last).block()) {
+            let tell = async |peer: PeerId| {
+                timeout(PATIENCE, roster.calls(peer).put_blocks(stream::iter([notice.clone()]).boxed())).await
+            };
+            // A peer that does not get the notice keeps the blocks for the usual time.
+            join_all(complete.iter().copied().map(tell)).await;
+        }
+        Err(self.too_few(complete.len()))
     }
 
     /// Returns an error if fewer than `wanted` peers are still receiving blocks.

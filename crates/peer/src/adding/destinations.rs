@@ -25,8 +25,12 @@ pub(super) struct Destinations {
 }
 
 impl Destinations {
-    /// Chooses the destinations by allocating a pin with the options in `wish`.
-    pub(super) fn choose(Adding { roster, pinning, .. }: &Adding, wish: &AddWish) -> Result<Self, ApiError> {
+    /// Chooses the destinations by allocating a pin with the options in `wish`. `holders` have it already.
+    pub(super) fn choose(
+        Adding { roster, pinning, .. }: &Adding,
+        wish: &AddWish,
+        holders: &[PeerId],
+    ) -> Result<Self, ApiError> {
         let rejected = |rejection: Rejection| ApiError::Submit(SubmitError::Rejected(rejection));
         let factors = pinning.factors(&wish.pin);
         let policy = factors.policy().map_err(|error| rejected(error.into()))?;
@@ -36,7 +40,7 @@ impl Destinations {
             }
             ReplicationPolicy::Between { min, .. } => {
                 let candidates = pinning.candidates(&wish.pin.user_allocations, &[]);
-                (allocate(policy, &[], &candidates).map_err(rejected)?, min)
+                (allocate(policy, holders, &candidates).map_err(rejected)?, min)
             }
         };
         let everywhere = policy == ReplicationPolicy::Everywhere;

@@ -1,7 +1,10 @@
 //! Converts the client's add parameters into UnixFS import options.
 
-use cluster_core::ports::{add_api::ImportChoices, cluster_api::ApiError};
-use cluster_unixfs::{AddFlags, Attributes, Options, OptionsError, Profile};
+use cluster_core::ports::{
+    add_api::{ImportChoices, ShardingChoices},
+    cluster_api::ApiError,
+};
+use cluster_unixfs::{AddFlags, Attributes, Options, OptionsError, Profile, SizeEstimate};
 
 /// The options for encoding uploaded entries as UnixFS blocks.
 #[derive(Debug, Clone)]
@@ -16,7 +19,7 @@ impl ImportOptions {
     ///
     /// # Errors
     /// If the choices contradict each other. The error has the same text as Kubo's.
-    pub(super) fn new(choices: &ImportChoices) -> Result<Self, ApiError> {
+    pub(super) fn new(choices: &ImportChoices, sharding: &ShardingChoices) -> Result<Self, ApiError> {
         let bad = |text: String| ApiError::BadImport(text);
         let profile = match choices.profile.as_deref() {
             None | Some("") => AddFlags::default(),
@@ -37,16 +40,26 @@ impl ImportOptions {
             inline: choices.inline.or(profile.inline),
             has_attributes: false,
             skip_empty_dirs: profile.skip_empty_dirs,
-            size_estimate: profile.size_estimate,
+            size_estimate: match sharding.estimation.as_deref() {
+                None => profile.size_estimate,
+                Some("block") => SizeEstimate::Block,
+                Some("disabled") => SizeEstimate::Disabled,
+                Some(_) => SizeEstimate::Links,
+            },
         };
-        let plain = flags.options().map_err(|error| bad(error.to_string()))?;
+        let options = |flags: &AddFlags| {
+            let mut options = flags.options()?;
+            options.sharding.threshold = sharding.threshold.unwrap_or(options.sharding.threshold);
+            Ok::<_, OptionsError>(options)
+        };
+        let plain = options(&flags).map_err(|error| bad(error.to_string()))?;
         flags.has_attributes = true;
         if choices.raw_leaves.is_none() {
             // Raw leaves cannot store a mode or mtime. If raw leaves are only the profile's default, turn them off for
             // entries with these attributes. If the client requested raw leaves explicitly, such entries are rejected.
             flags.raw_leaves = None;
         }
-        Ok(Self { plain, with_attributes: flags.options() })
+        Ok(Self { plain, with_attributes: options(&flags) })
     }
 
     /// Returns the options for an entry.

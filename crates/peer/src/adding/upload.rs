@@ -9,13 +9,17 @@ use super::{
     malformed::malformed,
     uploaded_file::UploadedFile,
 };
+use crate::upload_notice::UploadNotice;
 use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::{
-    BoxStream,
-    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes},
-    cluster_api::ApiError,
-    ipfs_connector::ContentBlock,
+use cluster_core::{
+    PinKey,
+    ports::{
+        BoxStream,
+        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes},
+        cluster_api::ApiError,
+        ipfs_connector::ContentBlock,
+    },
 };
 use cluster_unixfs::{
     Attributes, Block, Chunk, LeafFormat, Link, LongCid, Mtime, Options, cid_format, symlink,
@@ -189,12 +193,45 @@ impl Upload {
 
     /// Sends blocks to all chosen peers.
     pub(super) async fn send(&mut self, blocks: impl IntoIterator<Item = Block>) -> Result<(), ApiError> {
+        if self.wish.only_hash {
+            return Ok(());
+        }
         for Block { cid, data } in blocks {
             if self.sent.contains(&Some(cid)) {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
             self.deliver(ContentBlock { cid, data }).await?;
+        }
+        Ok(())
+    }
+
+    /// Chooses the peers that already hold the pin of `root`, so that all pieces of a CAR file come together.
+    pub(super) async fn join_holders(&mut self, root: &Cid) -> Result<(), ApiError> {
+        if self.destinations.is_some() || self.wish.only_hash || !self.wish.pin.user_allocations.is_empty() {
+            return Ok(());
+        }
+        let pin = self.adding.pinset.pin_of(PinKey::from_cid(root)).await?;
+        let holders = pin.map(|(pin, _)| pin.allocations).unwrap_or_default();
+        self.destinations = Some(Destinations::choose(&self.adding, &self.wish, &holders)?);
+        Ok(())
+    }
+
+    /// Ends the blocks of a CAR file: with the notice that names its root, and with the root block if the file has it.
+    pub(super) async fn end_piece(&mut self, root: Cid, block: Option<Block>) -> Result<(), ApiError> {
+        if self.wish.only_hash {
+            return Ok(());
+        }
+        self.join_holders(&root).await?;
+        if self.delivery.is_none() {
+            // Go peers store all blocks with the hash function of the first, so that must not be the notice.
+            self.send(block.clone()).await?;
+        }
+        if self.delivery.is_some() || cid_format::inlined(&root).is_none() {
+            let block = block.map(|Block { cid, data }| ContentBlock { cid, data });
+            for block in UploadNotice::PieceOf(root).block().into_iter().chain(block) {
+                self.deliver(block).await?;
+            }
         }
         Ok(())
     }
@@ -214,7 +251,7 @@ impl Upload {
     fn destinations(&mut self) -> Result<&Destinations, ApiError> {
         let chosen = match self.destinations.take() {
             Some(chosen) => chosen,
-            None => Destinations::choose(&self.adding, &self.wish)?,
+            None => Destinations::choose(&self.adding, &self.wish, &[])?,
         };
         Ok(self.destinations.insert(chosen))
     }
@@ -231,7 +268,8 @@ impl Upload {
         size: u64,
         bytes: u64,
     ) -> Result<(), ApiError> {
-        let allocations = self.destinations()?.allocations.clone();
+        let allocations =
+            if self.wish.only_hash { Vec::new() } else { self.destinations()?.allocations.clone() };
         let entry = AddedEntry { path, cid, size, bytes, allocations, copies: None };
         match self.last.replace(entry) {
             Some(before) => self.report(AddReport::Added(before)).await,
@@ -264,6 +302,9 @@ impl Upload {
     /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
     async fn finish(mut self) -> Result<(), ApiError> {
         let Some(mut last) = self.last.take() else { return Ok(()) };
+        if self.wish.only_hash {
+            return self.report(AddReport::Added(last)).await;
+        }
         let pinned: Option<Vec<Cid>> = self.roots.iter().map(cid_format::shorten).collect();
         if pinned.is_none() && !self.wish.no_pin {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
@@ -276,7 +317,7 @@ impl Upload {
         // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
         let mut copies = destinations.receivers.len();
         if let Some(delivery) = self.delivery.take() {
-            copies = delivery.finish().await?;
+            copies = delivery.finish(&self.adding.roster).await?;
         }
         if let Some(roots) = pinned.filter(|_| !self.wish.no_pin) {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };

@@ -1,6 +1,7 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
 use super::{
+    car_pieces::CarPieces,
     checking::mend,
     missing::Missing,
     sources::{ContentPeers, Lacking, Sources},
@@ -17,7 +18,7 @@ use cluster_core::{
         },
     },
 };
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -33,6 +34,7 @@ pub struct Supplied {
     inner: Arc<dyn IpfsConnector>,
     sources: Arc<Sources>,
     kind: Kind,
+    pieces: CarPieces,
 }
 
 enum Kind {
@@ -46,7 +48,8 @@ impl Supplied {
     /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
     pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
         let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()));
-        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind }
+        let pieces = CarPieces::new(inner.clone());
+        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind, pieces }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
@@ -56,7 +59,13 @@ impl Supplied {
         gateways: Vec<Arc<dyn ContentSource>>,
         pin_timeout: Duration,
     ) -> Self {
-        Self { inner, sources: Arc::new(Sources::new(Some(peers), gateways)), kind: Kind::Node(pin_timeout) }
+        let pieces = CarPieces::new(inner.clone());
+        Self {
+            inner,
+            sources: Arc::new(Sources::new(Some(peers), gateways)),
+            kind: Kind::Node(pin_timeout),
+            pieces,
+        }
     }
 
     fn missing(&self, request: &PinRequest) -> Missing {
@@ -203,17 +212,20 @@ impl ContentBlocks for Supplied {
     }
 
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
-        self.inner.put_blocks(blocks)
+        Box::pin(self.pieces.put(blocks))
     }
 }
 
 impl IpfsConnector for Supplied {
     fn pin(&self, request: PinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         let progress = Progress(Arc::new((sink, Mutex::default())));
-        match self.kind {
-            Kind::Kubo(_) => Box::pin(self.pin_on_kubo(request, progress)),
-            Kind::Node(limit) => Box::pin(self.pin_on_node(request, progress, limit)),
-        }
+        Box::pin(async move {
+            let attempt = || match self.kind {
+                Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
+                Kind::Node(limit) => self.pin_on_node(request.clone(), progress.clone(), limit).boxed(),
+            };
+            self.pieces.pin(&request, || progress.reports(), attempt).await
+        })
     }
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {

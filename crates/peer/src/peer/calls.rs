@@ -1,7 +1,7 @@
 //! Handles RPCs from other peers. The same handlers serve the local part of a call to all members.
 
 use super::Peer;
-use crate::roster::call_failed;
+use crate::{roster::call_failed, upload_notice::UploadNotice};
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
     facts::Facts,
@@ -111,7 +111,16 @@ impl PeerCalls for Peer {
         Box::pin(async move {
             let informers = self.informers.clone();
             let blocks = blocks.inspect(move |block| informers.on_stored(block.data.len() as u64));
-            let stored = self.ipfs.put_blocks(Box::pin(blocks)).await;
+            let mut blocks = Box::pin(blocks.peekable());
+            let notice = blocks.as_mut().peek().await.and_then(|first| UploadNotice::of(&first.cid));
+            let stored = match (notice, self.ipfs.kept_blocks()) {
+                (Some(UploadNotice::Failed(last)), Some(kept)) => {
+                    // The caller would take a reply before the end of its stream for a failure.
+                    blocks.count().await;
+                    kept.release_newest(last).await
+                }
+                _ => self.ipfs.put_blocks(blocks).await,
+            };
             self.informers.on_pin_event();
             stored.map_err(call_failed)
         })

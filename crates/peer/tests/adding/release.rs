@@ -56,6 +56,10 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     ipfs.blocks.lock().unwrap().clear();
     assert_eq!(left().await, ["root waits", "no root"]);
 
+    // A piece of a CAR file stays for as long as its root waits.
+    keep("old piece", UnixMillis(1), Some(waiting.cid));
+    assert_eq!(left().await, ["root waits", "no root", "old piece"]);
+
     let key = waiting.key();
     let revision = tracker_row(&*store.snapshot().unwrap(), &key).unwrap().unwrap().revision;
     pinset.transition(TrackerInput::Pinned { key, revision, size: 0 }).await;

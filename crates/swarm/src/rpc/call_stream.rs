@@ -107,6 +107,11 @@ impl CallStream {
         write_all(&mut self.stream, bytes, STALL_LIMIT).await
     }
 
+    /// Fails if the other side has reset the stream. To a reader, yamux shows a reset as an orderly end.
+    pub(super) async fn check_not_reset(&mut self) -> io::Result<()> {
+        within(STALL_LIMIT, self.stream.write(&[])).await.map(drop)
+    }
+
     /// Closes the write half of the stream. Repeated calls do nothing, because Go peers treat a second FIN as a
     /// connection error.
     ///

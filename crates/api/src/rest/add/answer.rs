@@ -5,19 +5,29 @@ use crate::{
         errors::{answer, of_api},
         ndjson::{self, push_line},
     },
-    server::reply::Reply,
+    server::{
+        reply::{Reply, end_line},
+        reverse_proxy::{Relayed, TOO_LONG},
+    },
 };
 use axum::body::Body;
 use cluster_api_types::{AddedOutput, CidText, PeerText};
-use cluster_core::ports::{BoxStream, add_api::AddReport, cluster_api::ApiError};
+use cluster_core::ports::{
+    BoxStream,
+    add_api::{AddReport, AddedEntry},
+    cluster_api::ApiError,
+};
 use futures_util::{StreamExt, stream};
-use http::{HeaderName, HeaderValue, Response, StatusCode};
+use http::{Extensions, HeaderName, HeaderValue, Response, StatusCode};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 /// Maximum number of buffered `AddReport`s (a few hundred bytes each). When the buffer is full, the upload stalls until
 /// the client reads. Many clients only read the response after sending the whole request, so for them this caps the
 /// number of entries per upload.
 const REPORTS_AHEAD: usize = 250_000;
+
+/// Maximum number of `AddReport`s that wait for the end of an upload behind a reverse proxy. More fail the upload.
+const REPORTS_HELD: usize = 500_000;
 
 /// Maximum size in bytes of a non-streaming (JSON array) response. Exceeding it fails the upload.
 pub(crate) const WHOLE_LIMIT: usize = 128 << 20;
@@ -27,9 +37,36 @@ pub(crate) const CHUNKED_OUTPUT: HeaderName = HeaderName::from_static("x-chunked
 
 pub(crate) type Reports = BoxStream<'static, Result<AddReport, ApiError>>;
 
-/// Drives `reports` in a separate task and buffers them, so that the upload proceeds even if the client is not reading
-/// the response.
-pub(crate) fn read_ahead(mut reports: Reports, permit: OwnedSemaphorePermit) -> Reports {
+/// Lets the upload proceed even if the client is not reading the response. `request` are the request's extensions.
+pub(crate) fn driven(reports: Reports, permit: OwnedSemaphorePermit, request: &Extensions) -> Reports {
+    match request.get::<Relayed>() {
+        Some(_) => stream::once(all_or_error(reports, permit)).flat_map(stream::iter).boxed(),
+        None => read_ahead(reports, permit),
+    }
+}
+
+/// Runs the upload to its end, so that an error becomes the HTTP status. No reverse proxy drops that.
+async fn all_or_error(
+    mut reports: Reports,
+    _permit: OwnedSemaphorePermit,
+) -> Vec<Result<AddReport, ApiError>> {
+    let mut held = Vec::new();
+    while let Some(report) = reports.next().await {
+        match (&report, held.last()) {
+            (Err(_), _) => return vec![report],
+            (Ok(AddReport::Read { .. }), Some(Ok(AddReport::Read { .. }))) => _ = held.pop(),
+            // The report with `copies` is the last, and its root is pinned.
+            (Ok(AddReport::Added(AddedEntry { copies: Some(_), .. })), _) => {}
+            _ if held.len() >= REPORTS_HELD => return vec![Err(ApiError::BadImport(TOO_LONG.to_owned()))],
+            _ => {}
+        }
+        held.push(report);
+    }
+    held
+}
+
+/// Drives `reports` in a separate task and buffers them.
+fn read_ahead(mut reports: Reports, permit: OwnedSemaphorePermit) -> Reports {
     let (sender, mut ahead) = mpsc::channel(REPORTS_AHEAD);
     tokio::spawn(async move {
         let _permit = permit;
@@ -49,11 +86,12 @@ pub(crate) fn read_ahead(mut reports: Reports, permit: OwnedSemaphorePermit) -> 
 }
 
 /// Streams one line per report. An error before the first report determines the HTTP status.
-pub(super) async fn streamed(reports: Reports, permit: OwnedSemaphorePermit) -> Reply {
-    let pages = read_ahead(reports, permit).map(|report| report.map(|report| vec![report]));
+pub(super) async fn streamed(reports: Reports) -> Reply {
+    let pages = reports.map(|report| report.map(|report| vec![report]));
     let mut reply = ndjson::answer(pages, |report, lines| push_line(&output(report), lines)).await;
     if reply.status().is_success() {
         reply.headers_mut().insert(CHUNKED_OUTPUT, HeaderValue::from_static("1"));
+        reply.extensions_mut().insert(end_line::OnFailure);
     }
     reply
 }

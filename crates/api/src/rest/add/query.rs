@@ -7,7 +7,7 @@ use crate::rest::request::{
 };
 use cluster_core::{
     Cid, UnixMillis,
-    ports::add_api::{AddFormat, AddWish, ImportChoices},
+    ports::add_api::{AddFormat, AddWish, ImportChoices, ShardingChoices},
 };
 use http::StatusCode;
 
@@ -101,8 +101,20 @@ impl AddQuery {
         let no_pin = switch("no-pin")?.unwrap_or(false) || switch("pin")? == Some(false);
         let is_local = switch("local")?.unwrap_or(false);
         let progress = switch("progress")?.unwrap_or(false);
+        let (only_hash, sharding) = (switch("only-hash")?.unwrap_or(false), ShardingChoices::default());
         Ok(Self {
-            wish: AddWish { import, format, pin, expires_in, is_local, no_pin, wrap, progress },
+            wish: AddWish {
+                import,
+                sharding,
+                format,
+                pin,
+                expires_in,
+                is_local,
+                no_pin,
+                only_hash,
+                wrap,
+                progress,
+            },
             kept: KeptAttributes {
                 mode: switch("preserve-mode")?.unwrap_or(false),
                 mtime: switch("preserve-mtime")?.unwrap_or(false),
@@ -113,7 +125,7 @@ impl AddQuery {
 }
 
 fn switch(query: &Query<'_>, name: &'static str) -> Result<Option<bool>, AddQueryError> {
-    match query.get(name) {
+    match query.switch(name) {
         None => Ok(None),
         Some("1" | "t" | "T" | "true" | "True" | "TRUE") => Ok(Some(true)),
         Some("0" | "f" | "F" | "false" | "False" | "FALSE") => Ok(Some(false)),
@@ -145,7 +157,7 @@ mod tests {
         .unwrap();
         assert!(!got.is_streamed);
         assert_eq!(got.kept, KeptAttributes { mode: true, mtime: true });
-        let AddWish { import, format, pin, expires_in, is_local, no_pin, wrap, progress } = got.wish;
+        let AddWish { import, format, pin, expires_in, is_local, no_pin, wrap, progress, .. } = got.wish;
         let expected = ImportChoices {
             cid_version: Some(1),
             hash: Some("blake3".to_owned()),
@@ -172,6 +184,11 @@ mod tests {
         assert_eq!(parse("inline-limit=9").unwrap().wish.import.inline, None);
         assert_eq!(parse("format=car").unwrap().wish.format, AddFormat::Car);
         assert!(parse("trickle=true").unwrap().wish.import.trickle);
+        let bare = parse("wrap-with-directory&raw-leaves&only-hash&trickle=").unwrap().wish;
+        assert_eq!(
+            (bare.wrap, bare.import.raw_leaves, bare.only_hash, bare.import.trickle),
+            (true, Some(true), true, false)
+        );
     }
 
     #[test]

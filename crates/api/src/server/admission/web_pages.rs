@@ -6,7 +6,7 @@
 use super::cors::is_listed;
 use crate::server::config::ServerConfig;
 use http::{
-    HeaderName, Uri,
+    HeaderMap, HeaderName, Method, Uri,
     header::{ACCEPT_LANGUAGE, HOST, ORIGIN, REFERER, USER_AGENT},
     request::Parts,
 };
@@ -83,7 +83,8 @@ impl WebPages {
     /// Checks a request. Those of programs always pass.
     pub(crate) fn check(&self, head: &Parts, effect: Effect) -> Result<(), Unlisted> {
         let (site, origin) = (header(head, SEC_FETCH_SITE), header(head, ORIGIN));
-        if site.is_none() && origin.is_none() && !has_habits_of_browser(head) {
+        let is_program = site.is_none() && origin.is_none() && !has_habits_of_browser(head);
+        if is_program || (head.method == Method::POST && is_desktop_app(&head.headers)) {
             return Ok(());
         }
         let origin = origin.map(Cow::into_owned).or_else(|| origin_of(&header(head, REFERER)?));
@@ -138,6 +139,15 @@ fn header(head: &Parts, name: HeaderName) -> Option<Cow<'_, str>> {
 fn has_habits_of_browser(head: &Parts) -> bool {
     head.headers.contains_key(ACCEPT_LANGUAGE)
         && head.headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
+}
+
+/// Recognises a POST of an Electron application such as IPFS Desktop, as Kubo does. A page that such an application shows
+/// sends `Origin` with every POST.
+pub(crate) fn is_desktop_app(headers: &HeaderMap) -> bool {
+    let agent = headers.get(USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
+    !headers.contains_key(ORIGIN)
+        && !headers.contains_key(REFERER)
+        && memchr::memmem::find(agent, b"Electron").is_some()
 }
 
 fn origin_of(url: &str) -> Option<String> {

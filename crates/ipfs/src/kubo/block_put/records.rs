@@ -7,7 +7,7 @@ use cluster_core::{
     UnixMillis,
     ports::{ipfs_connector::IpfsError, kept_blocks::KeptStream},
 };
-use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, sync_parent};
+use cluster_runtime::{PRIVATE, blocking, make_private_folder, sync_parent};
 use parking_lot::Mutex;
 use std::{
     collections::BTreeSet,
@@ -95,12 +95,12 @@ impl Record {
     }
 
     /// Appends the end marker to the upload's record file, if the file exists. `last` is the last block uploaded.
-    pub(super) async fn end(&self, last: Option<Cid>) -> Result<(), IpfsError> {
+    pub(super) async fn end(&self, time: UnixMillis, last: Option<Cid>) -> Result<(), IpfsError> {
         if !self.exists.load(Ordering::Acquire) {
             return Ok(());
         }
         let last = last.map(|cid| cid.to_string()).unwrap_or_default();
-        self.append(format!("{ENDED}{} {last}\n", now().0), false).await
+        self.append(format!("{ENDED}{} {last}\n", time.0), false).await
     }
 
     async fn append(&self, line: String, is_new: bool) -> Result<(), IpfsError> {

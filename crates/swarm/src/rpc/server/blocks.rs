@@ -79,7 +79,8 @@ async fn read_blocks(stream: &mut CallStream, sender: mpsc::Sender<ContentBlock>
         let read = read.await.map_err(|_| End::Broken(io::ErrorKind::TimedOut.into()))?;
         let value = match read {
             Ok(Some(value)) => value,
-            Ok(None) => return Ok(()),
+            // The blocks of an aborted upload must not be kept as if a pin would follow.
+            Ok(None) => return stream.check_not_reset().await.map_err(End::Broken),
             Err(ReadError::Broken(error)) => return Err(End::Broken(error)),
             Err(error) => return Err(End::Bad(error.to_string())),
         };

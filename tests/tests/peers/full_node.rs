@@ -1,0 +1,29 @@
+//! Tests that an add which fails for lack of space leaves no node full.
+
+use cluster_testkit::kubo::write_random;
+use cluster_tests::content_peer::{ContentPeer, Holder};
+
+const ON_THIS_PEER: &[&str] = &["--local", "--rmin=1", "--rmax=1"];
+
+/// Adds a new file.
+fn add(peer: &ContentPeer, mebibytes: u64, options: &[&str]) -> anyhow::Result<String> {
+    let path = peer.path("file");
+    write_random(&path, mebibytes << 20).unwrap();
+    peer.ctl(&[&["add", path.to_str().unwrap()], options].concat())
+}
+
+#[test]
+fn the_space_of_a_failed_add_is_free_again_on_every_node() {
+    // Each node has room for 56 MiB.
+    let space = [("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")];
+    let tight = ContentPeer::start(Holder::Node, &space).unwrap();
+    let empty = tight.add_peer(Holder::Node, &space).unwrap();
+    add(&tight, 44, ON_THIS_PEER).unwrap();
+    // The empty node is interrupted in the first add, and gets all of the second.
+    for mebibytes in [48, 13] {
+        let error = add(&tight, mebibytes, &["--rmin=2", "--rmax=2"]).unwrap_err();
+        assert!(error.to_string().contains("no space for more content"), "{error}");
+    }
+    add(&tight, 8, ON_THIS_PEER).unwrap();
+    add(&empty, 48, ON_THIS_PEER).unwrap();
+}
