@@ -86,11 +86,12 @@ async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts) -> Reply {
     reply
 }
 
-/// Reads a line as a request's target, and the rest as the value of its headers.
+/// Reads a line as a request's target, and the rest as the value of its headers. Also reads all as a file.
 #[cfg(feature = "fuzzing")]
 pub(crate) fn fuzz_request(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let (target, value) = text.split_once('\n').unwrap_or((&text, ""));
+    let _ = content_type::by_content(bytes);
     for size in [0, 10, u64::MAX] {
         assert!(
             range::requested(value, size)

@@ -119,7 +119,12 @@ fn the_gateway_answers_as_kubos_does() {
         compare("SITE/random.bin", &[("Range", &format!("bytes={range}"))]);
     }
     compare("SITE/random.bin", &[("Range", "bytes=5-9"), RAW]);
-    for query in ["filename=%C3%A4+b.txt", "download=true&filename=a.pdf", "format=raw&filename=a.bin"] {
+    for query in [
+        "filename=%C3%A4+b.txt",
+        "download=true&filename=a.pdf",
+        "format=raw&filename=a.bin",
+        "format=webp&width=300",
+    ] {
         compare(&format!("SITE/zeros?{query}"), &[]);
     }
     for path in [
@@ -142,11 +147,10 @@ fn the_gateway_answers_as_kubos_does() {
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 
-    // Kubo is no oracle here: it breaks off the first response, and ignores an unknown format.
+    // Kubo is no oracle here: it breaks off the first response.
     let stale_range = [("Range", "bytes=5-9"), ("If-Range", "\"other\"")];
     let whole = node.get(&format!("/ipfs/{site}/zeros"), &stale_range).unwrap();
     assert_eq!((whole.status, whole.body.len()), (200, 20_000));
-    assert_eq!(node.get(&format!("/ipfs/{site}/zeros?format=nonsense"), &[]).unwrap().status, 400);
 
     assert_eq!(node.get("/ipfs/bafkqaaa/below", &[]).unwrap().status, 404);
 
@@ -170,6 +174,87 @@ fn the_gateway_answers_as_kubos_does() {
     let mut head = String::new();
     stream.read_to_string(&mut head).unwrap();
     assert!(head.contains("Content-Length: 20000\r\n") && head.ends_with("\r\n\r\n"), "{head}");
+}
+
+#[test]
+fn a_file_without_a_name_has_the_type_that_kubo_gives_it() {
+    let node = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let kubo = node.add_peer(Holder::Kubo, &[]).unwrap();
+    let texts: [&[u8]; 26] = [
+        b"",
+        b"BMW makes cars, and no images\n",
+        b"Gr\xfc\xdfe\n",
+        b"\xff\xfeh\0i\0",
+        b"\x1b[1mbold\x1b[0m\n",
+        b"\xef\xbb\xbf<!DOCTYPE html><p>",
+        b"\n <div class=a>",
+        b"<bold>",
+        b"<!-- by hand --><svg xmlns='http://www.w3.org/2000/svg'/>",
+        b"<?xml version='1.0'?><svg/>",
+        b"<?xml version='1.0'?><rss/>",
+        b"<?xml version='1.0'?><a/>",
+        b" [1, {\"type\": \"Point\"}]\n",
+        b"{\"a\": [",
+        b"{\"a\": 1}\n{\"a\": 2}\n",
+        b"{\"a\": {}, \"type\": \"Feature\", \"bbox\": [1]}",
+        b"{\"bbox\": [1], \"type\": \"Feature\"}",
+        b"{\"asset\": {\"generator\": \"x\", \"version\": \"2.0\"}}",
+        b"a,b\n\"1,5\",2\n",
+        b"a\tb\n1\t2\n",
+        b"Well, yes.\nNo.\n",
+        b"WEBVTT\n\n",
+        b"1\r\n00:00:01,000 --> 00:00:02,000\r\nhello\r\n",
+        b"#EXTM3U\n",
+        b"#!/usr/bin/env python3\n",
+        b"%PDF-1.7\n",
+    ];
+    let ogg = |codec: &[u8]| [&b"OggS"[..], &[0; 24], codec].concat();
+    let signatures: [&[u8]; 21] = [
+        b"\0\0\0\x18ftypisom",
+        b"\0\0\0\x18ftypiso9",
+        b"\0\0\0\x18ftypM4A ",
+        b"\0\0\0\x18ftypheic",
+        b"\0\0\0\x18ftypavif",
+        b"\0\0\0\x14ftypqt  ",
+        b"\x1a\x45\xdf\xa3\x9f\x42\x82\x84webm",
+        b"\x1a\x45\xdf\xa3\xa3\x42\x82\x88matroska",
+        &ogg(b"OpusHead"),
+        &ogg(b"\x80theora"),
+        b"RIFF\0\0\0\0WAVE",
+        b"RIFF\0\0\0\0WEBP",
+        b"fLaC\0\0\0\x22",
+        b"\xff\xf3\x40",
+        b"\xff\xd8\xff\xe0",
+        b"\x89PNG\r\n\x1a\n",
+        b"\0\0\x01\0\x01",
+        b"wOF2",
+        b"glTF\x02",
+        b"PK\x03\x04",
+        b"\x07\x07",
+    ];
+    let long_json = format!("[{}0]", "-1.5e3, \"text\", ".repeat(500)).into_bytes();
+    let binaries = signatures.iter().map(|start| [*start, &[0; 5000]].concat());
+    let files: Vec<_> = texts.iter().map(|text| text.to_vec()).chain(binaries).chain([long_json]).collect();
+    fs::create_dir(kubo.path("files")).unwrap();
+    files
+        .iter()
+        .enumerate()
+        .for_each(|(number, file)| fs::write(kubo.path(&format!("files/{number}")), file).unwrap());
+    let root = kubo.add(&kubo.path("files"), &["--chunker", "size-1000"]).unwrap();
+    node.until_pinned(&root).unwrap();
+    for (number, file) in files.iter().enumerate() {
+        let path = format!("/ipfs/{root}/{number}");
+        let kind = |response: &Response| {
+            header(response, "content-type").unwrap().split(';').next().unwrap().to_owned()
+        };
+        let theirs = kind(&kubo.get(&path, &[]).unwrap());
+        // Safari begins a video with the first of these ranges.
+        for (range, bytes) in [("", 0..file.len()), ("bytes=0-1", 0..2), ("bytes=2-3", 2..4)] {
+            let ours = node.get(&path, &[("Range", range)]).unwrap();
+            assert_eq!(kind(&ours), theirs, "{range} of {:.40}", file.escape_ascii().to_string());
+            assert!(ours.body == file.get(bytes).unwrap_or_default(), "{range} of {number}");
+        }
+    }
 }
 
 #[test]

@@ -7,6 +7,7 @@ use cluster_core::ports::{ContentBlocks, ContentSource};
 use cluster_unixfs::{LongCid, cid_format, read::ReadError};
 use std::sync::Arc;
 
+#[derive(Clone)]
 pub(super) struct Blocks {
     local: Arc<dyn ContentBlocks>,
     others: Option<Arc<dyn ContentSource>>,

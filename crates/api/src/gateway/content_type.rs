@@ -1,39 +1,38 @@
-//! Guesses the media type of a file, which UnixFS does not store.
+//! Guesses the media type of a file, which UnixFS does not store. Pages are written against Kubo, so the types are Kubo's.
+
+mod binary;
+mod text;
 
 use std::borrow::Cow;
 
 /// How many bytes at the start of a file are looked at.
-const LOOKED_AT: usize = 1024;
+pub(super) const LOOKED_AT: usize = 3072;
 
-/// Goes by the `name`, or else by the bytes at the `start` of the file.
-pub(super) fn of(name: Option<&str>, start: Option<&[u8]>) -> Cow<'static, str> {
-    let by_name = name.and_then(|name| mime_guess::from_path(name).first_raw());
-    match by_name.or_else(|| start.and_then(by_content)).unwrap_or("application/octet-stream") {
-        // A web page may declare its own encoding.
-        "text/html" => "text/html".into(),
+pub(super) const UNKNOWN: &str = "application/octet-stream";
+
+pub(super) fn by_name(name: Option<&str>) -> Option<Cow<'static, str>> {
+    Some(match mime_guess::from_path(name?).first_raw()? {
         // Browsers download this type, although people want to read it.
-        "text/markdown" | "text/x-markdown" => "text/plain; charset=utf-8".into(),
-        text if text.starts_with("text/") => format!("{text}; charset=utf-8").into(),
-        other => other.into(),
+        "text/markdown" | "text/x-markdown" => with_charset("text/plain", "utf-8"),
+        other => with_charset(other, "utf-8"),
+    })
+}
+
+pub(super) fn by_content(start: &[u8]) -> Cow<'static, str> {
+    let start = &start[..start.len().min(LOOKED_AT)];
+    match (binary::by_signature(start), text::charset(start)) {
+        (Some(known), _) => known.into(),
+        // Some formats are known by two or three letters, with which a text may begin too.
+        (None, Some(charset)) => with_charset(text::kind(start), charset),
+        (None, None) => binary::kind(start).unwrap_or(UNKNOWN).into(),
     }
 }
 
-fn by_content(start: &[u8]) -> Option<&'static str> {
-    let start = &start[..start.len().min(LOOKED_AT)];
-    let is_utf8 = std::str::from_utf8(start).map_or_else(|error| error.error_len().is_none(), |_| true);
-    let is_text = is_utf8 && !start.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
-    match infer::get(start).map(|kind| kind.mime_type()) {
-        Some("text/html") => Some("text/html"),
-        _ if is_text
-            && start.trim_ascii_start().starts_with(b"<")
-            && memchr::memmem::find(start, b"<svg").is_some() =>
-        {
-            Some("image/svg+xml")
-        }
-        Some(known @ ("application/pdf" | "text/xml")) => Some(known),
-        // Some formats are known by two or three letters, with which a text may begin too.
-        _ if is_text => Some("text/plain"),
-        known => known,
+fn with_charset(media_type: &'static str, charset: &str) -> Cow<'static, str> {
+    // A web page may declare its own encoding.
+    match media_type.starts_with("text/") && media_type != "text/html" {
+        true => format!("{media_type}; charset={charset}").into(),
+        false => media_type.into(),
     }
 }
 
@@ -41,17 +40,20 @@ fn by_content(start: &[u8]) -> Option<&'static str> {
 mod tests {
     use super::*;
 
+    /// The test `gateway` compares many more with Kubo.
     #[test]
-    fn the_name_counts_before_the_content() {
-        assert_eq!(of(Some("a.CSS"), Some(b"<html>")), "text/css; charset=utf-8");
+    fn a_text_has_its_charset() {
+        assert_eq!(by_name(Some("a.CSS")).unwrap(), "text/css; charset=utf-8");
+        assert_eq!(by_name(Some("no-extension")), None);
         for (start, media_type) in [
             (&b"<!DOCTYPE html>\n<p>"[..], "text/html"),
-            (b"<?xml version='1.0'?><svg>", "image/svg+xml"),
-            (b"\x89PNG\r\n\x1a\n", "image/png"),
             (b"BMW makes cars, and a cut letter: \xc3", "text/plain; charset=utf-8"),
-            (b"\x00\x07\xff", "application/octet-stream"),
+            (b"Gr\xfc\xdfe", "text/plain; charset=iso-8859-1"),
+            (b"\x93quoted\x94", "text/plain; charset=windows-1252"),
+            (b"\xff\xfeh\0", "text/plain; charset=utf-16le"),
+            (b"\x00\x07\xff", UNKNOWN),
         ] {
-            assert_eq!(of(Some("no-extension"), Some(start)), media_type);
+            assert_eq!(by_content(start), media_type);
         }
     }
 }

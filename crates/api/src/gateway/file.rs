@@ -10,7 +10,10 @@ use cluster_unixfs::{
     LongCid,
     read::{FileReader, Step},
 };
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{
+    StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
 use http::{StatusCode, header};
 use std::ops::Range;
 
@@ -38,9 +41,31 @@ pub(super) async fn of_dag(
 ) -> Result<Reply, GatewayError> {
     let part = wanted(request, etag, size)?;
     let bytes = part.clone().unwrap_or(0..size);
-    let pieces = stream::try_unfold(
-        (FileReader::new(root, bytes.clone()), blocks),
-        async |(mut reader, mut blocks)| {
+    let (by_name, is_from_start) = (content_type::by_name(name), bytes.start == 0);
+    let looked_at = if by_name.is_some() { 0 } else { size.min(content_type::LOOKED_AT as u64) };
+    // The start of the file decides its type, whichever range is asked for.
+    let end = if is_from_start { bytes.end.max(looked_at) } else { bytes.end };
+    let mut pieces = pieces_of(root, bytes.start..end, blocks.clone());
+    let mut first = first_bytes(&mut pieces, if is_from_start { looked_at.max(1) } else { 1 }).await?;
+    let media_type = match by_name {
+        Some(known) => known,
+        None if is_from_start => content_type::by_content(&first),
+        None => match first_bytes(&mut pieces_of(root, 0..looked_at, blocks), looked_at).await {
+            Ok(start) => content_type::by_content(&start),
+            Err(_) => content_type::UNKNOWN.into(),
+        },
+    };
+    if end > bytes.end {
+        first.truncate(bytes.end as usize);
+    }
+    Ok(reply(Body::from_stream(stream::iter([Ok(first)]).chain(pieces)), part, size, &media_type))
+}
+
+type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
+
+fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
+    let pieces =
+        stream::try_unfold((FileReader::new(root, bytes), blocks), async |(mut reader, mut blocks)| {
             loop {
                 match reader.step()? {
                     Step::Need(cid) => reader.supply(blocks.get(cid).await?)?,
@@ -48,12 +73,19 @@ pub(super) async fn of_dag(
                     Step::End => return Ok(None),
                 }
             }
-        },
-    );
-    let mut pieces = Box::pin(pieces.fuse());
-    let first = pieces.try_next().await?.unwrap_or_default();
-    let media_type = content_type::of(name, (bytes.start == 0).then_some(&first));
-    Ok(reply(Body::from_stream(stream::iter([Ok(first)]).chain(pieces)), part, size, &media_type))
+        });
+    Box::pin(pieces.fuse())
+}
+
+/// Joins the first pieces until they have at least `count` bytes, or end.
+async fn first_bytes(pieces: &mut Pieces, count: u64) -> Result<Bytes, GatewayError> {
+    let mut first = pieces.try_next().await?.unwrap_or_default();
+    while (first.len() as u64) < count
+        && let Some(piece) = pieces.try_next().await?
+    {
+        first = [first, piece].concat().into();
+    }
+    Ok(first)
 }
 
 fn wanted(request: &GatewayRequest<'_>, etag: &str, size: u64) -> Result<Option<Range<u64>>, GatewayError> {

@@ -86,7 +86,11 @@ impl<'a> GatewayRequest<'a> {
             return Err(GatewayError::ServiceWorker);
         }
         let pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
-        let mut query: Query = pairs.into_owned().filter(|(_, value)| !value.is_empty()).collect();
+        // Pages add parameters that are meant for other servers, such as `format=webp` for one that converts images.
+        let is_ours = |(key, value): &(String, String)| {
+            !value.is_empty() && (key != "format" || formats().any(|(name, _)| name == value))
+        };
+        let mut query: Query = pairs.into_owned().filter(is_ours).collect();
         let accept = text(head, header::ACCEPT);
         let negotiated = accepted(accept).filter(|_| !query.contains_key("format"));
         let format = match query.get("format").map(String::as_str).or(negotiated) {
@@ -146,13 +150,16 @@ fn text(head: &Parts, name: HeaderName) -> &str {
     head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
+/// Returns the name and media type of each format that a request can ask for.
+fn formats() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let documents = DOCUMENTS.into_iter().map(|(_, name, media_type)| (name, media_type));
+    documents.chain([("raw", RAW_TYPE), ("car", CAR_TYPE), ("tar", "application/x-tar")])
+}
+
 /// Returns the name of the first format that `accept` lists.
 fn accepted(accept: &str) -> Option<&'static str> {
-    let known = DOCUMENTS.map(|(_, name, media_type)| (name, media_type));
-    let known = known.iter().chain(&[("raw", RAW_TYPE), ("car", CAR_TYPE), ("tar", "application/x-tar")]);
     let mut listed = accept.split(',').filter_map(|entry| entry.split(';').next()).map(str::trim);
-    listed
-        .find_map(|listed| known.clone().find(|(_, media_type)| *media_type == listed).map(|(name, _)| *name))
+    listed.find_map(|listed| formats().find(|(_, media_type)| *media_type == listed).map(|(name, _)| name))
 }
 
 /// Returns a parameter that `accept` has for CAR files.
