@@ -2,6 +2,7 @@
 
 mod codec;
 mod common_cid;
+mod created;
 mod depth;
 pub(crate) mod not_a_cid;
 mod options;
@@ -18,7 +19,10 @@ pub use pin_key::{PinKey, PinKeyError};
 pub use pin_kind::{PinKind, PinKindFilter};
 pub use replication::{ReplicationError, ReplicationFactors, ReplicationPolicy};
 
-use crate::time::{UnixMillis, UnixSeconds};
+use crate::{
+    metric::UnixNanos,
+    time::{UnixMillis, UnixSeconds},
+};
 use cid::Cid;
 use libp2p_identity::PeerId;
 
@@ -39,8 +43,10 @@ pub struct Pin {
     pub reference: Option<Cid>,
     /// User-supplied options.
     pub options: PinOptions,
-    /// When the pin was submitted.
+    /// When the pin was submitted, or last changed.
     pub timestamp: Option<UnixSeconds>,
+    /// When the CID was first pinned; edits keep it. Not every pin has it, so read [`Pin::created_at`].
+    pub created: Option<UnixNanos>,
 }
 
 impl Pin {
@@ -55,6 +61,7 @@ impl Pin {
             reference: None,
             options: PinOptions::default(),
             timestamp: None,
+            created: None,
         }
     }
 

@@ -166,6 +166,7 @@ impl Peer {
             copies: CompleteCopies::new(roster.clone(), confirming.clone()),
             removals: Default::default(),
             typical_size: Default::default(),
+            arrivals: Default::default(),
         });
         let pins_at_risk = Arc::new(PinsAtRisk {
             roster: roster.clone(),

@@ -1,5 +1,6 @@
 //! Changes the pinset: pins, unpins, and chooses the peers that hold a pin.
 
+mod arrivals;
 mod complete_copies;
 mod placing;
 mod removals;
@@ -8,6 +9,7 @@ mod retiring;
 pub(crate) use complete_copies::CompleteCopies;
 
 use crate::{MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
+use arrivals::Arrivals;
 use cluster_core::{
     Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
     ports::{
@@ -34,6 +36,7 @@ pub struct Pinning {
     pub(crate) removals: Removals,
     /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
     pub(crate) typical_size: AtomicU64,
+    pub(crate) arrivals: Arrivals,
 }
 
 impl Pinning {
@@ -76,11 +79,13 @@ impl Pinning {
         if self.roster.is_follower {
             return Err(ApiError::FollowerMode);
         }
-        if let OperationKind::Pin(pin) = &mut operation.kind
-            && !pin.options.user_allocations.is_empty()
-            && self.roster.outdated_member().is_none()
+        if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
+            && !operation.is_repair
         {
-            pin.named.clone_from(&pin.options.user_allocations);
+            pin.created = self.arrivals.next(&self.roster);
+            if !pin.options.user_allocations.is_empty() && self.roster.outdated_member().is_none() {
+                pin.named.clone_from(&pin.options.user_allocations);
+            }
         }
         let applied = match &operation.kind {
             OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {

@@ -107,6 +107,12 @@ impl Roster {
             .find(|peer| *peer != self.local && may_be_old(peer))
     }
 
+    /// Returns whether every member of Raft is known to keep [`Pin::created`](cluster_core::Pin).
+    pub(crate) fn all_keep_created(&self) -> bool {
+        let keeps = |peer: &PeerId| *peer == self.local || self.last_ping(peer).report.is_some();
+        !self.has_list || self.members().iter().all(keeps)
+    }
+
     pub(crate) fn facts(&self) -> Arc<Facts> {
         self.facts.lock().0.clone()
     }

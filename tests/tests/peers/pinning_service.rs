@@ -3,9 +3,11 @@
 use cluster_client::{TrackerStatus, api_types::PinOptions};
 use cluster_testkit::kubo::{Kubo, KuboBinary};
 use cluster_tests::{
+    content_peer::{ContentPeer, Holder},
     http::Connection,
     one_peer::{LIMIT, OnePeer, made_up_cid, port_in},
 };
+use serde_json::{Value, json};
 use std::{
     collections::BTreeSet,
     fs,
@@ -75,4 +77,48 @@ async fn ipfs_pin_remote_works_with_the_cluster() {
     remote(&person, &["rm", "--name=lost", "--status=queued,pinning"]).unwrap();
     let left = remote(&person, &["ls", "--status=queued,pinning,pinned,failed"]).unwrap();
     assert_eq!(left.trim(), "");
+}
+
+#[test]
+fn created_orders_the_pins_for_good_and_a_pin_that_is_retried_has_not_failed() {
+    for consensus in ["crdt", "raft"] {
+        let hasty = [("CLUSTER_IPFSHTTP_PINTIMEOUT", "100ms")];
+        let first = ContentPeer::start_with_consensus(consensus, Holder::Node, &hasty).unwrap();
+        let second = first.add_peer(Holder::Node, &hasty).unwrap();
+        for peer in [&first, &second] {
+            let has_both = || Ok(peer.ctl(&["health", "metrics", "ping"])?.lines().count() == 2);
+            peer.until("the peers have each other's pings", has_both).unwrap();
+        }
+        let call = |peer: &ContentPeer, method: &str, path: &str, body: Value| -> Value {
+            let port = port_in(&peer.peer, "CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS").unwrap();
+            let answer =
+                Connection::open(port).unwrap().request_with_body(method, path, body.to_string().as_bytes());
+            serde_json::from_slice(&answer.unwrap().body).unwrap()
+        };
+        let listed = |query: &str| -> Vec<Value> {
+            let page = call(&first, "GET", &format!("/pins?limit=100&{query}"), json!({}));
+            page["results"].as_array().unwrap().iter().rev().map(|pin| pin["created"].clone()).collect()
+        };
+        let cids: Vec<_> = (0..12).map(|number| made_up_cid(number).unwrap().to_string()).collect();
+        let pin = |(cid, peer)| call(peer, "POST", "/pins", json!({ "cid": cid }))["created"].clone();
+        let created: Vec<_> = cids.iter().zip([&first, &second].into_iter().cycle()).map(pin).collect();
+        first.until("all pins have arrived", || Ok(listed("").len() == cids.len())).unwrap();
+        // This waits until the pins are a second old, so the edits below have another timestamp.
+        assert_eq!(listed(&format!("after={}", created[4].as_str().unwrap())), created[5..]);
+
+        call(&first, "POST", "/pins", json!({ "cid": cids[0], "name": "again" }));
+        call(&first, "POST", &format!("/pins/{}", cids[1]), json!({ "cid": cids[1], "name": "replaced" }));
+        first.ctl(&["pin", "add", "--no-status", "--name", "edited", &cids[2]]).unwrap();
+        first.ctl(&["pin", "update", "--no-status", &cids[0], &cids[3]]).unwrap();
+        assert_eq!(listed(""), created);
+        assert_eq!(listed(&format!("before={}", created[5].as_str().unwrap())), created[..5]);
+        assert_eq!(first.ctl(&["pin", "ls"]).unwrap().lines().count(), cids.len());
+
+        let status = || call(&first, "GET", &format!("/pins/{}", cids[11]), json!({}));
+        first
+            .until("a peer has failed to pin", || Ok(status()["info"]["status_details"].is_string()))
+            .unwrap();
+        assert_ne!(status()["status"], "failed");
+        assert!(listed("status=failed").is_empty() && listed("status=pinned").is_empty());
+    }
 }

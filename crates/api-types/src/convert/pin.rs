@@ -67,6 +67,7 @@ impl TryFrom<Pin> for CorePin {
             reference: optional_cid(pin.reference, "reference")?,
             options,
             timestamp: stored(pin.timestamp, "timestamp")?,
+            created: None,
         })
     }
 }

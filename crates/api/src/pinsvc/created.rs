@@ -1,12 +1,10 @@
 //! Creation times in the Pinning Service API.
 
 use cluster_api_types::Timestamp;
-use cluster_core::{Pin, PinKey, UnixMillis, UnixSeconds};
-use ring::digest::{SHA256, digest};
+use cluster_core::{Pin, UnixMillis, UnixSeconds};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// A pin's `created` timestamp. Clients paginate by this value, so it must be unique, but pins are stored with only
-/// one-second precision. The fractional part is therefore derived from a hash of the CID, which gives the same result
-/// on every peer.
+/// A pin's `created` timestamp, or a time that a query compares it with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Created {
     seconds: i64,
@@ -15,17 +13,28 @@ pub(super) struct Created {
 
 impl Created {
     pub(super) fn of(pin: &Pin) -> Self {
-        Self::at(pin.timestamp.unwrap_or_default(), &pin.key())
+        Self::since_epoch(Duration::from_nanos(pin.created_at().0.unsigned_abs()))
     }
 
-    pub(super) fn at(second: UnixSeconds, key: &PinKey) -> Self {
-        let digest = digest(&SHA256, key.as_bytes());
-        let number =
-            digest.as_ref().iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
-        // Keep `nanos` nonzero, so that the exclusive filter `after=<whole second>` matches all pins created in that
-        // second.
-        let nanos = u32::try_from(number % 999_999_999).unwrap_or_default() + 1;
-        Self { seconds: signed(second), nanos }
+    pub(super) fn now() -> Self {
+        Self::since_epoch(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
+    }
+
+    fn since_epoch(time: Duration) -> Self {
+        Self { seconds: signed(UnixSeconds(time.as_secs())), nanos: time.subsec_nanos() }
+    }
+
+    fn duration(self) -> Duration {
+        Duration::new(u64::try_from(self.seconds).unwrap_or_default(), self.nanos)
+    }
+
+    pub(super) fn plus(self, time: Duration) -> Self {
+        Self::since_epoch(self.duration().saturating_add(time))
+    }
+
+    /// Returns how long it is until this time.
+    pub(super) fn time_left(self) -> Duration {
+        self.duration().saturating_sub(Self::now().duration())
     }
 
     pub(super) fn seconds(self) -> i64 {
@@ -49,7 +58,7 @@ impl Created {
 
 /// Returns a pin's creation time in Unix seconds, or 0 if it has none, so that it sorts as oldest.
 pub(super) fn whole_seconds(pin: &Pin) -> i64 {
-    signed(pin.timestamp.unwrap_or_default())
+    signed(pin.created_second().unwrap_or_default())
 }
 
 fn signed(second: UnixSeconds) -> i64 {

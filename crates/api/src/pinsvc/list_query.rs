@@ -2,7 +2,10 @@
 
 use super::{created::Created, requested::MAX_NAME};
 use cluster_api_types::{Timestamp, TimestampError, json, pinsvc::Status};
-use cluster_core::{NotACid, Pin, PinKey, PinKind, PinKindFilter, parse_cid, pinset::search::PinSearch};
+use cluster_core::{
+    NotACid, Pin, PinKey, PinKind, PinKindFilter, parse_cid,
+    pinset::search::{PinSearch, PinTime},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const LIMIT: usize = 10;
@@ -36,7 +39,7 @@ pub(super) struct ListQuery {
     statuses: BTreeSet<Status>,
     name: Option<NameFilter>,
     pub(super) before: Option<Created>,
-    after: Option<Created>,
+    pub(super) after: Option<Created>,
     metadata: BTreeMap<String, String>,
     /// The maximum number of pins to return.
     pub(super) limit: usize,
@@ -175,7 +178,7 @@ impl ListQuery {
 /// Returns a search that matches every `PinKind::Data` pin, the only kind that this API creates.
 pub(super) fn all_data() -> PinSearch {
     let (kinds, _) = PinKindFilter::parse(PinKind::Data.name());
-    PinSearch { kinds, ..PinSearch::default() }
+    PinSearch { kinds, time: PinTime::FirstPinned, ..PinSearch::default() }
 }
 
 fn status(word: &str) -> Option<Status> {

@@ -10,11 +10,25 @@ use super::{
     status,
 };
 use cluster_api_types::pinsvc::{PinResults, PinStatus};
-use cluster_core::ports::cluster_api::{ApiError, Scope};
+use cluster_core::{
+    Pin,
+    metric::PING,
+    ports::cluster_api::{ApiError, Scope},
+};
 use futures_util::{StreamExt, stream};
+use std::time::Duration;
 
-pub(super) async fn list(service: &Service, query: &ListQuery) -> Result<PinResults, ApiError> {
-    let (pins, mut count) = Selection::find(service, query).await?;
+/// How long a pin is given to get into the pinset before a later one is listed, if this peer is alone.
+const ARRIVAL_ALONE: Duration = Duration::from_millis(100);
+
+/// The same if the pin may come from another peer.
+const ARRIVAL: Duration = Duration::from_secs(1);
+
+/// How far the time of a new pin can be ahead of the clock.
+const AHEAD: Duration = Duration::from_secs(1);
+
+pub(super) async fn list(service: &Service, mut query: ListQuery) -> Result<PinResults, ApiError> {
+    let (pins, mut count) = find_settled(service, &mut query).await?;
     let times: Vec<Created> = pins.iter().map(|(created, _)| *created).collect();
     let delegates = Delegates::read(&*service.cluster);
     let lookups = pins.into_iter().map(|(created, pin)| {
@@ -41,6 +55,30 @@ pub(super) async fn list(service: &Service, query: &ListQuery) -> Result<PinResu
     // Some clients report a failure if the count is not 0 but the page is empty.
     let count = if page.is_empty() { 0 } else { count };
     Ok(PinResults { count, results: page.into_iter().map(|(_, status)| status).collect() })
+}
+
+/// Finds the pins for a query. A client that polls with `after` never asks again for pins older than the newest that it
+/// has seen. So if that one is fresh, this waits for earlier ones that may still be on their way.
+async fn find_settled(
+    service: &Service,
+    query: &mut ListQuery,
+) -> Result<(Vec<(Created, Pin)>, u64), ApiError> {
+    if query.after.is_none() {
+        return Selection::find(service, query).await;
+    }
+    // A pin from a peer whose clock is fast would make the client skip the pins of the others.
+    let began = Created::now();
+    let latest = began.plus(AHEAD);
+    query.before = Some(query.before.map_or(latest, |before| before.min(latest)));
+    let found = Selection::find(service, query).await?;
+    let Some(&(newest, _)) = found.0.first() else { return Ok(found) };
+    let arrival = if service.cluster.metrics(PING).len() > 1 { ARRIVAL } else { ARRIVAL_ALONE };
+    if newest.plus(arrival) < began {
+        return Ok(found);
+    }
+    tokio::time::sleep(newest.plus(arrival).time_left()).await;
+    query.before = Some(newest.plus(Duration::from_nanos(1)));
+    Selection::find(service, query).await
 }
 
 /// Shortens a page so that it does not end between two pins of the same millisecond.

@@ -25,7 +25,7 @@ type Answer = Result<Reply, PinningError>;
 pub(super) async fn list_pins(State(service): Shared, uri: Uri) -> Answer {
     check_readable(&*service.cluster)?;
     let query = ListQuery::parse(uri.query().unwrap_or_default())?;
-    Ok(object(StatusCode::OK, &listing::list(&service, &query).await?))
+    Ok(object(StatusCode::OK, &listing::list(&service, query).await?))
 }
 
 pub(super) async fn post_pin(State(service): Shared, body: Bytes) -> Answer {

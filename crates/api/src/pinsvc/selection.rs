@@ -17,7 +17,8 @@ use super::{
 };
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    Pin, PinKey, PinKind, UnixMillis,
+    PeerId, Pin, PinKey, PinKind, UnixMillis,
+    metric::PING,
     pinset::search::{FoundPins, PinSearch, SearchOrder},
     ports::cluster_api::{ApiError, Scope},
 };
@@ -172,29 +173,39 @@ impl<'a> Selection<'a> {
 
     /// Fills `self.hidden` with the queued, pinning or failed pins that the status filter excludes.
     async fn hide(&mut self) -> Result<(), ApiError> {
+        let (members, before) = (self.members(), self.query.before.filter(|_| self.query.search().is_none()));
         let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
+            let mut changed_later = Vec::new();
             for found in page? {
-                if self.query.wants(status::of_unfinished(&found)) {
+                if self.query.wants(status::of_unfinished(&found, &members)) {
                     continue;
                 }
-                let key = found.pin.key();
-                let created = Created::at(found.created.seconds(), &key);
-                self.hidden_in_time += u64::from(self.query.before.is_none_or(|before| created < before));
-                self.hidden.insert(&key);
+                self.hidden.insert(&found.pin.key());
+                // A status only says when the pin was last changed.
+                match before.is_some_and(|before| found.created >= before.second()) {
+                    true => changed_later.push(found.pin.key()),
+                    false => self.hidden_in_time += 1,
+                }
             }
+            let pins = self.pins_of(changed_later).await?;
+            self.hidden_in_time += pins.iter().filter(|pin| Some(Created::of(pin)) < before).count() as u64;
         }
         Ok(())
     }
 
+    fn members(&self) -> Vec<PeerId> {
+        self.service.cluster.metrics(PING).into_iter().map(|ping| ping.peer).collect()
+    }
+
     /// Collects the queued, pinning or failed pins that match the status filter.
     async fn find_unfinished(&mut self) -> Result<(), ApiError> {
-        let mut seen = KeySet::default();
+        let (mut seen, members) = (KeySet::default(), self.members());
         let mut pages = self.service.cluster.status_all(status::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             let mut keys = Vec::new();
             for found in page? {
-                let (key, status) = (found.pin.key(), status::of_unfinished(&found));
+                let (key, status) = (found.pin.key(), status::of_unfinished(&found, &members));
                 // A peer that is left out of the list may also be one that has not received the pin yet.
                 if status != Status::Pinned {
                     seen.insert(&key);
@@ -238,8 +249,14 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// Looks up the pin for each key, and adds it to the selection if it matches the query. Skips missing pins.
+    /// Looks up the pin for each key, and adds it to the selection if it matches the query.
     async fn look_up(&mut self, keys: Vec<PinKey>) -> Result<(), ApiError> {
+        self.pins_of(keys).await?.into_iter().for_each(|pin| self.offer(pin));
+        Ok(())
+    }
+
+    /// Skips missing pins.
+    async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<Pin>, ApiError> {
         let pins = keys.into_iter().map(|key| {
             let api = self.service.cluster.clone();
             async move {
@@ -251,8 +268,7 @@ impl<'a> Selection<'a> {
             }
         });
         let pins: Vec<Option<Pin>> = stream::iter(pins).buffered(LOOKUPS).try_collect().await?;
-        pins.into_iter().flatten().for_each(|pin| self.offer(pin));
-        Ok(())
+        Ok(pins.into_iter().flatten().collect())
     }
 }
 

@@ -3,22 +3,25 @@
 
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    StatusFilter, TrackerStatus,
+    PeerId, StatusFilter, TrackerStatus,
     ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer},
 };
 
-/// Returns the worst status among the peers allocated to the pin. Unreachable peers are ignored unless no other peer
-/// reports a status.
+/// Returns the worst status among the peers allocated to the pin. Peers in trouble count only if there are no others.
+///
+/// Clients give up at `failed`, and some delete the pin. So a pin that a peer is still going to retry is `pinning`.
 pub(super) fn of(peers: &[PinStatusOnPeer]) -> Status {
-    let any = |wanted: &[TrackerStatus]| peers.iter().any(|peer| wanted.contains(&peer.status));
-    if any(&[TrackerStatus::PinError]) {
-        Status::Failed
-    } else if any(&[TrackerStatus::PinQueued, TrackerStatus::UnexpectedlyUnpinned]) {
+    let any = |wanted: &[TrackerStatus]| {
+        peers.iter().any(|peer| wanted.contains(&peer.status) && !is_retrying(peer))
+    };
+    if any(&[TrackerStatus::PinQueued, TrackerStatus::UnexpectedlyUnpinned]) {
         Status::Queued
     } else if any(&[TrackerStatus::Pinning]) {
         Status::Pinning
     } else if any(&[TrackerStatus::Pinned]) {
         Status::Pinned
+    } else if peers.iter().any(is_retrying) {
+        Status::Pinning
     } else if any(&[TrackerStatus::ClusterError]) {
         Status::Failed
     } else {
@@ -27,14 +30,26 @@ pub(super) fn of(peers: &[PinStatusOnPeer]) -> Status {
     }
 }
 
+/// Returns whether the peer has failed to pin. That includes its further attempts, so that a pin's status does not change
+/// with each of them.
+fn is_retrying(peer: &PinStatusOnPeer) -> bool {
+    match peer.status {
+        TrackerStatus::PinError => true,
+        TrackerStatus::PinQueued => peer.attempt_count > 0,
+        TrackerStatus::Pinning => peer.attempt_count > 1,
+        _ => false,
+    }
+}
+
 /// Like [`of`], for an entry of a list with the filter [`unfinished`]. Such a list leaves out the peers that hold the pin.
-pub(super) fn of_unfinished(found: &GlobalPinStatus) -> Status {
+pub(super) fn of_unfinished(found: &GlobalPinStatus, members: &[PeerId]) -> Status {
     let GlobalPinStatus { pin, peers, .. } = found;
-    let only_silence = peers.iter().all(|peer| peer.status == TrackerStatus::ClusterError);
-    // A pin without allocations is for everybody, and so for the local peer.
-    let one_is_left_out = pin.allocations.is_empty()
-        || pin.allocations.iter().any(|holder| peers.iter().all(|peer| peer.peer != *holder));
-    if only_silence && one_is_left_out { Status::Pinned } else { of(peers) }
+    let only_trouble =
+        peers.iter().all(|peer| peer.status == TrackerStatus::ClusterError || is_retrying(peer));
+    // A pin without allocations is for everybody.
+    let holders = if pin.allocations.is_empty() { members } else { &pin.allocations };
+    let one_is_left_out = holders.iter().any(|holder| peers.iter().all(|peer| peer.peer != *holder));
+    if only_trouble && one_is_left_out { Status::Pinned } else { of(peers) }
 }
 
 /// Returns a filter for unfinished pins: those that are not known to be pinned everywhere they should be.
@@ -51,7 +66,7 @@ pub(super) fn unfinished() -> StatusFilter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_core::{PeerId, UnixMillis};
+    use cluster_core::UnixMillis;
 
     #[test]
     fn the_worst_status_of_a_peer_counts() {
@@ -76,7 +91,10 @@ mod tests {
             (&[Pinned, Remote][..], Status::Pinned),
             (&[Pinned, Pinning], Status::Pinning),
             (&[Pinning, PinQueued], Status::Queued),
-            (&[PinQueued, PinError], Status::Failed),
+            (&[PinQueued, PinError], Status::Queued),
+            (&[PinError, Remote], Status::Pinning),
+            (&[PinError, ClusterError], Status::Pinning),
+            (&[Pinned, PinError], Status::Pinned),
             (&[UnexpectedlyUnpinned], Status::Queued),
             (&[Pinned, ClusterError], Status::Pinned),
             (&[Pinned, UnpinError], Status::Pinned),
@@ -87,5 +105,9 @@ mod tests {
             let peers: Vec<_> = statuses.iter().copied().map(peer).collect();
             assert_eq!(of(&peers), expected, "{statuses:?}");
         }
+        assert_eq!(
+            of(&[peer(Pinned), PinStatusOnPeer { attempt_count: 2, ..peer(Pinning) }]),
+            Status::Pinned
+        );
     }
 }

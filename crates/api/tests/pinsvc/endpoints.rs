@@ -35,7 +35,7 @@ async fn a_pin_is_requested_found_and_removed() {
     let failed = server.send(&format!("GET /pins/{id}"), &[]).await.json();
     assert_eq!(
         (&failed["status"], &failed["info"]["status_details"]),
-        (&json!("failed"), &json!("peer 1: no space"))
+        (&json!("pinning"), &json!("peer 1: no space"))
     );
 
     let removed = server.send(&format!("DELETE /pins/{id}"), &[]).await;

@@ -4,7 +4,10 @@ use crate::{
     pinset::{NOW, cid},
     server::TestServer,
 };
-use cluster_core::TrackerStatus::{self, PinError, PinQueued, Pinned, Pinning, Unpinned};
+use cluster_core::{
+    TrackerStatus::{self, ClusterError, PinError, PinQueued, Pinned, Pinning, Unpinned},
+    UnixSeconds,
+};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -96,8 +99,8 @@ async fn lists_can_be_restricted_to_statuses() {
     let server = TestServer::start().await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     // All pins were just created. `Unpinned` simulates a pin that has not reached its allocated peer yet.
-    let statuses: [(TrackerStatus, usize); 5] =
-        [(Pinned, 40), (PinQueued, 30), (Pinning, 20), (PinError, 15), (Unpinned, 1)];
+    let statuses: [(TrackerStatus, usize); 6] =
+        [(Pinned, 40), (PinQueued, 30), (Pinning, 12), (PinError, 8), (ClusterError, 15), (Unpinned, 1)];
     let mut number = 0;
     for (status, pins) in statuses {
         for _ in 0..pins {
@@ -136,4 +139,18 @@ async fn a_pin_is_found_by_its_cid_right_after_the_request() {
     ] {
         assert_eq!(page(&server, &query).await.count, count, "{query}");
     }
+}
+
+#[tokio::test]
+async fn edited_pins_keep_their_place_in_the_pages() {
+    let server = TestServer::start().await;
+    let status = |number: usize| if number.is_multiple_of(3) { Pinning } else { Pinned };
+    (0..60).for_each(|number| server.pinset.add(cid(number), "", Some(NOW + number as u64), status(number)));
+    let before = all_pages(&server, "status=pinned", exactly).await;
+    for number in (0..60).step_by(2) {
+        let mut pin = server.pinset.pin_of(cid(number)).unwrap();
+        (pin.created, pin.timestamp) = (Some(pin.created_at()), Some(UnixSeconds(NOW + 1000)));
+        server.pinset.put(pin, status(number));
+    }
+    assert_eq!((before.len(), all_pages(&server, "status=pinned", exactly).await), (40, before));
 }

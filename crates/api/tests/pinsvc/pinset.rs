@@ -145,8 +145,10 @@ impl ClusterApi for Pinset {
         let mut all: Vec<_> = keys.iter().map(|key| self.status_of(key)).collect();
         all.iter_mut().for_each(|status| status.peers.retain(|peer| filter.matches(peer.status)));
         all.retain(|status| !status.peers.is_empty());
-        // As in a real cluster, the statuses of other peers come without the options of the pin.
-        all.iter_mut().for_each(|status| status.pin = Pin::new(status.pin.cid));
+        // As in a real cluster, the statuses of other peers come with only a part of the pin.
+        for GlobalPinStatus { pin, .. } in &mut all {
+            *pin = Pin { allocations: pin.allocations.clone(), ..Pin::new(pin.cid) };
+        }
         stream::iter([Ok(all)]).boxed()
     }
 
@@ -184,7 +186,7 @@ impl BrowseApi for Pinset {
             pins.values().map(|(pin, _)| pin).filter(|pin| search.matches(pin)).cloned().collect();
         if search.order == SearchOrder::Newest {
             found.retain(|pin| pin.timestamp.is_some());
-            found.sort_by_key(|pin| std::cmp::Reverse((pin.timestamp, pin.key())));
+            found.sort_by_key(|pin| std::cmp::Reverse((pin.created_second(), pin.key())));
         }
         let start = after.map_or(0, |after| usize::from_be_bytes(after.try_into().unwrap()));
         // Return short pages on purpose: the contract of `search_pins` allows it, so callers must cope.

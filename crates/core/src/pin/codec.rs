@@ -1,7 +1,7 @@
 //! Protobuf encoding of pins for storage. The bytes match reference/wire-protocol.md#pins-as-values exactly.
 
 use super::{Metadata, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors};
-use crate::time::UnixSeconds;
+use crate::{metric::UnixNanos, time::UnixSeconds};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -27,6 +27,8 @@ struct PinMessage {
     /// Go ignores this field.
     #[prost(bytes = "vec", repeated, tag = "101")]
     named: Vec<Vec<u8>>,
+    #[prost(sfixed64, tag = "110")]
+    created: i64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -92,6 +94,7 @@ impl Pin {
             }),
             timestamp: self.timestamp.map_or(0, |t| t.0),
             named: self.named.iter().map(|p| p.to_bytes()).collect(),
+            created: self.created.map_or(0, |t| t.0),
         }
         .encode_to_vec()
     }
@@ -132,6 +135,7 @@ impl Pin {
                 origins: options.origins.into_iter().filter_map(|b| Multiaddr::try_from(b).ok()).collect(),
             },
             timestamp: (message.timestamp != 0).then_some(UnixSeconds(message.timestamp)),
+            created: (message.created > 0).then_some(UnixNanos(message.created)),
         })
     }
 

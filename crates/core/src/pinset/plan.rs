@@ -64,7 +64,7 @@ pub fn plan(
             };
             let source = stored_pin::pin(&from_key, &row);
             debug_assert_eq!(pin.key(), *key);
-            Ok(plan_update(pin, &source, now))
+            Ok(plan_update(pin, &source, current, now))
         }
     }
 }
@@ -99,7 +99,7 @@ fn plan_pin(
         check_repin(&pin, current)?;
     }
     if !operation.is_repair {
-        pin.timestamp = Some(now.seconds());
+        set_times(&mut pin, current, now);
     }
     // Skip allocation for uploaded content, whose pin already lists the peers that received the blocks, and for meta
     // pins, which no peer holds.
@@ -139,7 +139,12 @@ fn check_repin(pin: &Pin, current: &Pin) -> Result<(), Rejection> {
     }
 }
 
-fn plan_update(wish: &Pin, source: &Pin, now: UnixMillis) -> Result<Planned, Rejection> {
+fn plan_update(
+    wish: &Pin,
+    source: &Pin,
+    current: Option<&Pin>,
+    now: UnixMillis,
+) -> Result<Planned, Rejection> {
     if source.kind != PinKind::Data {
         return Err(Rejection::NotUpdatable);
     }
@@ -152,8 +157,21 @@ fn plan_update(wish: &Pin, source: &Pin, now: UnixMillis) -> Result<Planned, Rej
     if let Some(at) = wish.options.expire_at.filter(|at| at.millis() > now) {
         pin.options.expire_at = Some(at);
     }
-    pin.timestamp = Some(now.seconds());
+    pin.created = wish.created;
+    set_times(&mut pin, current, now);
     put(pin)
+}
+
+/// Dates `pin`, whose `created` is the time at which the request arrived, if the submitting peer gave one.
+fn set_times(pin: &mut Pin, current: Option<&Pin>, now: UnixMillis) {
+    pin.timestamp = Some(now.seconds());
+    match current {
+        // With both times in the same second, the pin needs only one row in the index by time.
+        None => pin.timestamp = pin.timestamp.min(pin.created_second()),
+        Some(current) if pin.created.is_some() => pin.created = Some(current.created_at()),
+        // Raft's members must all store the same bytes, also those of a release that knows no `created`.
+        Some(current) => pin.created = current.created,
+    }
 }
 
 fn put(pin: Pin) -> Result<Planned, Rejection> {

@@ -50,7 +50,7 @@ impl RequestRow {
 }
 
 /// Hashes an operation's change and precondition. Excludes the fields that can differ between retries: the candidate
-/// peers, the timestamp, and an expiry computed from `expires_in`.
+/// peers, the times, and an expiry computed from `expires_in`.
 pub fn hash(operation: &Operation) -> [u8; 32] {
     let mut hash = Sha256::new();
     let mut part = |bytes: &[u8]| {
@@ -59,7 +59,7 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
     };
     let mut pin = |pin: &crate::Pin| {
         let mut requested = pin.clone();
-        (requested.timestamp, requested.named) = (None, Vec::new());
+        (requested.timestamp, requested.created, requested.named) = (None, None, Vec::new());
         if let Some(lifetime) = operation.expires_in {
             requested.options.expire_at = None;
             part(&lifetime.as_nanos().to_be_bytes());

@@ -44,6 +44,28 @@ pub struct PinSearch {
     pub created_before: Option<UnixMillis>,
     /// The order in which the pins are returned.
     pub order: SearchOrder,
+    /// Which time of a pin the conditions and the order refer to.
+    pub time: PinTime,
+}
+
+/// One of the two times of a pin. They differ once it was edited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum PinTime {
+    /// When the present version was created.
+    #[default]
+    Timestamp,
+    /// When the CID was first pinned.
+    FirstPinned,
+}
+
+impl PinTime {
+    fn of(self, pin: &Pin) -> Option<UnixMillis> {
+        match self {
+            Self::Timestamp => pin.timestamp,
+            Self::FirstPinned => pin.created_second(),
+        }
+        .map(crate::UnixSeconds::millis)
+    }
 }
 
 /// The sort order of search results.
@@ -89,6 +111,7 @@ impl Default for PinSearch {
             created_from: None,
             created_before: None,
             order: SearchOrder::Any,
+            time: PinTime::Timestamp,
         }
     }
 }
@@ -96,13 +119,13 @@ impl Default for PinSearch {
 impl PinSearch {
     /// Returns whether the query filters by nothing but pin type, and requests no particular order.
     pub fn is_all(&self) -> bool {
-        *self == Self { kinds: self.kinds, ..Self::default() }
+        *self == Self { kinds: self.kinds, time: self.time, ..Self::default() }
     }
 
     /// Returns whether a pin matches.
     pub fn matches(&self, pin: &Pin) -> bool {
         let options = &pin.options;
-        let created = pin.timestamp.map(crate::UnixSeconds::millis);
+        let created = self.time.of(pin);
         self.kinds.matches(pin.kind)
             && self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
@@ -182,6 +205,7 @@ pub fn page(
     let mut rows = Rows::open(snapshot, search, after)?;
     let mut found = FoundPins { pins: Vec::new(), next: None };
     let mut looked_at = 0;
+    let is_by_time = rows.index_range.as_ref().is_some_and(|range| range.index == SearchIndex::Created);
     let limit = limit.max(1);
     let is_large = Counters::read(snapshot, Counter::Kind(PinKind::Data.stored()))? > LARGE;
     let max_rows =
@@ -197,8 +221,12 @@ pub fn page(
                 return Ok(found);
             }
             looked_at += 1;
+            // An edited pin has a row for each of its times.
+            let is_its_row = |pin: &Pin| {
+                !is_by_time || search.time.of(pin).is_some_and(|at| position.starts_with(&at.0.to_be_bytes()))
+            };
+            found.pins.extend(pin.filter(|pin| search.matches(pin) && is_its_row(pin)));
             found.next = Some(position);
-            found.pins.extend(pin.filter(|pin| search.matches(pin)));
         }
         if is_last {
             found.next = None;

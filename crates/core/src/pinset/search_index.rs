@@ -20,7 +20,8 @@ pub enum SearchIndex {
     Name,
     /// Indexes pins by each of their metadata key-value pairs.
     Metadata,
-    /// Indexes pins by creation time. Pins without a timestamp are omitted.
+    /// Indexes pins by their timestamp, and also by the second in which they were first pinned if that differs. Pins
+    /// without a timestamp are omitted.
     Created,
 }
 
@@ -61,10 +62,11 @@ impl SearchIndex {
 pub fn rows<'a>(key: &'a PinKey, pin: &'a Pin) -> impl Iterator<Item = (SearchIndex, Vec<u8>)> + 'a {
     let name = Some(&pin.options.name).filter(|name| !name.is_empty());
     let metadata = pin.options.metadata.iter();
+    let times = pin.timestamp.into_iter().chain(pin.created_second().filter(|at| Some(*at) != pin.timestamp));
     name.map(|name| (SearchIndex::Name, with_key(name_exactly(name), key)))
         .into_iter()
         .chain(metadata.map(|(k, v)| (SearchIndex::Metadata, with_key(metadata_exactly(k, v), key))))
-        .chain(pin.timestamp.map(|at| (SearchIndex::Created, TrackerRow::time_key(at.millis().0, key))))
+        .chain(times.map(|at| (SearchIndex::Created, TrackerRow::time_key(at.millis().0, key))))
 }
 
 /// Returns the index key prefix for pins named exactly `name`.

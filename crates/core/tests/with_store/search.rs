@@ -2,13 +2,14 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKind, PinKindFilter, ReplicationFactors, UnixMillis, UnixSeconds,
+    metric::UnixNanos,
     pinset::{
         Input, NoBackend, Writer, WriterConfig,
         check::check,
         format,
         indexing::{self, IndexState},
         mutation::LaneRule,
-        search::{self, PinSearch, SearchError, SearchOrder},
+        search::{self, PinSearch, PinTime, SearchError, SearchOrder},
         search_index::SearchIndex,
     },
     ports::{
@@ -39,6 +40,8 @@ fn some_pin(n: u32, rng: &mut ChaCha8Rng) -> Pin {
             pin.options.metadata.insert(key.to_owned(), format!("v{}", rng.random_range(0..4)));
         }
     }
+    pin.created =
+        rng.random_bool(0.5).then(|| UnixNanos::from_millis(UnixMillis(NOW.0 + rng.random_range(0..50_000))));
     pin
 }
 
@@ -122,6 +125,7 @@ fn searches() -> Vec<PinSearch> {
     }
     for order in [SearchOrder::Any, SearchOrder::Newest, SearchOrder::Oldest] {
         searches.push(PinSearch { order, ..any() });
+        searches.push(PinSearch { created_before: at(20), order, time: PinTime::FirstPinned, ..any() });
         searches.push(PinSearch { metadata: vec![metadata("", "v0")], order, ..any() });
         searches.push(PinSearch { created_from: at(5), created_before: at(20), order, ..any() });
         searches.push(PinSearch { created_before: at(7), name: text("b"), order, ..any() });
@@ -145,7 +149,11 @@ fn a_search_finds_the_same_pins_as_a_full_scan() {
             let found = world.search(&search, limit);
             let keys: BTreeSet<_> = found.iter().map(Pin::key).collect();
             assert_eq!((keys, found.len()), (expected.clone(), expected.len()), "{search:?}");
-            let mut times: Vec<_> = found.iter().map(|pin| pin.timestamp.map(UnixSeconds::millis)).collect();
+            let time = |pin: &Pin| match search.time {
+                PinTime::Timestamp => pin.timestamp,
+                PinTime::FirstPinned => pin.created_second(),
+            };
+            let mut times: Vec<Option<UnixSeconds>> = found.iter().map(time).collect();
             match search.order {
                 SearchOrder::Any => {}
                 SearchOrder::Oldest => assert!(times.is_sorted()),

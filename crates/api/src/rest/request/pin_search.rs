@@ -40,6 +40,7 @@ pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearc
             Some("oldest") => SearchOrder::Oldest,
             Some(_) => return Err(PinSearchError::Order),
         },
+        ..PinSearch::default()
     })
 }
 
@@ -66,6 +67,7 @@ mod tests {
                 created_from: Some(UnixMillis(1_700_000_000_000)),
                 created_before: Some(UnixMillis(1_700_000_001_000)),
                 order: SearchOrder::Newest,
+                ..PinSearch::default()
             }
         );
         assert_eq!(parse("created-from=yesterday"), Err(PinSearchError::Time { name: "created-from" }));

@@ -59,7 +59,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .random_bool(0.3)
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
-        is_repair: false,
+        is_repair: random.random(),
     };
     let replication = ReplicationFactors { min: random.random(), max: random.random() };
     Proposal {
@@ -127,7 +127,7 @@ fn a_later_version_is_recognized() {
 
 #[test]
 fn a_wrong_count_of_peers_reserves_no_memory() {
-    let row = RowWriter::new(VERSION)
+    let row = RowWriter::new(PLAIN)
         .raw(&[0; 8])
         .int(0)
         .int(0)
