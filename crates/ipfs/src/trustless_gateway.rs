@@ -1,18 +1,38 @@
 //! Gets blocks from a trustless gateway outside the cluster (reference/embedded-node.md#content-from-outside).
 
+mod pause;
+mod url;
+
+pub use url::{BadGatewayUrl, GatewayUrl};
+
 use bytes::{Bytes, BytesMut};
 use cid::Cid;
 use cluster_core::{
     ErrorChain,
     ports::{
-        BoxFuture, ContentSource,
-        content::{MAX_BLOCK, SourceError},
+        BoxFuture, BoxStream, ContentSource,
+        content::{ContentBlock, MAX_BLOCK, SourceError},
     },
 };
-use futures_util::future::join_all;
-use http::{StatusCode, header::ACCEPT};
-use reqwest::{Client, Url, redirect::Policy};
-use std::{fmt, net::IpAddr, str::FromStr, time::Duration};
+use cluster_unixfs::car::CarReader;
+use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
+use http::{
+    StatusCode,
+    header::{ACCEPT, RETRY_AFTER},
+};
+use pause::Pause;
+use reqwest::{
+    Client, Response,
+    dns::{Addrs, Name, Resolve, Resolving},
+    redirect::Policy,
+};
+use std::{
+    fmt,
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::{sleep, timeout};
 
 /// Number of blocks that one `fetch` asks for, each in a request of its own.
 const AT_ONCE: usize = 4;
@@ -20,44 +40,20 @@ const AT_ONCE: usize = 4;
 /// How long a block may take. A gateway may have to search its own network for it first.
 const BLOCK_LIMIT: Duration = Duration::from_secs(60);
 
+/// How long a CAR file may stand still. The rest is then fetched block by block, which is more patient.
+const CAR_SILENCE: Duration = Duration::from_secs(10);
+
+/// How often a CAR file is asked for, if the gateway asks for short pauses.
+const CAR_ATTEMPTS: usize = 3;
+
 const MAX_REDIRECTS: usize = 5;
 
-/// The address of a gateway: HTTPS, or HTTP to this machine.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GatewayUrl(Url);
-
-/// Why a text is not a [`GatewayUrl`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a URL such as https://gateway.example, without password or query; http only for this machine")]
-pub struct BadGatewayUrl;
-
-impl FromStr for GatewayUrl {
-    type Err = BadGatewayUrl;
-
-    fn from_str(text: &str) -> Result<Self, BadGatewayUrl> {
-        // People often copy the address with the beginning of a content path.
-        let text = text.trim().trim_end_matches('/');
-        let url: Url = text.strip_suffix("/ipfs").unwrap_or(text).parse().map_err(|_| BadGatewayUrl)?;
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-        let is_local = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-        let is_safe = url.scheme() == "https" || (url.scheme() == "http" && is_local);
-        let is_plain =
-            url.username().is_empty() && url.password().is_none() && url.query().or(url.fragment()).is_none();
-        if is_safe && is_plain { Ok(Self(url)) } else { Err(BadGatewayUrl) }
-    }
-}
-
-impl fmt::Display for GatewayUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.0.as_str().trim_end_matches('/'))
-    }
-}
-
 /// A client of one trustless gateway.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct TrustlessGateway {
     url: GatewayUrl,
     client: Client,
+    pause: Arc<Pause>,
 }
 
 impl TrustlessGateway {
@@ -67,28 +63,51 @@ impl TrustlessGateway {
     /// When the system has no CA certificates.
     pub fn new(url: GatewayUrl) -> Result<Self, SourceError> {
         cluster_runtime::choose_tls_cryptography();
-        // Following a redirect to plain HTTP would let a gateway aim this peer's requests at its own local services.
-        let redirects = Policy::custom(|attempt| {
-            match attempt.url().scheme() == "https" && attempt.previous().len() <= MAX_REDIRECTS {
+        let own = url.clone();
+        let redirects = Policy::custom(move |attempt| {
+            match own.may_redirect_to(attempt.url()) && attempt.previous().len() <= MAX_REDIRECTS {
                 true => attempt.follow(),
                 false => attempt.stop(),
             }
         });
-        let mut client = Client::builder().redirect(redirects).timeout(BLOCK_LIMIT);
-        if url.0.scheme() == "http" {
-            client = client.no_proxy().tls_certs_only([]);
+        // A gateway with subdomains is another host for each block, so its idle connections would pile up.
+        let mut client = Client::builder().redirect(redirects).pool_idle_timeout(Duration::from_secs(5));
+        if url.is_localhost() {
+            client = client.pool_max_idle_per_host(0);
+        }
+        if url.is_plain_http() {
+            client = client.no_proxy().tls_certs_only([]).dns_resolver(Arc::new(Loopback));
         }
         let agent = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));
-        Ok(Self { client: client.user_agent(agent).build().map_err(failed)?, url })
+        Ok(Self { client: client.user_agent(agent).build().map_err(failed)?, url, pause: Arc::default() })
+    }
+
+    /// Sends a request, unless the gateway has asked for a pause that is not over.
+    async fn get(&self, cid: &Cid, format: &str, accept: &str) -> Result<Response, SourceError> {
+        if self.pause.left().is_none() {
+            let request = self.client.get(format!("{}/ipfs/{cid}?format={format}", self.url));
+            let response = request.header(ACCEPT, accept).send().await.map_err(failed)?;
+            let retry_after = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
+            // With other statuses, the header is about this one CID.
+            match (response.status(), retry_after) {
+                (StatusCode::TOO_MANY_REQUESTS, _) | (StatusCode::SERVICE_UNAVAILABLE, Some(_)) => {
+                    self.pause.begin(retry_after);
+                }
+                _ => {
+                    self.pause.on_served();
+                    return Ok(response);
+                }
+            }
+        }
+        let seconds = self.pause.left().unwrap_or_default().as_secs_f32().ceil();
+        Err(SourceError(format!("it has too many requests, and gets no more for {seconds}s")))
     }
 
     async fn block(&self, cid: &Cid) -> Result<Option<Bytes>, SourceError> {
-        let request = self.client.get(format!("{}/ipfs/{cid}?format=raw", self.url));
-        let mut response = request.header(ACCEPT, "application/vnd.ipld.raw").send().await.map_err(failed)?;
+        let mut response = self.get(cid, "raw", "application/vnd.ipld.raw").await?;
         match response.status() {
             StatusCode::OK => {}
-            // A gateway that searches a network reports an unsuccessful search as a timeout.
-            StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::GATEWAY_TIMEOUT => return Ok(None),
+            StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),
             other => return Err(SourceError(format!("it answered with status {other}"))),
         }
         let mut block = BytesMut::new();
@@ -100,10 +119,69 @@ impl TrustlessGateway {
         }
         Ok(Some(block.freeze()))
     }
+
+    /// Returns the response that has the CAR file; `None` if the gateway sends none.
+    async fn car(self, root: Cid) -> Result<Option<Response>, SourceError> {
+        for _ in 0..CAR_ATTEMPTS {
+            // One request later is cheaper for both sides than one for each block.
+            if let Some(left) = self.pause.left().filter(|left| *left <= CAR_SILENCE) {
+                sleep(left).await;
+            }
+            let accept = "application/vnd.ipld.car; version=1; order=dfs; dups=n";
+            match within(CAR_SILENCE, self.get(&root, "car", accept)).await {
+                Err(_) if self.pause.left().is_some() => {}
+                answer => return Ok(Some(answer?).filter(|response| response.status() == StatusCode::OK)),
+            }
+        }
+        Ok(None)
+    }
 }
 
-fn failed(error: reqwest::Error) -> SourceError {
+/// Reads a CAR file up to its end, or to the first block that does not match its CID.
+fn blocks_of(response: Response) -> BoxStream<'static, Result<ContentBlock, SourceError>> {
+    let pieces =
+        stream::try_unfold((response, CarReader::new(MAX_BLOCK)), async |(mut response, mut car)| {
+            let piece = within(CAR_SILENCE, async { response.chunk().await.map_err(failed) }).await?;
+            let Some(piece) = piece else { return Ok::<_, SourceError>(None) };
+            let hashed = cluster_runtime::blocking(move || {
+                car.push(&piece);
+                let mut blocks = Vec::new();
+                while !matches!(blocks.last(), Some(Err(_)))
+                    && let Some(block) = car.next_block().transpose()
+                {
+                    blocks.push(
+                        block.map(|block| ContentBlock { cid: block.cid, data: block.data }).map_err(failed),
+                    );
+                }
+                (blocks, car)
+            });
+            let (blocks, car) = hashed.await.map_err(failed)?;
+            Ok(Some((stream::iter(blocks), (response, car))))
+        });
+    pieces.try_flatten().boxed()
+}
+
+async fn within<T>(
+    limit: Duration,
+    work: impl Future<Output = Result<T, SourceError>>,
+) -> Result<T, SourceError> {
+    timeout(limit, work)
+        .await
+        .map_err(|_| SourceError(format!("it did not answer within {}s", limit.as_secs())))?
+}
+
+fn failed(error: impl std::error::Error + 'static) -> SourceError {
     SourceError(ErrorChain(&error).to_string())
+}
+
+/// Resolves `localhost` and the names below it, which not every system knows.
+struct Loopback;
+
+impl Resolve for Loopback {
+    fn resolve(&self, _: Name) -> Resolving {
+        let addresses: [SocketAddr; 2] = [(Ipv4Addr::LOCALHOST, 0).into(), (Ipv6Addr::LOCALHOST, 0).into()];
+        Box::pin(async move { Ok(Box::new(addresses.into_iter()) as Addrs) })
+    }
 }
 
 impl fmt::Display for TrustlessGateway {
@@ -114,7 +192,7 @@ impl fmt::Display for TrustlessGateway {
 
 impl ContentSource for TrustlessGateway {
     fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
-        let requests = cids.iter().take(AT_ONCE).map(|cid| self.block(cid));
+        let requests = cids.iter().take(AT_ONCE).map(|cid| within(BLOCK_LIMIT, self.block(cid)));
         Box::pin(async {
             // A failure after the first block only ends the answer: the next request begins there.
             let mut answers = join_all(requests).await.into_iter();
@@ -122,29 +200,9 @@ impl ContentSource for TrustlessGateway {
             Ok(first.into_iter().chain(answers.map_while(Result::ok)).collect())
         })
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn plain_http_is_only_for_this_machine() {
-        let read = |text: &str| text.parse::<GatewayUrl>().map(|url| url.to_string()).ok();
-        for same in ["https://gateway.example", " https://gateway.example/ ", "https://gateway.example/ipfs/"]
-        {
-            assert_eq!(read(same).as_deref(), Some("https://gateway.example"));
-        }
-        for local in ["http://127.0.0.1:8080", "http://localhost:8080", "http://[::1]:8080"] {
-            assert_eq!(read(local).as_deref(), Some(local));
-        }
-        for refused in [
-            "http://gateway.example",
-            "gateway.example",
-            "https://me:word@gateway.example",
-            "https://a.example?key=1",
-        ] {
-            assert_eq!(read(refused), None, "{refused}");
-        }
+    fn fetch_dag(&self, root: Cid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
+        let response = stream::once(self.clone().car(root)).try_filter_map(|response| async { Ok(response) });
+        Some(response.map_ok(blocks_of).try_flatten().boxed())
     }
 }

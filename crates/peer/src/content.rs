@@ -2,11 +2,13 @@
 //!
 //! Kubo daemons exchange content among themselves. An embedded node cannot, so a peer does it for the node, and also for
 //! its Kubo if the content is on a node. `supplied` decides when, `missing` finds out which blocks are missing, and
-//! `sources` asks for them. `car_pieces` looks after the pins whose blocks a user sends in CAR files.
+//! `sources` asks for them. From a gateway, `download` gets many at once.
+//! `car_pieces` looks after the pins whose blocks a user sends in CAR files.
 
 mod car_pieces;
 mod checking;
 mod copying;
+mod download;
 mod missing;
 mod sources;
 mod supplied;

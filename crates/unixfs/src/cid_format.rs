@@ -104,15 +104,18 @@ pub fn inlined<const S: usize>(cid: &CidGeneric<S>) -> Option<&[u8]> {
     (cid.hash().code() == HashFunction::IDENTITY.code()).then(|| cid.hash().digest())
 }
 
-/// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function.
+/// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function, or the digest is too long.
 pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool> {
     let hash = HashFunction::from_code(cid.hash().code()).ok()?;
     let digest = cid.hash().digest();
     if hash == HashFunction::IDENTITY {
         return Some(digest == data);
     }
+    if digest.len() > HashFunction::LONGEST {
+        return None;
+    }
     // Accept a truncated digest, unless it is so short that collisions are easy to find.
-    Some(digest.len() >= HashFunction::SHORTEST && hash.digest(data).as_ref().starts_with(digest))
+    Some(digest.len() >= HashFunction::SHORTEST && hash.longest_digest(data).as_ref().starts_with(digest))
 }
 
 /// Returns for each block whether its data [`matches`] its CID. Faster than checking them one by one.
@@ -140,4 +143,21 @@ pub fn lengthen<const S: usize>(cid: &CidGeneric<S>) -> LongCid {
     // `resize` cannot fail, because no CID of ours has a larger multihash capacity than a `LongCid`.
     let hash = cid.hash().resize().unwrap_or_default();
     LongCid::new(cid.version(), cid.codec(), hash).unwrap_or_else(|_| LongCid::new_v1(cid.codec(), hash))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn blake3_digests_of_any_storable_length_are_checked_in_full() {
+        let mut digest = [0; 128];
+        blake3::Hasher::new().update(b"data").finalize_xof().fill(&mut digest);
+        let check =
+            |digest: &[u8]| matches(&LongCid::new_v1(RAW, Multihash::wrap(0x1e, digest).unwrap()), b"data");
+        assert_eq!([20, 32, 33, 64].map(|length| check(&digest[..length])), [Some(true); 4]);
+        assert_eq!(check(&digest), None);
+        digest[63] ^= 1;
+        assert_eq!(check(&digest[..64]), Some(false));
+    }
 }

@@ -3,7 +3,7 @@
 use crate::{
     Block, LongCid,
     car::CarReader,
-    cid_format::{DAG_CBOR, DAG_JSON, DAG_PB},
+    cid_format::{DAG_CBOR, DAG_JOSE, DAG_JSON, DAG_PB},
     links::links,
     read::{FolderReader, Resolver, Step, inspect},
 };
@@ -44,7 +44,7 @@ pub fn node(bytes: &[u8]) {
     let Ok(hash) = multihash::Multihash::wrap(0x12, &[0; 32]) else { return };
     let cid = LongCid::new_v1(DAG_PB, hash);
     let _ = inspect(&cid, bytes);
-    for codec in [DAG_PB, DAG_CBOR, DAG_JSON] {
+    for codec in [DAG_PB, DAG_CBOR, DAG_JOSE, DAG_JSON] {
         let cid = LongCid::new_v1(codec, hash);
         let _ = links(&cid, bytes);
         let mut path = Resolver::new(&cid, "a/0");

@@ -51,6 +51,7 @@ pub mod car;
 mod chunk_buffer;
 mod chunker;
 pub mod cid_format;
+mod document;
 mod file;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;

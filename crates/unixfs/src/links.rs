@@ -2,15 +2,15 @@
 
 use crate::{
     LongCid, Malformed,
-    cid_format::{self, CBOR, DAG_CBOR, DAG_JOSE, DAG_JSON, DAG_PB, JSON, RAW},
+    cid_format::{self, CBOR, DAG_PB, JSON, RAW},
+    document::Codec,
     node::{DagNode, read_cid},
     read::ReadError,
 };
 use cid::{Cid, CidGeneric};
-use serde_json::Value;
 
-/// The CBOR tag of a link.
-const LINK_TAG: u64 = 42;
+const OTHER_CODEC: Malformed =
+    Malformed("its codec is not one of dag-pb, dag-cbor, dag-json, dag-jose, cbor, json and raw");
 
 /// Returns whether blocks with the codec of `cid` may have links, and so must be read to walk a DAG.
 pub fn may_link(cid: &Cid) -> bool {
@@ -45,11 +45,7 @@ fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<Cid>) -> Result<(), Re
         DAG_PB => {
             DagNode::read(block).map(|node| node.links.iter().filter_map(|link| read_cid(link.cid)).collect())
         }
-        DAG_CBOR | DAG_JOSE => cbor_links(block),
-        DAG_JSON => json_links(block),
-        _ => {
-            Err(Malformed("its codec is not one of dag-pb, dag-cbor, dag-json, dag-jose, cbor, json and raw"))
-        }
+        _ => Codec::of(cid).ok_or(OTHER_CODEC).and_then(|codec| codec.links(block)),
     };
     for link in direct.map_err(|cause| ReadError::Malformed { cid: Box::new(*cid), cause })? {
         match cid_format::inlined(&link) {
@@ -61,63 +57,13 @@ fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<Cid>) -> Result<(), Re
     Ok(())
 }
 
-/// Finds the links in one pass over the items. A decoder would build the whole value first, in many times the block's
-/// size, and would reorder the entries of maps.
-fn cbor_links(mut block: &[u8]) -> Result<Vec<LongCid>, Malformed> {
-    const CUT_OFF: Malformed = Malformed("it is cut off");
-    let (mut links, mut items_left, mut is_link) = (Vec::new(), 1u64, false);
-    while items_left > 0 {
-        let first = *block.split_off_first().ok_or(CUT_OFF)?;
-        let number = match first & 0x1f {
-            small @ 0..24 => u64::from(small),
-            size @ 24..28 => {
-                let bytes = block.split_off(..1 << (size - 24)).ok_or(CUT_OFF)?;
-                bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
-            }
-            _ => return Err(Malformed("an item has no definite length")),
-        };
-        let (mut content, mut items_inside) = (None, 0);
-        match first >> 5 {
-            2 | 3 => {
-                content = Some(block.split_off(..usize::try_from(number).or(Err(CUT_OFF))?).ok_or(CUT_OFF)?)
-            }
-            4 => items_inside = number,
-            5 => items_inside = number.saturating_mul(2),
-            6 => items_inside = 1,
-            _ => {}
-        }
-        if is_link {
-            let cid = content.and_then(|bytes| read_cid(bytes.strip_prefix(&[0])?));
-            links.push(cid.ok_or(Malformed("a link has no valid CID"))?);
-        }
-        is_link = first >> 5 == 6 && number == LINK_TAG;
-        items_left = (items_left - 1).saturating_add(items_inside);
-    }
-    if block.is_empty() { Ok(links) } else { Err(Malformed("bytes follow its end")) }
-}
-
-fn json_links(block: &[u8]) -> Result<Vec<LongCid>, Malformed> {
-    let value: Value = serde_json::from_slice(block).map_err(|_| Malformed("it is not JSON"))?;
-    let (mut links, mut open) = (Vec::new(), vec![&value]);
-    while let Some(value) = open.pop() {
-        match (json_link(value), value) {
-            (Some(text), _) => links.push(text.parse().map_err(|_| Malformed("a link has no valid CID"))?),
-            (_, Value::Object(map)) => open.extend(map.values().rev()),
-            (_, Value::Array(items)) => open.extend(items.iter().rev()),
-            _ => {}
-        }
-    }
-    Ok(links)
-}
-
-/// Returns the text of the CID if `value` is a link in dag-json.
-pub(crate) fn json_link(value: &Value) -> Option<&str> {
-    value.as_object().filter(|map| map.len() == 1)?.get("/")?.as_str()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        cid_format::{DAG_CBOR, DAG_JOSE, DAG_JSON},
+        read::{Resolver, Step},
+    };
     use multihash::Multihash;
 
     fn cid(codec: u64, number: u8) -> Cid {
@@ -136,6 +82,46 @@ mod tests {
         );
         assert_eq!(links(&cid(DAG_JSON, 0), json.as_bytes()).unwrap(), [a, b, c]);
         assert_eq!(links(&cid(CBOR, 0), &cbor).unwrap(), []);
+    }
+
+    /// Follows `path` through one block, and returns the last CID that it yields.
+    fn resolve(codec: u64, block: &[u8], path: &str) -> Result<Option<Cid>, ReadError> {
+        let (mut resolver, mut last) = (Resolver::new(&cid_format::lengthen(&cid(codec, 0)), path), None);
+        loop {
+            match resolver.step()? {
+                Step::Need(_) => resolver.supply(block.to_vec().into())?,
+                Step::Ready(next) => last = cid_format::shorten(&next),
+                Step::End => return Ok(last),
+            }
+        }
+    }
+
+    #[test]
+    fn a_signature_links_to_its_payload() {
+        let signed = cid(DAG_CBOR, 1);
+        let jose = [&b"\xa2\x67payload\x58\x24"[..], &signed.to_bytes(), b"\x6asignatures\x80"].concat();
+        assert_eq!(links(&cid(DAG_JOSE, 0), &jose).unwrap(), [signed]);
+        assert_eq!(resolve(DAG_JOSE, &jose, "link"), Ok(Some(signed)));
+        assert_eq!(links(&cid(DAG_CBOR, 0), &jose).unwrap(), []);
+        assert_eq!(links(&cid(DAG_JOSE, 0), b"\xa1\x6aciphertext\x41x").unwrap(), []);
+    }
+
+    #[test]
+    fn links_and_paths_are_followed_at_any_depth() {
+        let (leaf, depth) = (cid(RAW, 1), 5000);
+        let link = format!(r#"{{ "\/" : "{leaf}" }}"#);
+        let json =
+            [r#"{"a": "{\"/\":\"x\"}", "b": [1e999, "#.repeat(depth), link, "]}".repeat(depth)].concat();
+        let cbor =
+            [b"\xa2\x61a\x81\x00\x61b\x82\x01".repeat(depth), serde_ipld_dagcbor::to_vec(&leaf).unwrap()];
+        for (codec, block) in [(DAG_JSON, json.into_bytes()), (DAG_CBOR, cbor.concat())] {
+            assert_eq!(links(&cid(codec, 0), &block).unwrap(), [leaf]);
+            assert_eq!(resolve(codec, &block, &"b/1/".repeat(depth)), Ok(Some(leaf)));
+            assert_eq!(resolve(codec, &block, "b/0"), Ok(Some(cid(codec, 0))));
+            for absent in ["c", "b/2", "b/x", "b/0/0"] {
+                assert!(matches!(resolve(codec, &block, absent), Err(ReadError::NoEntry { .. })), "{absent}");
+            }
+        }
     }
 
     #[test]

@@ -180,6 +180,19 @@ fn content_from_outside_is_verified_and_only_fetched_for_pins() {
 }
 
 #[test]
+fn a_path_into_content_of_a_node_is_pinned_through_a_peer_with_kubo() {
+    let node = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let kubo = node.add_peer(Holder::Kubo, &[]).unwrap();
+    let root = node.add(&content(&node, 1), &["--no-pin"]).unwrap();
+    let pin = kubo.ctl(&["pin", "add", "--no-status", &format!("/ipfs/{root}/small/7")]).unwrap();
+    let cid = pin.split_whitespace().next().unwrap();
+    kubo.until_pinned(cid).unwrap();
+    assert_eq!(kubo.kubo.as_ref().unwrap().read_offline(cid).unwrap(), b"1 7");
+    let refused = kubo.ctl(&["pin", "add", &format!("/ipfs/{root}/absent")]).unwrap_err().to_string();
+    assert!(refused.contains("no link named"), "{refused}");
+}
+
+#[test]
 fn content_moves_to_the_node_and_back() {
     let mut peer = ContentPeer::start(Holder::Kubo, &[]).unwrap();
     let mut kubo = peer.kubo.take().unwrap();

@@ -40,6 +40,7 @@ mod node_speed;
 mod old_stores;
 mod one_peer;
 mod ordinary_acts;
+mod other_gateways;
 mod partition;
 mod pinning_service;
 mod powercut;

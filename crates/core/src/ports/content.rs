@@ -43,6 +43,12 @@ pub trait ContentSource: Display + Send + Sync + 'static {
     /// Asks for blocks, and answers for the first few, in order: `None` if the source lacks that block. It answers for
     /// at least one, and stops once the blocks fill about [`MAX_BLOCK`] bytes. The blocks are not verified.
     fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>>;
+
+    /// Asks for `root` and all blocks below it at once, parents first. Each block matches its CID, but the source may
+    /// leave blocks out or send others. Nothing happens until the stream is read. `None` if the source has no such request.
+    fn fetch_dag(&self, _root: Cid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
+        None
+    }
 }
 
 /// Why a [`ContentSource`] gave no answer.

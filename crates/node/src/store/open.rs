@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use std::{fs, io, path::Path, sync::Arc};
 
 /// The number of the format of the node's files (reference/embedded-node.md#files).
-const FORMAT_NUMBER: u8 = 2;
+const FORMAT_NUMBER: u8 = 3;
 
 pub(super) const PACKS_FOLDER: &str = "packs";
 const INDEX: &str = "index";
@@ -78,8 +78,11 @@ impl BlockStore {
         read_sample(&*index).map_err(index_failed)?;
         if format.as_deref() != Some(&[FORMAT_NUMBER]) {
             let mut batch = Batch::new();
-            if format.is_some() {
+            if format.as_deref() == Some(&[1]) {
                 write_ledger(&*index, &config.folder)?;
+            }
+            // The counts of format 2 leave out what a dag-jose block signs. An unpin would subtract it all the same.
+            if format.is_some() {
                 batch.put(META, RECOUNT, []);
             }
             batch.put(META, FORMAT, [FORMAT_NUMBER]);

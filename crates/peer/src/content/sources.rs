@@ -11,6 +11,7 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::cid_format;
+use futures_util::{FutureExt, future::select_all};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use std::{
@@ -19,7 +20,10 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::Semaphore;
+use tokio::{
+    sync::Semaphore,
+    time::{sleep, timeout},
+};
 
 /// How many searches for blocks run at once. Each holds a few MiB. Further ones wait.
 const SEARCHES_AT_ONCE: usize = 16;
@@ -29,6 +33,9 @@ const ASKED_LAST_FOR: Duration = Duration::from_secs(60);
 
 /// A search goes on asking one source for this long. A gateway answers for only a few blocks at a time.
 const TIME_PER_SOURCE: Duration = Duration::from_secs(5);
+
+/// If a gateway has not answered after this time, the next one is asked too. It may be dead, or still searching.
+const HEAD_START: Duration = Duration::from_secs(2);
 
 /// The connected peers that can send content.
 #[derive(Clone)]
@@ -78,7 +85,19 @@ pub(super) struct Found {
     pub(super) missing: Vec<Cid>,
     /// Why a source that may have the missing blocks did not send them.
     pub(super) failure: Option<SourceError>,
+    /// The last source outside that sent blocks.
+    pub(super) gateway: Option<Arc<dyn ContentSource>>,
 }
+
+/// A source that a search has yet to ask.
+struct Candidate {
+    name: String,
+    source: Arc<dyn ContentSource>,
+    is_outside: bool,
+}
+
+/// The blocks that one request brought, and a CID for which it brought other data.
+type Answer = Result<(Vec<Option<Bytes>>, Option<Cid>), SourceError>;
 
 impl Sources {
     /// Looks on all `peers`, and then `outside`.
@@ -96,6 +115,10 @@ impl Sources {
         Self { only_nodes: true, ..Self::new(Some(peers), Vec::new()) }
     }
 
+    pub(super) fn has_outside(&self) -> bool {
+        !self.outside.is_empty()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.outside.is_empty()
             && self.peers.iter().all(|peers| peers.connected(self.only_nodes).next().is_none())
@@ -104,14 +127,16 @@ impl Sources {
     pub(super) async fn search(&self, cids: Vec<Cid>, lacking: &Lacking) -> Found {
         let _turn = self.turns.acquire().await;
         let mut found = Found { missing: cids, ..Found::default() };
-        for (name, source) in self.in_order(lacking) {
+        let mut left = self.in_order(lacking);
+        while !found.missing.is_empty() && !left.is_empty() {
             if found.is_full() {
                 found.postponed.append(&mut found.missing);
-            }
-            if found.missing.is_empty() {
                 break;
             }
-            match found.ask(&*source).await {
+            let (place, answer) = first_answer(&left, &found.missing).await;
+            let (Candidate { name, source, is_outside }, had) = (left.remove(place), found.blocks.len());
+            let limit = if is_outside && !left.is_empty() { TIME_PER_SOURCE } else { Duration::MAX };
+            match found.go_on_asking(&*source, answer, limit).await {
                 Ok(()) if found.missing.is_empty() => _ = lacking.0.lock().remove(&name),
                 Ok(()) => _ = lacking.0.lock().insert(name),
                 Err(error) => {
@@ -119,30 +144,40 @@ impl Sources {
                     found.failure = Some(error);
                 }
             }
+            if is_outside && found.blocks.len() > had {
+                for overtaken in left[..place].iter().filter(|one| one.is_outside) {
+                    let error = SourceError(format!("it had not answered when {source} sent the block"));
+                    self.note_failure(overtaken.name.clone(), &error);
+                }
+                found.gateway = Some(source);
+            }
         }
         found.failure.take_if(|_| found.missing.is_empty());
         found
     }
 
-    /// Lists the sources with their names. Peers that are equally likely to answer come in random order, so that the
-    /// searches for one DAG are spread over all who have it.
-    fn in_order(&self, lacking: &Lacking) -> Vec<(String, Arc<dyn ContentSource>)> {
-        let named = |source: Arc<dyn ContentSource>| (source.to_string(), source);
+    /// Lists the sources. Peers that are equally likely to answer come in random order, so that the searches for one DAG
+    /// are spread over all who have it.
+    fn in_order(&self, lacking: &Lacking) -> Vec<Candidate> {
+        let named = |source: Arc<dyn ContentSource>, is_outside| Candidate {
+            name: source.to_string(),
+            source,
+            is_outside,
+        };
         let peers = self
             .peers
             .iter()
             .flat_map(|peers| peers.connected(self.only_nodes).map(|peer| peers.exchange.source(peer)));
-        let mut all: Vec<_> = peers.map(Arc::from).map(named).collect();
+        let mut all: Vec<_> = peers.map(|peer| named(peer.into(), false)).collect();
         all.shuffle(&mut rand::rng());
+        all.extend(self.outside.iter().map(|source| named(source.clone(), true)));
         let (mut failed, lacking) = (self.failed.lock(), lacking.0.lock());
         failed.retain(|_, at| at.elapsed() < ASKED_LAST_FOR);
-        all.sort_by_key(|(name, _)| lacking.contains(name));
-        all.extend(self.outside.iter().cloned().map(named));
-        all.sort_by_key(|(name, _)| failed.contains_key(name));
+        all.sort_by_key(|one| (failed.contains_key(&one.name), one.is_outside, lacking.contains(&one.name)));
         all
     }
 
-    fn note_failure(&self, source: String, error: &SourceError) {
+    pub(super) fn note_failure(&self, source: String, error: &SourceError) {
         self.failed.lock().entry(source).or_insert_with_key(|source| {
             tracing::warn!(target: "node", %source, %error, "cannot get content from a peer or gateway; asking the others first");
             Instant::now()
@@ -155,15 +190,17 @@ impl Found {
         self.blocks.iter().map(|block| block.data.len()).sum::<usize>() >= MAX_BLOCK
     }
 
-    /// Asks one source for the missing blocks. If it fails, what it has sent intact is kept.
-    async fn ask(&mut self, source: &dyn ContentSource) -> Result<(), SourceError> {
+    /// Takes in the first `answer` of a source, and asks it for the other missing blocks, each time within `limit`. If it
+    /// fails, what it has sent intact is kept.
+    async fn go_on_asking(
+        &mut self,
+        source: &dyn ContentSource,
+        mut answer: Answer,
+        limit: Duration,
+    ) -> Result<(), SourceError> {
         let (began, mut lacked) = (Instant::now(), 0);
-        while lacked < self.missing.len() {
-            if self.is_full() || began.elapsed() >= TIME_PER_SOURCE {
-                self.postponed.extend(self.missing.drain(lacked..));
-                break;
-            }
-            let (answers, wrong) = verified(source, &self.missing[lacked..]).await?;
+        loop {
+            let (answers, wrong) = answer?;
             for answer in answers {
                 match answer {
                     Some(data) => self.blocks.push(ContentBlock { cid: self.missing.remove(lacked), data }),
@@ -173,16 +210,39 @@ impl Found {
             if let Some(cid) = wrong {
                 return Err(SourceError(format!("it sent data that does not match the CID {cid}")));
             }
+            if lacked == self.missing.len() || self.is_full() || began.elapsed() >= TIME_PER_SOURCE {
+                break;
+            }
+            let Ok(next) = timeout(limit, verified(source, &self.missing[lacked..])).await else { break };
+            answer = next;
         }
+        self.postponed.extend(self.missing.drain(lacked..));
         Ok(())
     }
 }
 
+/// Asks the first of `sources`, which must not be empty. If that is a gateway, the next gateways join in one by one.
+/// Returns the first answer, and the place of its source.
+async fn first_answer(sources: &[Candidate], cids: &[Cid]) -> (usize, Answer) {
+    let asked = sources
+        .iter()
+        .zip(0..)
+        .filter(|(one, place)| *place == 0 || (one.is_outside && sources[0].is_outside));
+    let mut requests = Vec::new();
+    for (turn, (one, place)) in (0..).zip(asked) {
+        let request = async move {
+            if turn > 0 {
+                sleep(HEAD_START * turn).await;
+            }
+            (place, verified(&*one.source, cids).await)
+        };
+        requests.push(request.boxed());
+    }
+    select_all(requests).await.0
+}
+
 /// Makes one request. Data that does not match its CID counts as not sent; one such CID is returned too.
-async fn verified(
-    source: &dyn ContentSource,
-    cids: &[Cid],
-) -> Result<(Vec<Option<Bytes>>, Option<Cid>), SourceError> {
+async fn verified(source: &dyn ContentSource, cids: &[Cid]) -> Answer {
     let mut answers = source.fetch(cids).await?;
     answers.truncate(cids.len());
     if answers.is_empty() {

@@ -18,6 +18,10 @@ use cluster_core::{
         },
     },
 };
+use cluster_unixfs::{
+    cid_format,
+    read::{Resolver, Step},
+};
 use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
@@ -156,6 +160,54 @@ impl Supplied {
         }
     }
 
+    async fn resolve_on_kubo(&self, path: String) -> Result<Cid, IpfsError> {
+        loop {
+            let from_node = async {
+                let mut pause = SEARCHES.first;
+                loop {
+                    sleep(pause).await;
+                    if let Some(block) = self.lacking_on_path(&path).await {
+                        return block;
+                    }
+                    pause = SEARCHES.longer(pause);
+                }
+            };
+            // As with a pin, Kubo begins anew once it has the block.
+            let ended = tokio::select! {
+                biased;
+                ended = self.inner.resolve(path.clone()) => Err(ended),
+                block = from_node => Ok(block),
+            };
+            let block = match ended {
+                Ok(block) => block,
+                Err(Err(error @ IpfsError::Api { .. })) => self.lacking_on_path(&path).await.ok_or(error)?,
+                Err(ended) => return ended,
+            };
+            self.inner.put_blocks(stream::iter([block]).boxed()).await?;
+        }
+    }
+
+    /// Gets the first block on `path` that Kubo lacks from the nodes. What is wrong with a path is left for Kubo to say.
+    async fn lacking_on_path(&self, path: &str) -> Option<ContentBlock> {
+        let (namespace, rest) = path.trim_start_matches('/').split_once('/')?;
+        let (root, names) = rest.split_once('/').filter(|_| !self.sources.is_empty())?;
+        let root = match namespace {
+            "ipns" => cid_format::lengthen(&self.inner.resolve(format!("/ipns/{root}")).await.ok()?),
+            _ => root.parse().ok()?,
+        };
+        let mut resolver = Resolver::new(&root, names);
+        loop {
+            match resolver.step().ok()? {
+                Step::Need(cid) => match self.inner.get_block(cid).await.ok()? {
+                    Some(block) => resolver.supply(block).ok()?,
+                    None => return self.sources.search(vec![cid], &Lacking::default()).await.blocks.pop(),
+                },
+                Step::Ready(_) => {}
+                Step::End => return None,
+            }
+        }
+    }
+
     async fn resolve_on_node(&self, path: String, limit: Duration) -> Result<Cid, IpfsError> {
         loop {
             match self.inner.resolve(path.clone()).await {
@@ -230,7 +282,7 @@ impl IpfsConnector for Supplied {
 
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
         match self.kind {
-            Kind::Kubo(_) => self.inner.resolve(path),
+            Kind::Kubo(_) => Box::pin(self.resolve_on_kubo(path)),
             Kind::Node(limit) => Box::pin(self.resolve_on_node(path, limit)),
         }
     }

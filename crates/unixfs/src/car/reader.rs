@@ -41,7 +41,9 @@ pub enum CarError {
     #[error("mismatch in content integrity: the data of the block {0} does not match its CID")]
     Content(Box<LongCid>),
     /// The CID of a block uses a hash function that is not allowed.
-    #[error("the block {0} has a CID whose hash function is not allowed")]
+    #[error(
+        "the block {0} has a CID whose hash function is not allowed, or whose digest has more than 64 bytes"
+    )]
     HashFunction(Box<LongCid>),
     /// The file ends too early, for instance in the middle of a block.
     #[error("the CAR file is cut off after {0} blocks")]

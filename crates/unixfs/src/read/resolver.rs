@@ -1,13 +1,8 @@
-//! Resolves a path through folders and through dag-cbor and dag-json documents.
+//! Resolves a path through folders and through dag-cbor, dag-jose and dag-json documents.
 
 use super::{PathReader, ReadError, Step};
-use crate::{
-    LongCid,
-    cid_format::{self, DAG_CBOR, DAG_JSON},
-    links::json_link,
-};
+use crate::{LongCid, cid_format, document::Codec};
 use bytes::Bytes;
-use ipld_core::ipld::Ipld;
 use std::collections::VecDeque;
 
 /// Follows the names of a path from a root, and yields for each name the block that it leads to or into.
@@ -64,7 +59,7 @@ impl Resolver {
                 }
             } else if self.names.is_empty() {
                 return Ok(Step::End);
-            } else if !matches!(self.at.codec(), DAG_CBOR | DAG_JSON) {
+            } else if Codec::of(&self.at).is_none() {
                 self.folder = self.names.pop_front().map(|name| PathReader::new(&self.at, name));
             } else if let Some(inlined) = cid_format::inlined(&self.at) {
                 self.supply(Bytes::copy_from_slice(inlined))?;
@@ -84,43 +79,24 @@ impl Resolver {
         if let Some(folder) = &mut self.folder {
             return folder.supply(block);
         }
-        let document = match self.at.codec() {
-            DAG_CBOR => serde_ipld_dagcbor::from_slice(&block).ok(),
-            _ => serde_json::from_slice(&block).ok().map(shape_of),
-        };
-        let document: Ipld =
-            document.ok_or_else(|| ReadError::malformed(&self.at, "it is not valid in its codec"))?;
-        let mut value = &document;
-        while !matches!(value, Ipld::Link(_))
+        let codec = Codec::of(&self.at).ok_or(ReadError::NotNeeded)?;
+        codec.links(&block).map_err(|cause| ReadError::Malformed { cid: self.at.into(), cause })?;
+        let (mut value, mut signed) = (&block[..], codec.signed(&block));
+        self.found = codec.link(value);
+        while self.found.is_none()
             && let Some(name) = self.names.pop_front()
         {
             let name = String::from_utf8_lossy(&name).into_owned();
-            let inner = match value {
-                Ipld::Map(map) => map.get(&name),
-                Ipld::List(items) => name.parse().ok().and_then(|place: usize| items.get(place)),
-                _ => None,
-            };
-            value = inner.ok_or_else(|| ReadError::NoEntry { folder: self.at.into(), name })?;
-            self.inner_names += usize::from(!matches!(value, Ipld::Link(_)));
+            self.found = signed.take().filter(|_| name == "link");
+            if self.found.is_none() {
+                value = codec
+                    .child(value, &name)
+                    .ok_or_else(|| ReadError::NoEntry { folder: self.at.into(), name })?;
+                self.found = codec.link(value);
+                self.inner_names += usize::from(self.found.is_none());
+            }
         }
-        match value {
-            Ipld::Link(cid) => self.found = Some(cid_format::lengthen(cid)),
-            _ => self.ends_inside = true,
-        }
+        self.ends_inside = self.found.is_none();
         Ok(())
-    }
-}
-
-/// Converts what a path can go through: maps, lists and links.
-fn shape_of(value: serde_json::Value) -> Ipld {
-    if let Some(cid) = json_link(&value).and_then(|text| text.parse().ok()) {
-        return Ipld::Link(cid);
-    }
-    match value {
-        serde_json::Value::Object(map) => {
-            Ipld::Map(map.into_iter().map(|(name, value)| (name, shape_of(value))).collect())
-        }
-        serde_json::Value::Array(items) => Ipld::List(items.into_iter().map(shape_of).collect()),
-        _ => Ipld::Null,
     }
 }
