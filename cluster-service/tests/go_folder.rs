@@ -110,6 +110,7 @@ fn called_by_the_name_of_gos_program_init_writes_gos_file() {
     let mut expected: Value = serde_json::from_str(GO_FILE).unwrap();
     expected["cluster"]["secret"] = read()["cluster"]["secret"].clone();
     expected["cluster"]["peername"] = json!("named");
+    expected["cluster"]["disable_repinning"] = json!(false);
     expected["datastore"]["pebble"] = json!({});
     assert_eq!(read(), expected);
     assert_eq!(read()["cluster"]["secret"].as_str().unwrap().len(), 64);

@@ -11,6 +11,7 @@ mod pin_rm;
 mod pin_update;
 mod resolve;
 mod swarm;
+mod verify;
 
 use crate::{
     config::{KuboConfig, KuboConfigError},
@@ -35,7 +36,10 @@ use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use serde::de::DeserializeOwned;
 use std::{path::PathBuf, time::Duration};
-use tokio::sync::{SemaphorePermit, broadcast};
+use tokio::{
+    sync::{Mutex, SemaphorePermit, broadcast},
+    time::Instant,
+};
 
 /// A client for a Kubo daemon's HTTP RPC API (reference/behaviour.md#calls-to-ipfs).
 ///
@@ -55,6 +59,8 @@ pub struct Kubo {
     kept: Option<Records>,
     /// Broadcasts the root CID of each finished upload, so that a `pin/add` waiting for that content can be restarted.
     stored_roots: broadcast::Sender<Cid>,
+    /// The earliest time for the next `repo/verify`. Locked while one runs.
+    next_verify: Mutex<Option<Instant>>,
 }
 
 /// Capacity of the `stored_roots` channel. A pin whose receiver lags may have missed its own root, so it restarts
@@ -79,6 +85,7 @@ impl Kubo {
             metrics: None,
             kept: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),
+            next_verify: Mutex::default(),
         })
     }
 
@@ -155,6 +162,10 @@ impl ContentBlocks for Kubo {
             }
             put
         })
+    }
+
+    fn drop_damaged(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(self.verify_and_drop())
     }
 }
 

@@ -165,7 +165,8 @@ fn keep_surplus_copies(
     Ok(page.last().map(|(index, _)| index.clone()))
 }
 
-/// Format 6 → 7: counts the pins by their holders, adds up their sizes, and lists the irregular ones.
+/// Format 6 → 7: counts the pins by their holders, adds up their sizes, lists the irregular ones, and indexes
+/// [`Pin::created`](crate::Pin::created).
 fn count_holders(
     store: &dyn Datastore,
     after: Option<Vec<u8>>,
@@ -178,6 +179,12 @@ fn count_holders(
     let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
     for (key, _) in keys.iter().zip(&pins).filter(|(_, pin)| counters.count_holders(pin, 1)) {
         staged.put(Tree::ByPeer, irregular_key(key), Vec::new());
+    }
+    // An older release kept the value of such a pin as it came from a newer peer, but indexed only its timestamp.
+    for (key, pin) in keys.iter().zip(&pins) {
+        if let Some(at) = pin.created_second().filter(|at| Some(*at) != pin.timestamp) {
+            staged.put(Tree::ByCreated, TrackerRow::time_key(at.millis().0, key), Vec::new());
+        }
     }
     read::tracker_rows(&*view, &keys)?.iter().flatten().for_each(|row| counters.count_size(row, 1));
     counters.stage(&mut staged)?;

@@ -36,6 +36,11 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// Verifies blocks against their CIDs and stores them. When this succeeds, all are on disk. They are protected from
     /// garbage collection until they are [released](super::KeptBlocks). An empty stream is an error.
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
+
+    /// Removes the blocks that do not match their CIDs, if the store cannot overwrite them. This may read the whole store.
+    fn drop_damaged(&self) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
 }
 
 /// Somebody who may have blocks that this peer lacks: another peer, or a gateway. Displays its name.

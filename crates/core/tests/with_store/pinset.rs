@@ -5,6 +5,7 @@ use cluster_core::{
     pinset::{
         Input, NoBackend, Ordered, Outcome, Staged, TrackedState, TrackerInput, TrackerOutcome, Writer,
         WriterConfig,
+        check::check,
         counters::{Counter, Counters},
         format,
         holder_sets::HolderSet,

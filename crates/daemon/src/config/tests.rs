@@ -104,7 +104,7 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
         "metric_type" => text("reposize"),
-        "memory_budget" | "storage_max" => text("64MiB"),
+        "memory_budget" | "storage_max" | "repair_max_bytes" => text("64MiB"),
         "gateways" => list("https://gateway.example"),
         "peer_addresses" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
         "jaeger_agent_endpoint" => text("/ip4/10.0.0.1/udp/1"),

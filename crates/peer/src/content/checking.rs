@@ -57,20 +57,24 @@ pub(super) async fn mend(
     others: &dyn ContentSource,
     (root, depth): (Cid, PinDepth),
 ) -> Result<(), IpfsError> {
-    let (mut walk, mut replaced) = (Walk::new(root, depth), None);
+    let (mut walk, mut replaced) = (Walk::new(root, depth), 0);
     loop {
         let cid = match walk.check_next(blocks).await {
             Ok(None) => return Ok(()),
             Ok(Some(_)) => {
-                replaced = None;
+                replaced = 0;
                 continue;
             }
             Err(IpfsError::Damaged { cid, .. }) => *cid,
             Err(error) => return Err(error),
         };
         let damaged = |remedy| IpfsError::Damaged { cid: cid.into(), remedy };
-        if replaced.replace(cid) == Some(cid) {
-            return Err(damaged("Kubo does not overwrite it; set its Datastore.WriteThrough to true"));
+        replaced += 1;
+        if replaced == 2 && blocks.drop_damaged().await.is_ok() {
+            // Only a failed read makes Kubo's cache forget the block.
+            blocks.get_block(cid).await?;
+        } else if replaced > 1 {
+            return Err(damaged("Kubo does not replace it yet; set its Datastore.BlockKeyCacheSize to 0"));
         }
         let Some(data) = others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) else {
             return Err(damaged("no other peer has sent it; bring a holder back, or add the content again"));

@@ -5,7 +5,7 @@ use cluster_core::{
     metric::{PING, UnixNanos},
     pinset::{NoBackend, Writer, WriterConfig, mutation::LaneRule},
     ports::{
-        BoxFuture, BoxStream, Broadcast, IpfsConnector, PeerSet,
+        BoxFuture, BoxStream, Broadcast, IpfsConnector,
         consensus::{AppliedOn, Operation, OperationKind},
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,

@@ -25,13 +25,13 @@ fn copies_on(peer: &ContentPeer) -> Vec<String> {
 
 fn a_short_stop_moves_nothing(fleet: &mut Fleet) {
     let before = fleet.allocations();
-    fleet.peers[4].peer.stop().unwrap();
+    fleet.peers[3].peer.stop().unwrap();
     let says_silent =
         || Ok(health(&fleet.peers[0])?.problems.iter().any(|problem| problem.cause.contains("is silent")));
     fleet.peers[0].until("the peer is missed", says_silent).unwrap();
     // The planner has a round every second.
     thread::sleep(Duration::from_secs(3));
-    fleet.peers[4].peer.start().unwrap();
+    fleet.peers[3].peer.start().unwrap();
     fleet.until_whole("");
     assert_eq!(fleet.allocations(), before);
 }
@@ -110,8 +110,8 @@ fn a_lost_peer_is_replaced(fleet: &mut Fleet) {
 
 fn go_through_it_all(consensus: &'static str, files: usize) {
     let mut fleet = Fleet::start(consensus, &[Node, Kubo, Node, Kubo, Node], &WATCHFUL);
-    // Each request puts its files on the same two peers.
-    (0..10).for_each(|_| drop(fleet.add(files / 10, 2, &[])));
+    // The two Kubo daemons have the most free space, so they get all files.
+    fleet.add(files, 2, &[]);
     fleet.until_whole("");
     a_short_stop_moves_nothing(&mut fleet);
     a_drain_keeps_every_minimum(&mut fleet);

@@ -39,15 +39,17 @@ fn crdt(config: &Config) -> &CrdtConfig {
 }
 
 #[test]
-fn a_new_file_of_go_equals_our_new_configuration() {
-    let (config, warnings) = parse(&go_file());
+fn a_new_file_of_go_equals_our_new_configuration_but_for_healing() {
+    let mut healing = changed(|tree| tree["cluster"]["disable_repinning"] = json!(false));
+    let (config, warnings) = parse(&healing);
     assert_eq!(warnings, [""; 0]);
     let environment = Environment::of([("CLUSTER_SECRET", SECRET), ("CLUSTER_PEERNAME", "go-peer")]);
     let initial = Config::initial(Path::new("/nowhere"), &environment).unwrap();
     assert_eq!(config, Config { format: ConfigFormat::Json, ..initial.clone() });
     // Our JSON output matches Go's file, except that we leave the `pebble` section empty.
     let written: Value = serde_json::from_str(&initial.to_json("pebble")).unwrap();
-    assert_eq!(written, changed(|tree| tree["datastore"]["pebble"] = json!({})));
+    healing["datastore"]["pebble"] = json!({});
+    assert_eq!(written, healing);
     assert!(initial.to_json("pebble").starts_with("{\n  \"cluster\": {\n    \"peername\": \"go-peer\",\n"));
 }
 

@@ -90,6 +90,8 @@ fn kinds_and_policies_match_the_reference() {
     assert_eq!(
         unlisted,
         [
+            &Method::ClusterExchangeFacts,
+            &Method::ClusterHoldings,
             &Method::TrackerConfirm,
             &Method::TrackerStatusAllAfter,
             &Method::TrackerStatusOf,
