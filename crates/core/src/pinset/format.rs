@@ -5,6 +5,7 @@ pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 use super::{
     Staged, TrackedState, TrackerRow,
     counters::{Counter, Counters},
+    holder_sets::{self, HolderSet},
     indexing,
     mutation::irregular_key,
     read,
@@ -172,11 +173,18 @@ fn count_holders(
     after: Option<Vec<u8>>,
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
-    let view = store.snapshot()?;
+    let (view, is_first) = (store.snapshot()?, after.is_none());
     let mut cursor = after.into_iter().fold(Cursor::all(Tree::Pins), Cursor::after);
     let pins = read::decode_pins(cursor.next_page_of(&*view, MAX_PAGE)?);
     let keys = Vec::from_iter(pins.iter().map(crate::Pin::key));
     let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+    if is_first {
+        for counter in [Counter::Everywhere, Counter::Irregular, Counter::Bytes, Counter::Unmeasured] {
+            counters.sub(counter, u64::MAX);
+        }
+        let sets = HolderSet::load_all(&*view)?.into_iter().map(|(set, _)| (set, i64::MIN));
+        holder_sets::stage(sets.collect(), &mut staged)?;
+    }
     for (key, _) in keys.iter().zip(&pins).filter(|(_, pin)| counters.count_holders(pin, 1)) {
         staged.put(Tree::ByPeer, irregular_key(key), Vec::new());
     }
