@@ -43,7 +43,7 @@ pub struct Supplied {
 
 enum Kind {
     /// Kubo, and all peers, from which its damaged blocks are replaced.
-    Kubo(Sources),
+    Kubo(Box<Sources>),
     /// An embedded node, and how long its pins may make no progress.
     Node(Duration),
 }
@@ -51,7 +51,7 @@ enum Kind {
 impl Supplied {
     /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself.
     pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
-        let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()));
+        let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()).into());
         let pieces = CarPieces::new(inner.clone());
         Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind, pieces }
     }
@@ -329,7 +329,7 @@ impl IpfsConnector for Supplied {
 
     fn mend(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<(), IpfsError>> {
         match &self.kind {
-            Kind::Kubo(peers) => Box::pin(mend(&*self.inner, peers, (cid, depth))),
+            Kind::Kubo(peers) => Box::pin(mend(&*self.inner, &**peers, (cid, depth))),
             Kind::Node(_) => self.inner.mend(cid, depth),
         }
     }
