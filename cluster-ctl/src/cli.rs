@@ -120,8 +120,9 @@ pub(crate) enum Command {
     },
     /// Move copies until all peers are equally full
     ///
-    /// The fill of a peer is its share of its capacity. Pins keep their spread over tags, and the
-    /// allocations that a user named.
+    /// The fill of a peer is its share of its capacity.
+    ///
+    /// Pins keep their spread over tags, and the allocations that a user named.
     Rebalance {
         /// Only show what would move
         #[arg(long, conflicts_with_all = ["wait", "stop"])]

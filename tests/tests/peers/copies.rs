@@ -384,6 +384,8 @@ fn content_from_a_backup_is_a_surplus_copy_if_its_pin_has_moved() {
     let (cid, blocks) = put(&restored, 40, 58 * MIB);
     other.until_status(&cid, "\"remote\"").unwrap();
     until_offers(&other, 2);
+    // Otherwise the pin would move back, as it does not fit.
+    other.ctl(&["repair", "pause"]).unwrap();
     pin(&other, &cid, &["--replication", "2"]);
     restored.peer.stop().unwrap();
     pin(&other, &cid, &["--replication", "1", "--allocations", other.peer.id()]);

@@ -9,7 +9,9 @@ use serde_json::Value;
 use std::{collections::BTreeSet, process::Command};
 
 /// Long enough that a killed peer is still a member at the first requests, and that a busy one stays a member.
-const ENVIRONMENT: [(&str, &str); 1] = [("CLUSTER_MONITORPINGINTERVAL", "4s")];
+/// Without repinning, the pins stay with it after its removal.
+const ENVIRONMENT: [(&str, &str); 2] =
+    [("CLUSTER_MONITORPINGINTERVAL", "4s"), ("CLUSTER_DISABLEREPINNING", "true")];
 
 type Cids = BTreeSet<String>;
 

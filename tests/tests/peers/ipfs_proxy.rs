@@ -205,7 +205,7 @@ async fn stored_blocks_and_imports_are_pinned_and_other_calls_are_forwarded() {
     }
     let other = put(&["block", "put"], "other");
     assert_eq!(proxied.name_of(&other).await, None);
-    assert!(proxied.run(&["dag", "put", "--pin"], "{").status.code() != Some(0));
+    assert!(proxied.run(&["dag", "put", "--pin"], "no JSON").status.code() != Some(0));
 
     // Import a CAR file exported by another Kubo.
     let elsewhere = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();

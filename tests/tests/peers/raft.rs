@@ -244,13 +244,19 @@ async fn pins_of_a_lost_member_are_repinned() {
     let lost = PeerText::from(&cluster.peers[2].id().parse::<PeerId>().unwrap());
     let cid = made_up_cid(1).unwrap();
     let options = PinOptions {
-        replication_factor_min: 1,
-        replication_factor_max: 1,
+        replication_factor_min: 2,
+        replication_factor_max: 2,
         user_allocations: Some(vec![lost.clone()]),
         ..PinOptions::default()
     };
+    let offers = async |number: usize| {
+        let client = cluster.client(number).await;
+        let has_three = async |name| client.metrics(name).await.is_ok_and(|metrics| metrics.len() == 3);
+        has_three("freespace").await && has_three("tag:group").await
+    };
+    cluster.until("all can be allocated", offers).await;
     let pinned = cluster.client(2).await.pin(&ipfs_path(&cid).unwrap(), &options).await.unwrap();
-    assert_eq!(pinned.allocations.unwrap(), std::slice::from_ref(&lost));
+    assert!(pinned.allocations.unwrap().contains(&lost));
     let hears_all = async |number: usize| {
         let client = cluster.client(number).await;
         client.allocation(&cid).await.is_ok()
@@ -260,7 +266,7 @@ async fn pins_of_a_lost_member_are_repinned() {
     cluster.peers[2].kill().unwrap();
     let goes_on = async |number: usize| {
         let held = cluster.client(number).await.allocation(&cid).await.unwrap().allocations.unwrap();
-        held.len() == 1 && held[0] != lost
+        held.len() == 2 && !held.contains(&lost)
     };
     cluster.until("another member has the pin", goes_on).await;
 }

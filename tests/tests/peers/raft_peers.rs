@@ -29,7 +29,7 @@ const VARIABLES: [(&str, &str); 7] = [
     ("CLUSTER_RAFT_NETWORKTIMEOUT", "3s"),
     ("CLUSTER_MONITORPINGINTERVAL", "2s"),
     ("CLUSTER_PUBSUBMON_CHECKINTERVAL", "1s"),
-    ("CLUSTER_DISABLEREPINNING", "false"),
+    ("CLUSTER_REPINGRACEPERIOD", "1s"),
 ];
 
 /// Peers, each with a mock IPFS daemon.
@@ -57,6 +57,10 @@ impl Peers {
             made.start_last();
         }
         made.until_ready(count).await;
+        // A newcomer shows as a voter one step before the change is complete. Until then, the old voters need their own majority.
+        let has_joined =
+            async |number: usize| number == 0 || made.peers[number].log_text().contains("joined the cluster");
+        made.until("all have joined", has_joined).await;
         made
     }
 
