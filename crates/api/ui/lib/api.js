@@ -1,0 +1,110 @@
+// Requests to the REST API, and the credentials that go with them.
+
+/** @import { Query } from "./types.js" */
+/** @typedef {{query?: Query, headers?: Record<string, string>, body?: string, signal?: AbortSignal}} Options */
+
+const ROOT = new URL("../", document.baseURI);
+// Several clusters can share one origin behind a reverse proxy, and must not get each other's credentials.
+const STORAGE_KEY = `authorization ${ROOT.pathname}`;
+
+export class ApiError extends Error {
+  /** @param {number} code the HTTP status, or 0 if nothing answered @param {string} message */
+  constructor(code, message) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** @param {unknown} error @param {number} code */
+export const hasCode = (error, code) => error instanceof ApiError && error.code === code;
+
+export const noAnswer = () => new ApiError(0, "The peer does not answer.");
+
+/** @param {number} code @param {string} body */
+export function errorFrom(code, body) {
+  try {
+    return new ApiError(code, JSON.parse(body).message);
+  } catch {
+    return new ApiError(code, `The server answered with status ${code}.`);
+  }
+}
+
+/** @param {string} authorization the header's value; empty to sign out */
+export function remember(authorization) {
+  if (authorization) sessionStorage.setItem(STORAGE_KEY, authorization);
+  else sessionStorage.removeItem(STORAGE_KEY);
+}
+
+/** @returns {Record<string, string>} */
+export function credentials() {
+  const authorization = sessionStorage.getItem(STORAGE_KEY);
+  return authorization ? { Authorization: authorization } : {};
+}
+
+/** The parameters that have a value. @param {Query} query */
+export function queryString(query) {
+  const given = Object.entries(query).filter(([, value]) => value);
+  return given.length ? `?${new URLSearchParams(given.map(([key, value]) => [key, String(value)]))}` : "";
+}
+
+/** @param {string} path @param {Query} query */
+export const urlOf = (path, query = {}) => `${ROOT}${path}${queryString(query)}`;
+
+/** Throws an `ApiError` unless the request succeeds. @param {string} method @param {string} path @param {Options} options */
+export async function request(method, path, { query, headers, body, signal } = {}) {
+  const response = await fetch(urlOf(path, query), {
+    method,
+    body,
+    signal,
+    headers: { ...credentials(), ...headers },
+    // Otherwise the browser answers a 401 with a password prompt of its own.
+    credentials: "omit",
+    cache: "no-store",
+  }).catch(() => Promise.reject(noAnswer()));
+  if (response.status === 401) dispatchEvent(new Event("unauthorized"));
+  if (!response.ok) throw errorFrom(response.status, await response.text());
+  return response;
+}
+
+/** @template T @param {string} method @param {string} path @param {Options} [options] @returns {Promise<T>} */
+export async function object(method, path, options) {
+  return (await request(method, path, options)).json();
+}
+
+/** The lines of a response as they arrive. @param {Response} response */
+export async function* linesOf(response) {
+  if (!response.body) return;
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  try {
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = (rest + chunk.value).split("\n");
+      rest = lines.pop() ?? "";
+      yield* lines.filter(Boolean);
+    }
+  } finally {
+    reader.cancel().catch(() => {});
+  }
+}
+
+/**
+ * Reads a list, or its first `most` items.
+ * @template T @param {string} path @param {Options} [options]
+ * @returns {Promise<{items: T[], next: string, more: boolean}>}
+ */
+export async function list(path, options, most = Number.POSITIVE_INFINITY) {
+  // Browsers hide trailers, so only the end line tells a whole list from a broken one.
+  const response = await request("GET", path, { ...options, headers: { "X-Stream-End": "line" } });
+  const next = response.headers.get("X-Next-Cursor") ?? "";
+  const items = [];
+  let whole = !response.headers.has("X-Stream-End") || response.status === 204;
+  for await (const line of linesOf(response)) {
+    const item = JSON.parse(line);
+    if (item.end && item.code) throw new ApiError(item.code, item.message);
+    if (item.end) whole = true;
+    else if (items.length === most) return { items, next, more: true };
+    else items.push(item);
+  }
+  if (!whole) throw new ApiError(0, "The list was cut off.");
+  return { items, next, more: false };
+}

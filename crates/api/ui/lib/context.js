@@ -1,0 +1,23 @@
+// What every view of a signed-in user can reach.
+
+import { useContext } from "../vendor/hooks.js";
+import { createContext } from "../vendor/preact.js";
+
+/** @import { Health, Loaded, Notice, Scope, Session } from "./types.js" */
+/**
+ * @typedef {object} App
+ * @property {Session} session
+ * @property {(scope: Scope) => boolean} may
+ * @property {Loaded<Health | undefined>} health
+ * @property {number} tick grows whenever something may have changed
+ * @property {() => void} refresh
+ * @property {(notice: Notice) => void} notify
+ */
+
+export const AppContext = createContext(/** @type {App | null} */ (null));
+
+export function useApp() {
+  const app = useContext(AppContext);
+  if (!app) throw new Error("a view was rendered outside the shell");
+  return app;
+}

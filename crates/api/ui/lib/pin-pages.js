@@ -1,0 +1,51 @@
+// Finds one page of pins, at a cost that does not grow with the pinset.
+
+import { hasCode, list, object } from "./api.js";
+import { looksLikeCid } from "./format.js";
+
+/** @import { Pin, PinStatus } from "./types.js" */
+/** @typedef {{cid: string, name: string, created: string, status?: PinStatus}} Row */
+
+const PAGE_SIZE = 25;
+/** The peer examines a limited number of pins for each request. Rare matches are looked for this long. */
+const SEARCH_MS = 1000;
+
+/** @param {Pin | PinStatus} pin @returns {Row} */
+function rowOf(pin) {
+  const { cid, name } = pin;
+  return "peer_map" in pin ? { cid, name, created: pin.created, status: pin } : { cid, name, created: pin.timestamp };
+}
+
+/**
+ * @param {{search: string, filter: string, cursor: string}} wanted @param {AbortSignal} signal
+ * @returns {Promise<{rows: Row[], next: string}>}
+ */
+export async function readPage({ search, filter, cursor }, signal) {
+  if (looksLikeCid(search)) {
+    try {
+      return { rows: [rowOf(await object("GET", `allocations/${search}`, { signal }))], next: "" };
+    } catch (error) {
+      // It may still be the name of a pin.
+      if (!hasCode(error, 404) && !hasCode(error, 400)) throw error;
+    }
+  }
+  // The pinset is local and answers at once, whereas statuses wait for the slowest peer.
+  const path = filter ? "pins" : "allocations";
+  const deadline = performance.now() + SEARCH_MS;
+  const rows = [];
+  let next = cursor;
+  do {
+    const limit = PAGE_SIZE - rows.length;
+    const query = { "name-prefix": search, order: !search && "newest", filter, limit, cursor: next };
+    /** @type {{items: (Pin | PinStatus)[], next: string}} */
+    const page = await list(path, { query, signal });
+    rows.push(...page.items.map(rowOf));
+    next = page.next;
+  } while (next && rows.length < PAGE_SIZE && performance.now() < deadline);
+  return { rows, next };
+}
+
+/** @param {string} cids separated by commas @param {AbortSignal} signal @returns {Promise<PinStatus[]>} */
+export async function readStatuses(cids, signal) {
+  return cids ? (await list("pins", { query: { cids }, signal })).items : [];
+}

@@ -1,0 +1,33 @@
+// What the statuses of a pin mean to an operator.
+
+/** @import { PinStatus, Tone } from "./types.js" */
+/** @typedef {{label: string, tone: Tone}} State */
+
+/** Ordered by urgency: the first that any peer reports stands for the pin. @type {Map<string, State>} */
+const STATES = new Map([
+  ["pin_error", { label: "Pin failed", tone: "bad" }],
+  ["unpin_error", { label: "Unpin failed", tone: "bad" }],
+  ["unexpectedly_unpinned", { label: "Copy missing", tone: "bad" }],
+  ["cluster_error", { label: "Peer silent", tone: "warn" }],
+  ["pinning", { label: "Pinning", tone: "busy" }],
+  ["pin_queued", { label: "Queued", tone: "busy" }],
+  ["pinned", { label: "Pinned", tone: "good" }],
+  ["unpinning", { label: "Unpinning", tone: "busy" }],
+  ["unpin_queued", { label: "Queued to unpin", tone: "busy" }],
+  ["sharded", { label: "Sharded", tone: "plain" }],
+  ["unpinned", { label: "Unpinned", tone: "plain" }],
+  ["remote", { label: "On other peers", tone: "plain" }],
+]);
+
+/** @param {string} status @returns {State} */
+export const stateOf = (status) => STATES.get(status) ?? { label: "Unknown", tone: "plain" };
+
+/** @param {PinStatus} pin */
+export function summarize(pin) {
+  const statuses = Object.values(pin.peer_map ?? {}).map((copy) => copy.status);
+  return {
+    state: stateOf([...STATES.keys()].find((status) => statuses.includes(status)) ?? ""),
+    held: statuses.filter((status) => status === "pinned").length,
+    wanted: statuses.filter((status) => status !== "remote" && status !== "unpinned").length,
+  };
+}

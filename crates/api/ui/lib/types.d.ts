@@ -1,0 +1,142 @@
+// The objects of the REST API, as far as the page reads them. See docs/reference/objects.md.
+
+export type Scope = "read" | "pin" | "unpin" | "admin";
+export type Tone = "good" | "busy" | "warn" | "bad" | "plain";
+export type Children = import("preact").ComponentChildren;
+export type Query = Record<string, string | number | boolean | null | undefined>;
+
+export interface Session {
+  name: string;
+  token: boolean;
+  scopes: Scope[];
+  has_password: boolean;
+  gateway: string;
+}
+export interface Pin {
+  cid: string;
+  name: string;
+  type: string;
+  mode: string;
+  shard_size: number;
+  timestamp: string;
+  expire_at: string;
+  replication_factor_min: number;
+  replication_factor_max: number;
+  metadata: Record<string, string> | null;
+  origins: string[] | null;
+}
+export interface Copy {
+  peername: string;
+  status: string;
+  timestamp: string;
+  error: string;
+  attempt_count: number;
+  surplus?: string;
+  size?: number;
+}
+export interface PinStatus {
+  cid: string;
+  name: string;
+  created: string;
+  peer_map: Record<string, Copy> | null;
+}
+export interface Removed {
+  pin: Pin;
+  removed_at: string;
+  restorable_until: string;
+}
+export interface Added {
+  cid: string;
+  size: number;
+}
+export interface Member {
+  id: string;
+  peername: string;
+  version: string;
+  error: string;
+  ipfs?: { error?: string };
+}
+export interface PeerContent {
+  peer: string;
+  peername: string;
+  up: boolean;
+  draining: boolean;
+  retired: boolean;
+  pins: number;
+  bytes: number;
+  capacity: number;
+  bytes_after?: number;
+}
+export interface Problem {
+  pins: number;
+  cause: string;
+  example: string | null;
+}
+export interface Health {
+  safe: boolean;
+  at_factor: number;
+  below_factor: number;
+  below_minimum: number;
+  single_copy: number;
+  no_copy: number;
+  stuck: number;
+  moving_copies: number;
+  moving_bytes: number;
+  paused: boolean;
+  rebalancing: boolean;
+  problems: Problem[] | null;
+  peers: PeerContent[] | null;
+}
+export interface Totals {
+  pins: number;
+  statuses: Record<string, number> | null;
+}
+export interface Drain {
+  pins_left: number;
+  bytes_left: number;
+  seconds_left: number | null;
+  safe_to_switch_off: boolean;
+  problems: Problem[] | null;
+}
+export interface Plan {
+  copies: number;
+  bytes: number;
+  peers: PeerContent[] | null;
+}
+export interface Invitation {
+  word: string;
+  notes: string[] | null;
+}
+export interface Token {
+  name: string;
+  scopes: Scope[];
+  created: string;
+  expires: string;
+  expired: boolean;
+}
+export interface AuditEntry {
+  time: string;
+  by: string;
+  token: boolean;
+  action: string;
+  cid: string | null;
+  name: string;
+  detail: string;
+  peer: string;
+  peername: string;
+}
+export interface Audit {
+  entries: AuditEntry[] | null;
+  missing: string[] | null;
+}
+
+/** The state of a read. After a failed refresh, `data` still has the last answer. */
+export interface Loaded<T> {
+  data?: T;
+  error?: Error;
+}
+export interface Notice {
+  text: string;
+  failed?: boolean;
+  undo?: () => Promise<unknown>;
+}

@@ -1,0 +1,66 @@
+// Collects the files that a user picks or drops, and sends them to POST /add.
+
+import { ApiError, credentials, errorFrom, noAnswer, urlOf } from "./api.js";
+
+/** @import { Added, Query } from "./types.js" */
+/** @typedef {{path: string, content: Blob}} Entry */
+
+/** @param {Iterable<File>} files @returns {Entry[]} */
+export const pickedEntries = (files) =>
+  [...files].map((file) => ({ path: file.webkitRelativePath || file.name, content: file }));
+
+/** @param {FileSystemEntry} entry @returns {Promise<Entry[]>} */
+async function walk(entry) {
+  const path = entry.fullPath.slice(1);
+  if (entry.isFile) {
+    const file = /** @type {FileSystemFileEntry} */ (entry);
+    return [{ path, content: await new Promise((resolve, reject) => file.file(resolve, reject)) }];
+  }
+  const reader = /** @type {FileSystemDirectoryEntry} */ (entry).createReader();
+  /** @returns {Promise<FileSystemEntry[]>} */
+  const batch = () => new Promise((resolve, reject) => reader.readEntries(resolve, reject));
+  const found = [];
+  for (let children = await batch(); children.length; children = await batch()) {
+    found.push(await Promise.all(children.map(walk)));
+  }
+  return found.length ? found.flat(2) : [{ path, content: new Blob([], { type: "application/x-directory" }) }];
+}
+
+/** Must be called during the drop event: the browser empties the list afterwards. @param {DataTransfer} drop */
+export async function droppedEntries(drop) {
+  const roots = [...drop.items].flatMap((item) => item.webkitGetAsEntry() ?? []);
+  return roots.length ? (await Promise.all(roots.map(walk))).flat() : pickedEntries(drop.files);
+}
+
+/** The names of the outermost files and folders. @param {Entry[]} entries */
+export const rootsOf = (entries) => [...new Set(entries.map(({ path }) => path.split("/")[0]))];
+
+/** @param {Entry[]} entries */
+export const sizeOf = (entries) => entries.reduce((sum, { content }) => sum + content.size, 0);
+
+/**
+ * Uses XMLHttpRequest, because fetch does not report the progress of an upload.
+ * @param {Entry[]} entries @param {Query} options @param {(share: number) => void} onProgress @param {AbortSignal} signal
+ * @returns {Promise<Added>} the root
+ */
+export function upload(entries, options, onProgress, signal) {
+  const form = new FormData();
+  // Sorting keeps the entries of each folder together, as the peer needs them.
+  for (const { path, content } of entries.toSorted((a, b) => (a.path < b.path ? -1 : 1))) {
+    form.append("file", content, encodeURIComponent(path));
+  }
+  // Without a stream, every failure is an HTTP status.
+  const query = { ...options, "wrap-with-directory": rootsOf(entries).length > 1, "stream-channels": "false" };
+  return new Promise((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    xhr.open("POST", urlOf("add", query));
+    for (const [name, value] of Object.entries(credentials())) xhr.setRequestHeader(name, value);
+    xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+    xhr.onload = () =>
+      xhr.status === 200 ? resolve(xhr.responseText) : reject(errorFrom(xhr.status, xhr.responseText));
+    xhr.onerror = () => reject(noAnswer());
+    xhr.onabort = () => reject(new ApiError(0, "The upload was cancelled."));
+    signal.addEventListener("abort", () => xhr.abort());
+    xhr.send(form);
+  }).then((body) => JSON.parse(body).at(-1));
+}

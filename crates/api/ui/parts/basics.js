@@ -1,0 +1,112 @@
+// Small pieces that most views use.
+
+import { isTime, relative, shortId } from "../lib/format.js";
+import { useState } from "../vendor/hooks.js";
+import { Fragment, h } from "../vendor/preact.js";
+
+/** @import { Children, Loaded, Tone } from "../lib/types.js" */
+
+const ICONS = {
+  good: "M12 3l8 3v6c0 4.5-3.2 7.8-8 9-4.8-1.2-8-4.5-8-9V6zM8.5 12l2.5 2.5 4.5-5",
+  warn: "M12 4l9.5 16h-19zM12 10v4.5M12 17.2v.1",
+  peers: "M4 4h16v6H4zM4 14h16v6H4zM8 7h.1M8 17h.1",
+  pins: "M9 4h6l-.5 6 3.5 4H6l3.5-4zM12 14v7",
+  add: "M12 15V4M7.5 8.5 12 4l4.5 4.5M4 15v5h16v-5",
+  tokens: "M11 12l9-9M16.5 6.5l3 3M12.5 15.5a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0",
+  audit: "M12 7v5l3 2M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0",
+};
+
+/** @typedef {keyof typeof ICONS} IconName */
+
+/** @param {IconName} name */
+export const icon = (name) =>
+  h("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: ICONS[name] }));
+
+/** @param {{label: string, tone: Tone}} state */
+export const badge = ({ label, tone }) => h("span", { class: `badge ${tone}` }, label);
+
+/** Text that somebody else chose. `bdi` keeps its direction marks from reordering what surrounds it. @param {string} text */
+export const foreign = (text) => h("bdi", null, text);
+
+/** @param {string} id */
+export const identifier = (id) => h("code", { class: "id", title: id }, shortId(id));
+
+/** @param {{cid: string, name: string}} pin */
+export const pinLink = ({ cid, name }) =>
+  h("a", { class: "name", href: `#/pins/${cid}` }, foreign(name || shortId(cid)));
+
+/** @param {string} time */
+export const when = (time) =>
+  isTime(time) ? h("time", { dateTime: time, title: new Date(time).toLocaleString() }, relative(time)) : "never";
+
+/** @param {Children} text */
+export const hint = (text) => h("p", { class: "muted" }, text);
+
+/** @param {Children} text */
+export const warning = (text) => h("p", { class: "note warn" }, text);
+
+/** @param {Error | undefined} error */
+export const failure = (error) => error && h("p", { class: "note bad", role: "alert" }, error.message);
+
+/** @param {string} title @param {Children} advice @param {Children} [action] */
+export const empty = (title, advice, action) =>
+  h("div", { class: "empty" }, h("strong", null, title), hint(advice), action);
+
+/** @param {Children} title @param {Children[]} actions */
+export const heading = (title, ...actions) =>
+  h("div", { class: "heading" }, h("h1", null, title), h("div", { class: "actions" }, ...actions));
+
+/** @param {string} title @param {Children[]} content */
+export const card = (title, ...content) => h("section", { class: "card" }, h("h2", null, title), ...content);
+
+/** @param {[string, Children][]} pairs */
+export const facts = (pairs) =>
+  h(
+    "dl",
+    { class: "facts" },
+    pairs.map(([term, value]) => h("div", null, h("dt", null, foreign(term)), h("dd", null, value))),
+  );
+
+/** @template T @param {Loaded<T>} state @param {(data: NonNullable<T>) => Children} show */
+export function loaded({ data, error }, show) {
+  return h(Fragment, null, failure(error), data ? show(data) : !error && h("p", { class: "loading" }, "Loading…"));
+}
+
+/**
+ * On a phone each row becomes a block, whose cells carry the column's title.
+ * @template T @param {T[]} rows @param {(row: T, index: number) => string | number} keyOf
+ * @param {Record<string, (row: T) => Children>} columns
+ */
+export function table(rows, keyOf, columns) {
+  const titles = Object.keys(columns).map((title) => h("th", { scope: "col" }, title));
+  /** @param {T} row */
+  const cells = (row) =>
+    Object.entries(columns).map(([title, cell]) => h("td", { "data-title": title }, h("div", null, cell(row))));
+  const body = rows.map((row, index) => h("tr", { key: keyOf(row, index) }, cells(row)));
+  return h("table", null, h("thead", null, h("tr", null, titles)), h("tbody", null, body));
+}
+
+/** Text that is meant to be pasted elsewhere. @param {{text: string, label: string}} props */
+export function Copyable({ text, label }) {
+  const [copied, setCopied] = useState(false);
+  /** @param {Event} event */
+  async function copy(event) {
+    const code = /** @type {Element} */ (event.currentTarget).previousElementSibling;
+    if (code) getSelection()?.selectAllChildren(code);
+    // Over plain HTTP to another machine, browsers offer only the older interface.
+    setCopied(
+      navigator.clipboard
+        ? await navigator.clipboard.writeText(text).then(
+            () => true,
+            () => false,
+          )
+        : document.execCommand("copy"),
+    );
+  }
+  const button = h(
+    "button",
+    { type: "button", onClick: copy, "aria-label": `${copied ? "Copied" : "Copy"} ${label}` },
+    copied ? "Copied" : "Copy",
+  );
+  return h("div", { class: "copyable" }, h("code", null, text), button);
+}

@@ -1,0 +1,73 @@
+// Pieces that show peers, problems and changes, shared by several views.
+
+import { useApp } from "../lib/context.js";
+import { bytes, count, shortId } from "../lib/format.js";
+import { h } from "../vendor/preact.js";
+import { badge, foreign, warning } from "./basics.js";
+
+/** @import { Audit, AuditEntry, PeerContent, Problem } from "../lib/types.js" */
+
+const NEARLY_FULL = 0.9;
+
+/** @param {{peer: string, peername: string}} peer */
+export const peerName = ({ peer, peername }) => peername || shortId(peer);
+
+/** @param {PeerContent} peer */
+export function peerBadge({ up, draining, retired }) {
+  if (retired) return badge({ label: "Retired", tone: "plain" });
+  if (!up) return badge(draining ? { label: "Down, draining", tone: "warn" } : { label: "Down", tone: "bad" });
+  return badge(draining ? { label: "Draining", tone: "busy" } : { label: "Up", tone: "good" });
+}
+
+/** @param {PeerContent} peer */
+export function fill(peer, used = peer.bytes) {
+  if (!peer.up || !peer.capacity) return h("span", { class: "muted" }, "Not known");
+  const share = used / peer.capacity;
+  return h(
+    "div",
+    { class: "fill" },
+    h("progress", { class: share < NEARLY_FULL ? "" : "bad", value: share, "aria-label": `Fill of ${peerName(peer)}` }),
+    h("span", null, `${Math.round(share * 100)}%`),
+    h("span", { class: "muted" }, `${bytes(used)} of ${bytes(peer.capacity)}`),
+  );
+}
+
+/** @param {Problem[] | null} problems */
+export function problemList(problems) {
+  const items = (problems ?? []).map(({ pins, cause, example }) =>
+    h(
+      "li",
+      null,
+      pins > 0 && h("strong", null, `${count(pins, "pin")}: `),
+      foreign(cause),
+      " ",
+      example && h("a", { href: `#/pins/${example}` }, "See an example"),
+    ),
+  );
+  return items.length > 0 && h("ul", { class: "problems" }, items);
+}
+
+/** @param {AuditEntry} entry */
+export const actor = ({ by, token }) =>
+  by ? [foreign(by), token && h("span", { class: "muted" }, " (token)")] : h("span", { class: "muted" }, "anonymous");
+
+/** @param {{audit: Audit}} props */
+export function AuditGaps({ audit }) {
+  const peers = useApp().health.data?.peers ?? [];
+  const names = (audit.missing ?? []).map((id) => peers.find(({ peer }) => peer === id)?.peername || shortId(id));
+  return names.length
+    ? warning(["Changes made through these peers are missing, because they gave no log: ", foreign(names.join(", "))])
+    : null;
+}
+
+/**
+ * Content is opened only at the gateway. On the API's origin, its scripts could act as the signed-in user.
+ * @param {{cid: string, filename?: string}} props
+ */
+export function GatewayLink({ cid, filename }) {
+  const port = useApp().session.gateway.match(/\/tcp\/(\d+)/)?.[1];
+  if (!port) return null;
+  const url = new URL(`http://${location.hostname}:${port}/ipfs/${cid}`);
+  if (filename) url.searchParams.set("filename", filename);
+  return h("a", { class: "button", href: url.href, target: "_blank", rel: "noopener noreferrer" }, "Open in gateway");
+}

@@ -1,0 +1,71 @@
+// Forms, and buttons that change something.
+
+import { useApp } from "../lib/context.js";
+import { useState } from "../vendor/hooks.js";
+import { h } from "../vendor/preact.js";
+import { failure } from "./basics.js";
+
+/** @import { Children, Notice } from "../lib/types.js" */
+/** @typedef {(name: string) => string} Values */
+
+/** @param {string} label @param {import("../vendor/preact.js").InputHTMLAttributes<HTMLInputElement>} input */
+export const field = (label, input) =>
+  h("label", { class: "field" }, label, h("input", { autocomplete: "off", spellcheck: false, ...input }));
+
+/** @param {string} label @param {string} name @param {string} meaning */
+export function checkbox(label, name, meaning, defaultChecked = false) {
+  const text = h("span", null, h("strong", null, label), " ", h("span", { class: "muted" }, meaning));
+  return h("label", { class: "check" }, h("input", { type: "checkbox", name, defaultChecked }), text);
+}
+
+/**
+ * @param {string} label @param {import("../vendor/preact.js").SelectHTMLAttributes<HTMLSelectElement>} select
+ * @param {Record<string, string>} options the label of each value
+ */
+export function choice(label, select, options) {
+  const list = Object.entries(options).map(([value, text]) => h("option", { value }, text));
+  return h("label", { class: "field" }, label, h("select", select, list));
+}
+
+/**
+ * Shows why `onSubmit` failed, and keeps what was typed.
+ * @param {{submit: string, onSubmit: (values: Values) => Promise<unknown>, onCancel?: () => void, children?: Children}} props
+ */
+export function Form({ submit, onSubmit, onCancel, children }) {
+  const [state, setState] = useState(/** @type {{busy?: boolean, error?: Error}} */ ({}));
+  /** @param {Event} event */
+  function send(event) {
+    event.preventDefault();
+    if (state.busy) return;
+    const data = new FormData(/** @type {HTMLFormElement} */ (event.currentTarget));
+    setState({ busy: true });
+    onSubmit((name) => String(data.get(name) ?? "")).then(
+      () => setState({}),
+      (error) => setState({ error }),
+    );
+  }
+  const cancel = onCancel && h("button", { type: "button", onClick: onCancel }, "Cancel");
+  const confirm = h("button", { type: "submit", class: "primary", "aria-disabled": state.busy }, submit);
+  return h(
+    "form",
+    { class: "stack", onSubmit: send },
+    children,
+    failure(state.error),
+    h("div", { class: "actions end" }, cancel, confirm),
+  );
+}
+
+/** A button whose outcome appears as a notice. @param {{label: string, run: () => Promise<Notice>, kind?: string}} props */
+export function Action({ label, run, kind }) {
+  const { notify, refresh } = useApp();
+  const [busy, setBusy] = useState(false);
+  async function onClick() {
+    if (busy) return;
+    setBusy(true);
+    notify(await run().catch((error) => ({ text: error.message, failed: true })));
+    setBusy(false);
+    refresh();
+  }
+  // A button that is really disabled would lose the keyboard's focus.
+  return h("button", { type: "button", class: kind, "aria-disabled": busy, onClick }, label);
+}

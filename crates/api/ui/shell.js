@@ -1,0 +1,108 @@
+// The frame around the views: navigation, the state of the connection, and notices.
+
+import { object } from "./lib/api.js";
+import { AppContext } from "./lib/context.js";
+import { useLive } from "./lib/live.js";
+import { useLoad } from "./lib/load.js";
+import { useRoute } from "./lib/route.js";
+import { badge, empty, foreign, heading, icon } from "./parts/basics.js";
+import { NoticeBar } from "./parts/notice.js";
+import { useCallback, useEffect, useRef, useState } from "./vendor/hooks.js";
+import { h } from "./vendor/preact.js";
+import { Add } from "./views/add.js";
+import { AuditLog } from "./views/audit.js";
+import { Overview } from "./views/overview.js";
+import { Peers } from "./views/peers.js";
+import { PinDetails } from "./views/pin.js";
+import { Pins } from "./views/pins.js";
+import { RemovedPins } from "./views/removed.js";
+import { Tokens } from "./views/tokens.js";
+
+/** @import { Children, Health, Notice, Scope, Session } from "./lib/types.js" */
+/** @import { Route } from "./lib/route.js" */
+
+/** @param {Route} route */
+function pinViews({ item, query }) {
+  if (item === "removed") return h(RemovedPins, null);
+  return item ? h(PinDetails, { key: item, cid: item }) : h(Pins, { query });
+}
+
+/** @type {{path: string, title: string, icon: import("./parts/basics.js").IconName, scope: Scope, show: (route: Route) => Children}[]} */
+const VIEWS = [
+  { path: "", title: "Overview", icon: "good", scope: "read", show: () => h(Overview, null) },
+  { path: "peers", title: "Peers", icon: "peers", scope: "read", show: () => h(Peers, null) },
+  { path: "pins", title: "Pins", icon: "pins", scope: "read", show: pinViews },
+  { path: "add", title: "Add", icon: "add", scope: "pin", show: () => h(Add, null) },
+  { path: "tokens", title: "Tokens", icon: "tokens", scope: "admin", show: () => h(Tokens, null) },
+  { path: "audit", title: "Audit", icon: "audit", scope: "admin", show: () => h(AuditLog, null) },
+];
+
+const CONNECTION = /** @type {const} */ ({
+  connecting: { label: "Connecting", tone: "plain" },
+  live: { label: "Live", tone: "good" },
+  lost: { label: "Offline", tone: "bad" },
+});
+
+/** @param {{session: Session, signOut: () => void}} props */
+export function Shell({ session, signOut }) {
+  /** @param {Scope} scope */
+  const may = (scope) => session.scopes.includes(scope);
+  const route = useRoute();
+  const { connection, tick, refresh } = useLive(may("read"));
+  const [notice, notify] = useState(/** @type {Notice | undefined} */ (undefined));
+  const dismiss = useCallback(() => notify(undefined), []);
+  const health = useLoad("", tick, async (signal) =>
+    may("read") ? /** @type {Health} */ (await object("GET", "health/content", { signal })) : undefined,
+  );
+
+  const allowed = VIEWS.filter(({ scope }) => may(scope));
+  const view = route.view ? allowed.find(({ path }) => path === route.view) : allowed[0];
+  const main = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => {
+    document.title = `${view?.title ?? "Not available"} · IPFS Cluster`;
+    // As after loading a page, keyboard and screen reader go on at the top of the new view.
+    if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [view, route.item]);
+
+  const links = allowed.map((each) =>
+    h("a", { href: `#/${each.path}`, "aria-current": each === view ? "page" : undefined }, icon(each.icon), each.title),
+  );
+  const header = h(
+    "header",
+    null,
+    h("div", { class: "brand" }, h("img", { src: "icon.svg", alt: "" }), "IPFS Cluster"),
+    h("nav", { "aria-label": "Views" }, links),
+    h(
+      "div",
+      { class: "account" },
+      may("read") && badge(CONNECTION[connection]),
+      session.has_password && h("span", { class: "user" }, foreign(session.name)),
+      session.has_password && h("button", { type: "button", onClick: signOut }, "Sign out"),
+    ),
+  );
+  const lost =
+    connection === "lost" &&
+    h(
+      "p",
+      { class: "note bad", role: "alert" },
+      "The connection to the peer is lost, so what you see may be out of date. Trying again…",
+    );
+  const unavailable = [
+    heading("Not available"),
+    empty("There is nothing to show here", "This view does not exist, or your token lacks the scope for it."),
+  ];
+
+  return h(
+    AppContext.Provider,
+    { value: { session, may, health, tick, refresh, notify } },
+    header,
+    h(
+      "main",
+      { ref: main, tabIndex: -1, class: connection },
+      lost,
+      view ? view.show(route) : unavailable,
+      h(NoticeBar, { notice, dismiss }),
+    ),
+  );
+}

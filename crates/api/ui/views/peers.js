@@ -1,0 +1,104 @@
+// The peers, each with its fill, state and version.
+
+import { list, request } from "../lib/api.js";
+import { useApp } from "../lib/context.js";
+import { bytes, copies, number } from "../lib/format.js";
+import { useLoad } from "../lib/load.js";
+import { failure, foreign, heading, hint, identifier, loaded, table } from "../parts/basics.js";
+import { fill, peerBadge, peerName } from "../parts/cluster.js";
+import { DialogButton } from "../parts/dialog.js";
+import { Action } from "../parts/forms.js";
+import { Fragment, h } from "../vendor/preact.js";
+import { DrainProgress, Invite, Rebalance, StartDrain } from "./peer-dialogs.js";
+
+/** @import { Member, PeerContent } from "../lib/types.js" */
+
+/** @param {{peer: PeerContent}} props */
+function PeerActions({ peer }) {
+  const { may } = useApp();
+  const name = peerName(peer);
+  if (!peer.draining) {
+    return may("admin")
+      ? h(DialogButton, {
+          key: "drain",
+          label: "Drain",
+          title: `Drain ${name}`,
+          content: (close) => h(StartDrain, { peer, close }),
+        })
+      : null;
+  }
+  const stop = () => request("DELETE", `peers/${peer.peer}/drain`).then(() => ({ text: `${name} takes pins again.` }));
+  return h(
+    "div",
+    { class: "actions" },
+    h(DialogButton, {
+      label: "Progress",
+      title: `Drain of ${name}`,
+      content: (close) => h(DrainProgress, { peer, close }),
+    }),
+    may("admin") && h(Action, { label: "End drain", run: stop }),
+  );
+}
+
+/** A follower has no figures of the content, but knows the members. @param {Member} member @returns {PeerContent} */
+function withoutFigures({ id, peername, error }) {
+  return { peer: id, peername, up: !error, draining: false, retired: false, pins: Number.NaN, bytes: 0, capacity: 0 };
+}
+
+export function Peers() {
+  const { health, may, tick } = useApp();
+  // This list waits for silent members, so the table is drawn without it.
+  const members = useLoad(
+    "",
+    tick,
+    async (signal) => /** @type {Member[]} */ ((await list("peers", { signal })).items),
+  );
+  /** @param {PeerContent} peer */
+  const memberOf = ({ peer }) => members.data?.find(({ id }) => id === peer);
+  const known = health.data?.peers ?? (health.error && members.data?.map(withoutFigures));
+
+  const stop = () => request("DELETE", "rebalance").then(() => ({ text: "The rebalance is stopped." }));
+  const rebalance = health.data?.rebalancing
+    ? h(Action, { label: "Stop rebalance", run: stop })
+    : h(DialogButton, { label: "Rebalance", title: "Rebalance", content: (close) => h(Rebalance, { close }) });
+  const invite = h(DialogButton, {
+    label: "Invite a peer",
+    kind: "primary",
+    title: "Invite a peer",
+    content: (close) => h(Invite, { close }),
+  });
+  const moving = health.data?.moving_copies
+    ? `Moving ${copies(health.data.moving_copies)}, ${bytes(health.data.moving_bytes)}.`
+    : "";
+
+  /** @param {PeerContent[]} peers */
+  const show = (peers) => [
+    table(
+      peers.toSorted((a, b) => peerName(a).localeCompare(peerName(b))),
+      ({ peer }) => peer,
+      {
+        Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
+        State: (peer) => {
+          const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
+          return [peerBadge(peer), error && h("p", { class: "detail" }, error)];
+        },
+        Version: (peer) => memberOf(peer)?.version || "–",
+        Pins: ({ pins }) => (Number.isNaN(pins) ? "–" : number(pins)),
+        Fill: (peer) => fill(peer),
+        ...((may("admin") || peers.some(({ draining }) => draining)) && {
+          Actions: (peer) => h(PeerActions, { peer }),
+        }),
+      },
+    ),
+    peers.length === 1 &&
+      hint("This peer is alone. Invite another machine, so that your content survives the loss of this one."),
+    moving && hint(moving),
+  ];
+  return h(
+    Fragment,
+    null,
+    heading("Peers", may("admin") && rebalance, may("admin") && invite),
+    failure(health.error ?? members.error),
+    h("div", { class: "card" }, loaded({ data: known }, show)),
+  );
+}

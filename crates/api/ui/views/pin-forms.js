@@ -1,0 +1,122 @@
+// Making and editing a pin.
+
+import { ApiError, hasCode, object } from "../lib/api.js";
+import { useApp } from "../lib/context.js";
+import { isTime, localTime } from "../lib/format.js";
+import { hint } from "../parts/basics.js";
+import { DialogButton } from "../parts/dialog.js";
+import { Form, field } from "../parts/forms.js";
+import { useState } from "../vendor/hooks.js";
+import { Fragment, h } from "../vendor/preact.js";
+
+/** @import { Pin } from "../lib/types.js" */
+/** @import { Values } from "../parts/forms.js" */
+
+/** @param {Pin} [pin] */
+const expiryOf = (pin) => (pin && isTime(pin.expire_at) ? localTime(pin.expire_at) : "");
+
+/** @param {Pin} [pin] the values to begin with */
+export function optionFields(pin, name = pin?.name) {
+  /** @param {string} label @param {string} name @param {number | undefined} value */
+  const factor = (label, name, value) =>
+    field(label, { name, type: "number", min: -1, placeholder: "Default", defaultValue: value?.toString() });
+  return h(
+    Fragment,
+    null,
+    field("Name", { name: "name", defaultValue: name }),
+    h(
+      "div",
+      { class: "pair" },
+      factor("Minimum copies", "min", pin?.replication_factor_min),
+      factor("Maximum copies", "max", pin?.replication_factor_max),
+    ),
+    hint("Enter -1 in both to keep a copy on every peer."),
+    field("Expires (optional)", { name: "expires", type: "datetime-local", step: 1, defaultValue: expiryOf(pin) }),
+  );
+}
+
+/** What `optionFields` hold, as query parameters. @param {Values} value */
+export function optionsFrom(value) {
+  return {
+    name: value("name"),
+    // One factor alone would be paired with the default of the other, which may be -1.
+    "replication-min": value("min") || value("max"),
+    "replication-max": value("max") || value("min"),
+    "expire-at": value("expires") && new Date(value("expires")).toISOString(),
+  };
+}
+
+/** @param {{close: () => void}} props */
+function NewPin({ close }) {
+  const { may, notify } = useApp();
+  /** @param {Values} value */
+  async function onSubmit(value) {
+    const parts = value("cid").trim().split("/").filter(Boolean);
+    if (parts.some((part) => part === "." || part === "..")) throw new Error("A path cannot contain . or ..");
+    if (!["ipfs", "ipns", "ipld"].includes(parts[0] ?? "")) parts.unshift("ipfs");
+    // Pinning again would silently replace all options of the existing pin.
+    const options = { query: optionsFrom(value), headers: { "If-None-Match": "*" } };
+    /** @type {Pin} */
+    const pin = await object("POST", `pins/${parts.map(encodeURIComponent).join("/")}`, options).catch((error) => {
+      throw hasCode(error, 412)
+        ? new Error("This content is pinned already. Search for its CID to edit the pin.")
+        : error;
+    });
+    close();
+    notify({ text: "The pin is made. The peers now fetch its content." });
+    if (may("read")) location.hash = `#/pins/${pin.cid}`;
+  }
+  return h(
+    Form,
+    { submit: "Pin", onSubmit, onCancel: close },
+    field("CID or IPFS path", { name: "cid", required: true, pattern: ".*\\w.*" }),
+    optionFields(),
+  );
+}
+
+export function NewPinButton() {
+  return h(DialogButton, {
+    label: "Pin a CID",
+    kind: "primary",
+    title: "Pin a CID",
+    content: (close) => h(NewPin, { close }),
+  });
+}
+
+/** @param {{pin: Pin, tag: string, close: () => void}} props */
+export function EditPin(props) {
+  // The version that the form was opened with, so that a change by somebody else is noticed.
+  const [{ pin, tag }] = useState(props);
+  /** @param {Values} value */
+  async function onSubmit(value) {
+    const options = optionsFrom(value);
+    // A local time is ambiguous when clocks go back, so an untouched expiry is passed on as it was.
+    const sameExpiry = Date.parse(value("expires")) === Date.parse(expiryOf(pin));
+    const { cid, mode, metadata, origins, shard_size } = pin;
+    const change = {
+      cid,
+      mode,
+      metadata,
+      origins,
+      shard_size,
+      name: options.name,
+      replication_factor_min: Number(options["replication-min"]),
+      replication_factor_max: Number(options["replication-max"]),
+      expire_at: sameExpiry ? pin.expire_at : options["expire-at"] || undefined,
+      if_match: tag,
+    };
+    // The bulk route takes the options in the body. Metadata can be too large for a URL.
+    /** @type {{code: number, error?: string}} */
+    const { code, error } = await object("POST", "pins", { body: `${JSON.stringify(change)}\n` });
+    if (code === 412) throw new Error("Somebody else has changed this pin meanwhile. Cancel, and edit it again.");
+    if (error) throw new ApiError(code, error);
+    props.close();
+  }
+  return h(
+    Form,
+    { submit: "Save", onSubmit, onCancel: props.close },
+    optionFields(pin),
+    !useApp().may("unpin") &&
+      hint("Your token cannot lower the copies or bring the expiry forward: that needs the scope unpin."),
+  );
+}

@@ -1,0 +1,142 @@
+// One pin: its options, holders, errors and history.
+
+import { hasCode, object, request } from "../lib/api.js";
+import { useApp } from "../lib/context.js";
+import { bytes, count } from "../lib/format.js";
+import { useLoad } from "../lib/load.js";
+import { stateOf, summarize } from "../lib/status.js";
+import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
+import { AuditGaps, actor, GatewayLink, peerName } from "../parts/cluster.js";
+import { DialogButton } from "../parts/dialog.js";
+import { Action } from "../parts/forms.js";
+import { Fragment, h } from "../vendor/preact.js";
+import { EditPin } from "./pin-forms.js";
+import { RestoreButton, restore } from "./removed.js";
+
+/** @import { Audit, Pin, PinStatus } from "../lib/types.js" */
+
+/** @param {string} cid @param {AbortSignal} signal @returns {Promise<{pin?: Pin, tag: string}>} */
+async function readPin(cid, signal) {
+  try {
+    const response = await request("GET", `allocations/${cid}`, { signal });
+    // A reverse proxy that compresses marks the tag as weak.
+    return { pin: await response.json(), tag: (response.headers.get("ETag") ?? "").replace(/^W\/|"/g, "") };
+  } catch (error) {
+    if (hasCode(error, 404)) return { tag: "" };
+    throw error;
+  }
+}
+
+/** @param {Pin} pin @param {PinStatus | undefined} status */
+function options(pin, status) {
+  const { replication_factor_min: min, replication_factor_max: max } = pin;
+  const size = Object.values(status?.peer_map ?? {}).find((copy) => copy.size)?.size;
+  const metadata = Object.entries(pin.metadata ?? {});
+  return h(
+    "div",
+    { class: "columns" },
+    card(
+      "Pin",
+      facts([
+        ["Status", status ? badge(summarize(status).state) : "…"],
+        ["Size", size ? bytes(size) : "Not known yet"],
+        ["Copies", min < 0 ? "On every peer" : min === max ? min : `${min} to ${max}`],
+        ["Mode", pin.mode],
+        ["Changed", when(pin.timestamp)],
+        ["Expires", when(pin.expire_at)],
+      ]),
+    ),
+    card(
+      "Metadata",
+      metadata.length
+        ? facts(metadata.map(([key, value]) => [key, foreign(value)]))
+        : hint("This pin has no metadata."),
+    ),
+  );
+}
+
+/** @param {PinStatus} status */
+function holders(status) {
+  const copies = Object.entries(status.peer_map ?? {})
+    .map(([peer, copy]) => ({ ...copy, peer }))
+    .filter((copy) => copy.surplus || (copy.status !== "remote" && copy.status !== "unpinned"));
+  if (!copies.length) return hint("No peer holds this content.");
+  return table(copies, ({ peer }) => peer, {
+    Peer: (copy) => h("strong", { class: "name" }, foreign(peerName(copy))),
+    Status: (copy) => badge(copy.surplus ? { label: "Surplus copy", tone: "plain" } : stateOf(copy.status)),
+    Since: ({ timestamp }) => when(timestamp),
+    Details: ({ error, surplus, attempt_count }) =>
+      error ? [foreign(error), attempt_count > 0 && ` (${count(attempt_count, "attempt")})`] : surplus || "–",
+  });
+}
+
+/** @param {Audit} audit */
+function history(audit) {
+  const changes = audit.entries?.length
+    ? table(audit.entries, (_, index) => index, {
+        When: ({ time }) => when(time),
+        Who: actor,
+        Action: ({ action, detail }) => [action, detail && h("p", { class: "detail" }, foreign(detail))],
+        Through: (entry) => foreign(peerName(entry)),
+      })
+    : hint("The audit log has no change of this pin.");
+  return [h(AuditGaps, { audit }), changes];
+}
+
+/** @param {{pin: Pin, tag: string, troubled: boolean}} props */
+function PinActions({ pin, tag, troubled }) {
+  const { may } = useApp();
+  const retry = () => request("POST", `pins/${pin.cid}/recover`).then(() => ({ text: "The peers try again." }));
+  async function unpin() {
+    await request("DELETE", `pins/${pin.cid}`);
+    return { text: `Unpinned ${pin.name || pin.cid}`, undo: may("pin") ? () => restore(pin.cid) : undefined };
+  }
+  return h(
+    Fragment,
+    null,
+    h(GatewayLink, { cid: pin.cid }),
+    may("pin") && troubled && h(Action, { label: "Retry", run: retry }),
+    may("pin") &&
+      pin.type === "pin" &&
+      h(DialogButton, { label: "Edit", title: "Edit pin", content: (close) => h(EditPin, { pin, tag, close }) }),
+    may("unpin") && h(Action, { label: "Unpin", kind: "danger", run: unpin }),
+  );
+}
+
+/** @param {{cid: string}} props */
+export function PinDetails({ cid }) {
+  const { tick, may } = useApp();
+  const stored = useLoad(cid, tick, (signal) => readPin(cid, signal));
+  const status = useLoad(
+    cid,
+    tick,
+    (signal) => /** @type {Promise<PinStatus>} */ (object("GET", `pins/${cid}`, { query: { verbose: true }, signal })),
+  );
+  const { pin, tag = "" } = stored.data ?? {};
+  // Every peer searches its log for this, so it is read again only when the pin has changed.
+  const audit = useLoad(
+    `${cid} ${tag}`,
+    0,
+    async (signal) => stored.data && /** @type {Audit} */ (await object("GET", "audit", { query: { cid }, signal })),
+  );
+  const troubled = Object.values(status.data?.peer_map ?? {}).some(
+    (copy) => copy.error || stateOf(copy.status).tone === "bad",
+  );
+  const gone = empty(
+    "This CID is not pinned",
+    "If it was unpinned in the last 7 days, it can be restored.",
+    may("pin") && h(RestoreButton, { cid }),
+  );
+
+  return h(
+    Fragment,
+    null,
+    heading(foreign(pin ? pin.name || "Pin without a name" : "Pin"), pin && h(PinActions, { pin, tag, troubled })),
+    h(Copyable, { label: "CID", text: cid }),
+    loaded(stored, () => [
+      pin ? options(pin, status.data) : h("div", { class: "card" }, gone),
+      card("Holders", loaded(status, holders)),
+      card("History", loaded(audit, history)),
+    ]),
+  );
+}

@@ -1,0 +1,107 @@
+// Tokens: who may do what.
+
+import { list, object, request } from "../lib/api.js";
+import { useApp } from "../lib/context.js";
+import { useLoad } from "../lib/load.js";
+import { badge, Copyable, empty, heading, hint, loaded, table, warning, when } from "../parts/basics.js";
+import { closable, DialogButton } from "../parts/dialog.js";
+import { checkbox, choice, Form, field } from "../parts/forms.js";
+import { useState } from "../vendor/hooks.js";
+import { Fragment, h } from "../vendor/preact.js";
+
+/** @import { Token } from "../lib/types.js" */
+
+const SCOPES = {
+  read: "See pins, peers and health.",
+  pin: "Pin, add, retry and restore.",
+  unpin: "Unpin, lower the copies, set an earlier expiry.",
+  admin: "Everything, including peers and tokens.",
+};
+const LIFETIMES = { "90d": "In 90 days", "1d": "In a day", "30d": "In 30 days", "365d": "In a year", "": "Never" };
+
+/** @param {{close: () => void}} props */
+function NewToken({ close }) {
+  const [token, setToken] = useState("");
+  if (token)
+    return closable(
+      close,
+      warning("Copy the token now. The cluster keeps only its hash, and cannot show it again."),
+      h(Copyable, { label: "token", text: token }),
+    );
+  /** @param {import("../parts/forms.js").Values} value */
+  async function onSubmit(value) {
+    const scope = Object.keys(SCOPES).filter(value).join(",");
+    if (!scope) throw new Error("Choose at least one scope.");
+    /** @type {{token: string}} */
+    const made = await object("POST", `tokens/${encodeURIComponent(value("name"))}`, {
+      query: { scope, expires: value("expires") },
+    });
+    setToken(made.token);
+  }
+  const scopes = Object.entries(SCOPES).map(([scope, meaning]) => checkbox(scope, scope, meaning, scope === "read"));
+  return h(
+    Form,
+    { submit: "Create", onSubmit, onCancel: close },
+    // A browser would take "." or ".." in the URL for a step in the path.
+    field("Name", { name: "name", required: true, pattern: "(?!\\.\\.?$)[\\w.@\\-]{1,64}" }),
+    hint("Up to 64 letters, digits and - _ . @. The audit log shows this name."),
+    h("fieldset", null, h("legend", null, "Scopes"), scopes),
+    choice("Expires", { name: "expires" }, LIFETIMES),
+  );
+}
+
+/** @param {Token} token */
+function revokeButton({ name }) {
+  /** @param {() => void} close */
+  const content = (close) =>
+    h(
+      Form,
+      {
+        submit: "Revoke token",
+        onCancel: close,
+        onSubmit: () => request("DELETE", `tokens/${encodeURIComponent(name)}`).then(close),
+      },
+      h("p", null, "Whatever uses this token loses access to every peer. This cannot be undone."),
+    );
+  return h(DialogButton, { label: "Revoke", kind: "danger", title: `Revoke ${name}`, content });
+}
+
+export function Tokens() {
+  const { tick, session } = useApp();
+  const tokens = useLoad("", tick, async (signal) => /** @type {Token[]} */ ((await list("tokens", { signal })).items));
+  /** @param {Token[]} all */
+  function show(all) {
+    if (!all.length)
+      return empty("No tokens yet", "Create one for each script or person, with only the scopes that it needs.");
+    return table(all, ({ name }) => name, {
+      Name: ({ name }) => h("strong", { class: "name" }, name),
+      Scopes: ({ scopes }) =>
+        h(
+          "div",
+          { class: "actions" },
+          scopes.map((scope) => h("code", { class: "tag" }, scope)),
+        ),
+      Created: ({ created }) => when(created),
+      Expires: ({ expires, expired }) => (expired ? badge({ label: "Expired", tone: "warn" }) : when(expires)),
+      Actions: revokeButton,
+    });
+  }
+  return h(
+    Fragment,
+    null,
+    heading(
+      "Tokens",
+      h(DialogButton, {
+        label: "Create a token",
+        kind: "primary",
+        title: "Create a token",
+        content: (close) => h(NewToken, { close }),
+      }),
+    ),
+    !session.has_password &&
+      warning(
+        "This API has no password, so whoever reaches it can do everything without a token. Set basic_auth_credentials to close it.",
+      ),
+    h("div", { class: "card" }, loaded(tokens, show)),
+  );
+}

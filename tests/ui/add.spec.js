@@ -1,0 +1,55 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "@playwright/test";
+import { button, HOSTILE, link, signIn, test } from "./fixtures.js";
+
+/** Confirms the upload, and returns the link to it. @param {import("@playwright/test").Page} page @param {string} name */
+async function addAs(page, name) {
+  await page.getByLabel("Name").fill(name);
+  await button(page, "Add and pin").click();
+  const result = page.getByRole("listitem").filter({ hasText: name });
+  return new URL((await result.getByRole("link", { name: "Open in gateway" }).getAttribute("href")) ?? "");
+}
+
+test("adds picked and dropped files and folders, and links to the gateway", async ({ page, peer }, info) => {
+  const site = info.outputPath("site");
+  mkdirSync(join(site, "deep/empty"), { recursive: true });
+  writeFileSync(join(site, "deep", HOSTILE), "inner");
+  writeFileSync(join(site, "deep.txt"), "outer");
+  const read = async (/** @type {string} */ url) => (await fetch(url)).text();
+  await signIn(page, peer, "add");
+
+  await page.getByLabel("Choose a folder").setInputFiles(site);
+  await expect(page.getByLabel("Name")).toHaveValue("site");
+  const picked = await addAs(page, "picked");
+  expect(picked.origin).not.toBe(peer.url);
+  expect(await read(`${picked}/deep/${encodeURIComponent(HOSTILE)}`)).toBe("inner");
+
+  // Only a drop that the browser itself makes carries folders.
+  const browser = await page.context().newCDPSession(page);
+  const { x = 0, y = 0 } = (await page.getByText("Drop files").boundingBox()) ?? {};
+  const data = { items: [], files: [site, join(site, "deep.txt")], dragOperationsMask: 1 };
+  for (const type of /** @type {const} */ (["dragEnter", "dragOver", "drop"])) {
+    await browser.send("Input.dispatchDragEvent", { type, x, y, data });
+  }
+  const dropped = await addAs(page, "dropped");
+  expect(await read(`${dropped}/deep.txt`)).toBe("outer");
+  expect((await fetch(`${dropped}/site/deep/empty/`)).status).toBe(200);
+
+  // The request is held back, so that the progress can be seen however quick the machine is.
+  await page.route("**/add?*", async (route) => {
+    await expect(page.getByRole("progressbar", { name: "Upload" })).toBeVisible();
+    await route.continue();
+  });
+  await page
+    .getByLabel("Choose files")
+    .setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("one") });
+  expect(await read((await addAs(page, HOSTILE)).href)).toBe("one");
+  await expect(link(page, "Show pin")).toHaveCount(3);
+
+  await page.getByLabel("Choose files").setInputFiles(join(site, "deep.txt"));
+  await page.unrouteAll();
+  await page.getByLabel("Minimum copies").fill("5");
+  await button(page, "Add and pin").click();
+  await expect(page.getByRole("status")).toContainText(/Nothing was added.*not enough/);
+});

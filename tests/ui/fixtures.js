@@ -1,0 +1,59 @@
+// What every test gets: a cluster of its own, and a page that must break no rule of its policy.
+
+import { test as base, expect } from "@playwright/test";
+import { Cluster, PASSWORD, USER } from "./cluster.js";
+
+/** @import { Page } from "@playwright/test" */
+/** @import { Peer } from "./cluster.js" */
+
+export const HOSTILE = `<img src=x onerror=alert(1)>"'&amp;#?%2F+\u202egpj.exe`;
+
+/** @type {ReturnType<typeof base.extend<{cluster: Cluster, peer: Peer}>>} */
+export const test = base.extend({
+  // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's needs from this pattern
+  cluster: async ({}, use) => {
+    const cluster = new Cluster();
+    await use(cluster);
+    await cluster.remove();
+  },
+  peer: async ({ cluster }, use) => use(await cluster.grow("alpha")),
+  page: async ({ page }, use) => {
+    /** @type {string[]} */
+    const faults = [];
+    page.on("pageerror", (error) => faults.push(error.message));
+    page.on("dialog", (dialog) => faults.push(`a dialog of the browser: ${dialog.message()}`));
+    page.on("console", (message) => /Content.Security.Policy/i.test(message.text()) && faults.push(message.text()));
+    page.on("request", (request) => {
+      const url = new URL(request.url());
+      if (url.hostname !== "127.0.0.1" || url.pathname === "/ui/x") faults.push(`a request for ${url}`);
+    });
+    await use(page);
+    expect(faults).toEqual([]);
+  },
+});
+
+/** @param {Page} page @param {string} name */
+export const button = (page, name) => page.getByRole("button", { name, exact: true });
+
+/** @param {Page} page @param {string} name */
+export const link = (page, name) => page.getByRole("link", { name, exact: true });
+
+/** @param {Page} page @param {string} hasText */
+export const row = (page, hasText) => page.getByRole("row").filter({ hasText });
+
+/** @param {Page} page */
+export const title = (page) => page.getByRole("heading", { level: 1 });
+
+/** @param {Page} page @param {Peer} peer @param {string} [token] the password is used without it */
+export async function signIn(page, peer, view = "", token = undefined) {
+  await page.goto(`${peer.url}/ui/#/${view}`);
+  if (token) {
+    await button(page, "Use a token instead").click();
+    await page.getByLabel("Token").fill(token);
+  } else {
+    await page.getByLabel("User").fill(USER);
+    await page.getByLabel("Password").fill(PASSWORD);
+  }
+  await page.keyboard.press("Enter");
+  await expect(button(page, "Sign out")).toBeVisible();
+}

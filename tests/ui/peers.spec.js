@@ -1,0 +1,53 @@
+import { randomBytes } from "node:crypto";
+import { expect } from "@playwright/test";
+import { button, HOSTILE, link, row, signIn, test, title } from "./fixtures.js";
+
+test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, cluster }) => {
+  for (let index = 0; index < 6; index++)
+    await peer.add(`file-${index}`, { replication: "1" }, new Blob([randomBytes(2 << 20)]));
+  await signIn(page, peer, "peers");
+  await expect(row(page, "alpha")).toContainText(/\d+\.\d+\.\d+.*12 MiB of 100 MiB/);
+  await button(page, "Invite a peer").click();
+  await button(page, "Create invitation").click();
+  await expect(page.getByRole("dialog")).toContainText("is a secret");
+  const word = (await page.locator(".copyable code").innerText()).match(/--join (\S+)/)?.[1];
+  await button(page, "Done").click();
+  await cluster.grow("beta", word ?? "missing");
+  await expect(row(page, "beta")).toContainText("of 100 MiB");
+
+  await button(page, "Rebalance").click();
+  await expect(page.getByRole("dialog")).toContainText("This moves 3 copies");
+  await button(page, "Start rebalance").click();
+  await expect(row(page, "beta")).toContainText("6 MiB of");
+
+  await row(page, "beta").getByRole("button", { name: "Drain" }).click();
+  await button(page, "Start drain").click();
+  await button(page, "Progress").click();
+  await expect(page.getByRole("dialog")).toContainText("safe to switch off");
+  await button(page, "Done").click();
+  await button(page, "End drain").click();
+  await expect(row(page, "beta")).not.toContainText("Draining");
+});
+
+test("the verdict follows a peer's death, and a lost connection is shown", async ({ page, peer, cluster }) => {
+  const other = await cluster.grow(HOSTILE);
+  await peer.add("twice", { replication: "2" });
+  await signIn(page, peer);
+  await expect(title(page)).toHaveText("Your content is safe");
+  await button(page, "Pause repairs").click();
+  await button(page, "Resume repairs").click();
+
+  await other.kill();
+  await expect(title(page)).toHaveText("Your content is not safe");
+  await expect(row(page, HOSTILE)).toContainText("Down");
+  await expect(page.locator(".figures > div", { hasText: "Below their minimum" }).locator("dd")).toHaveText("1");
+  await link(page, "Pins").click();
+  await expect(row(page, "twice")).toContainText(/Peer silent.*1 of 2/);
+
+  await peer.kill();
+  await expect(page.getByText("The connection to the peer is lost")).toBeVisible();
+  await peer.start();
+  await expect(page.getByText("Live", { exact: true })).toBeVisible();
+  await peer.add("afterwards");
+  await expect(row(page, "afterwards")).toBeVisible();
+});

@@ -1,0 +1,99 @@
+import { expect } from "@playwright/test";
+import { cidOf, USER } from "./cluster.js";
+import { button, HOSTILE, link, row, signIn, test, title } from "./fixtures.js";
+
+test("a new pin appears by itself, and is edited, unpinned and brought back", async ({ page, peer }) => {
+  await signIn(page, peer, "pins");
+  await expect(page.getByText("No pins yet")).toBeVisible();
+  const options = { replication: "1", "expire-at": "2099-01-02T03:04:05Z", [`meta-${HOSTILE}`]: HOSTILE };
+  const cid = await peer.add(HOSTILE, options);
+  await expect(row(page, HOSTILE)).toContainText("Pinned");
+  await row(page, HOSTILE).getByRole("link").click();
+  await expect(title(page)).toHaveText(HOSTILE);
+  await expect(page.getByRole("definition").filter({ hasText: HOSTILE })).toBeVisible();
+  await expect(row(page, USER)).toContainText("add");
+
+  const [before] = await peer.call("GET", `allocations/${cid}`);
+  await button(page, "Edit").click();
+  await page.getByLabel("Name").fill("report");
+  await page.getByLabel("Maximum copies").fill("2");
+  await button(page, "Save").click();
+  await expect(title(page)).toHaveText("report");
+  const edited = { ...before, name: "report", replication_factor_max: 2, timestamp: expect.any(String) };
+  expect(await peer.call("GET", `allocations/${cid}`)).toEqual([edited]);
+
+  await button(page, "Unpin").click();
+  await expect(page.getByText("This CID is not pinned")).toBeVisible();
+  await button(page, "Undo").click();
+  await expect(title(page)).toHaveText("report");
+  expect(await peer.call("GET", `allocations/${cid}`)).toEqual([edited]);
+  await expect(row(page, "restore")).toBeVisible();
+
+  await button(page, "Edit").click();
+  await peer.call("POST", `pins/${cid}?name=theirs`);
+  await expect(page.locator("h1")).toHaveText("theirs");
+  await button(page, "Save").click();
+  await expect(page.getByRole("alert")).toContainText("Somebody else has changed this pin");
+  await button(page, "Cancel").click();
+
+  await peer.call("DELETE", `pins/${cid}`);
+  await link(page, "Pins").click();
+  await link(page, "Recently unpinned").click();
+  await row(page, "theirs").getByRole("button", { name: "Restore" }).click();
+  await expect(page.getByText("Nothing to restore")).toBeVisible();
+});
+
+test("pins a CID, shows why it fails, and retries", async ({ page, cluster }) => {
+  const peer = await cluster.grow("alpha", undefined, { CLUSTER_IPFSHTTP_PINTIMEOUT: "1s" });
+  const sound = await peer.add("sound");
+  await signIn(page, peer, "pins");
+  await button(page, "Pin a CID").click();
+  await page.getByLabel("Name").fill("absent");
+  for (const [cid, cause] of /** @type {const} */ ([
+    ["nonsense", /cid|path/i],
+    [sound, /pinned already/],
+  ])) {
+    await page.getByLabel("CID or IPFS path").fill(cid);
+    await button(page, "Pin").click();
+    await expect(page.getByRole("alert")).toHaveText(cause);
+  }
+  await page.getByLabel("CID or IPFS path").fill(cidOf("late"));
+  await button(page, "Pin").click();
+  await expect(row(page, "Pin failed")).toContainText("attempt");
+
+  await link(page, "Pins").click();
+  await page.getByLabel("Status").selectOption("Failed or silent");
+  await expect(row(page, "sound")).toBeHidden();
+  await link(page, "absent").click();
+  const retried = page.waitForResponse(/\/recover$/);
+  await button(page, "Retry").click();
+  expect((await retried).ok()).toBe(true);
+  await peer.add("", { "no-pin": "true" }, new Blob(["late"]));
+  await expect(row(page, "Pinned")).toContainText("alpha");
+});
+
+test("pages and searches a large pinset with bounded requests", async ({ page, peer }) => {
+  const total = Number(process.env.PINS ?? 2000);
+  const nameOf = (/** @type {number} */ index) => `item-${String(index).padStart(7, "0")}`;
+  for (let first = 0; first < total; first += 2000) {
+    const names = Array.from({ length: 2000 }, (_, index) => nameOf(first + index));
+    await peer.call("POST", "pins", names.map((name) => `${JSON.stringify({ cid: cidOf(name), name })}\n`).join(""));
+  }
+  /** @type {string[]} */
+  const lists = [];
+  page.on("request", (request) => /\/(pins|allocations)(\?|$)/.test(request.url()) && lists.push(request.url()));
+  await signIn(page, peer, "pins");
+  const names = page.locator("tbody a");
+  await expect(names).toHaveCount(25);
+  await page.getByLabel("Search").fill("item-00001");
+  await expect(names.first()).toHaveText(nameOf(100));
+  await button(page, "Next").click();
+  await expect(names.first()).toHaveText(nameOf(125));
+  await button(page, "Previous").click();
+  await expect(names.first()).toHaveText(nameOf(100));
+  await page.getByLabel("Search").fill(cidOf(nameOf(777)));
+  await expect(names).toHaveText([nameOf(777)]);
+  await page.getByLabel("Search").fill(HOSTILE);
+  await expect(page.getByText("No pin matches")).toBeVisible();
+  expect(lists.filter((url) => !/[?&](limit|cids)=/.test(url))).toEqual([]);
+});
