@@ -2,11 +2,13 @@
 
 mod add_args;
 mod hidden_text;
+mod operator_args;
 mod pin_args;
 mod search_args;
 
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
 pub(crate) use hidden_text::HiddenText;
+pub(crate) use operator_args::{AuditArgs, GetArgs, TokenCommand};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
 
@@ -64,7 +66,10 @@ pub(crate) struct GlobalArgs {
         hide_default_value = true
     )]
     pub(crate) basic_auth: HiddenText,
-    /// Use plain HTTP even with --basic-auth
+    /// A token of "token create"; implies --https for other machines unless --force-http
+    #[arg(long, value_name = "token", env = "CLUSTER_TOKEN", hide_env_values = true)]
+    pub(crate) token: Option<HiddenText>,
+    /// Use plain HTTP even with --basic-auth or --token
     #[arg(short = 'f', long)]
     pub(crate) force_http: bool,
     /// Print the version
@@ -86,13 +91,17 @@ pub(crate) enum Consistency {
 pub(crate) enum Command {
     /// Show the peer and its IPFS daemon
     Id,
-    /// List, add, drain, remove, promote or demote the peers of the cluster
+    /// List, invite, add, drain, remove, promote or demote the peers of the cluster
     #[command(subcommand)]
     Peers(PeersCommand),
     /// Add files and folders to the cluster
     ///
     /// Their blocks are sent to the peers that are to hold them, and the root is pinned.
     Add(Box<AddArgs>),
+    /// Fetch a file or folder from the cluster
+    ///
+    /// Each block is checked against its CID. The result appears only when it is whole.
+    Get(GetArgs),
     /// Pin and unpin content, and list the pinset
     #[command(subcommand)]
     Pin(PinCommand),
@@ -162,6 +171,11 @@ pub(crate) enum Command {
     },
     /// Show how many pins there are
     Totals,
+    /// Create, list or revoke tokens with limited rights
+    #[command(subcommand)]
+    Token(TokenCommand),
+    /// Show who has changed what, when, and through which peer
+    Audit(AuditArgs),
     /// Show the version of the peer
     Version,
     /// Show the health of the cluster
@@ -182,6 +196,14 @@ pub(crate) enum Command {
 pub(crate) enum PeersCommand {
     /// List the peers and their IPFS daemons
     Ls,
+    /// Print a secret word with which a new machine joins
+    ///
+    /// There, run "cluster-service init --join" with the word, and then "cluster-service daemon".
+    Invite {
+        /// Invite somebody who may only follow the pinset
+        #[arg(long)]
+        follower: bool,
+    },
     /// Add a peer to the cluster
     ///
     /// The contacted peer connects to the new peer. A peer that was removed with --forget is trusted again.

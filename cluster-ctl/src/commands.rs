@@ -1,5 +1,6 @@
 //! The commands. Each function calls the API and prints the result.
 
+mod access;
 mod add;
 mod health;
 mod parse;
@@ -8,6 +9,7 @@ mod pin_many;
 mod pin_options;
 mod pins;
 mod repairs;
+mod restore;
 mod search;
 mod settle;
 mod status;
@@ -52,6 +54,9 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
     match command {
         Command::Id => peers::id(session).await,
         Command::Add(args) => add::add(session, *args).await,
+        Command::Get(args) => crate::get::get(session, args).await,
+        Command::Token(command) => access::token(session, command).await,
+        Command::Audit(args) => access::audit(session, args).await,
         Command::Peers(command) => peers::peers(session, command).await,
         Command::Pin(command) => pins::pin(session, command).await,
         Command::Status { cids, local, filter, search, watch, verbose } => {

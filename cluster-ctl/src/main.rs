@@ -7,6 +7,7 @@ mod domains;
 mod dot;
 mod exit;
 mod failure;
+mod get;
 #[cfg(feature = "libp2p")]
 mod libp2p;
 mod output;

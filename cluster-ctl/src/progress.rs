@@ -14,6 +14,8 @@ const RECEIVING: &str = "{spinner} {human_pos} received ({elapsed})";
 const SENDING: &str = "{spinner} {decimal_bytes} sent, {decimal_bytes_per_sec} ({elapsed})";
 const SENDING_OF: &str =
     "{spinner} {bar:20} {decimal_bytes} of {decimal_total_bytes} sent, {decimal_bytes_per_sec}, {eta} left";
+const DOWNLOADING: &str =
+    "{spinner} {decimal_bytes} received and verified, {decimal_bytes_per_sec} ({elapsed})";
 const SENT: &str = "{spinner} all {decimal_bytes} sent, waiting for the peers to store them ({elapsed})";
 
 #[derive(Debug)]
@@ -75,6 +77,13 @@ impl Progress {
         }
     }
 
+    /// Switches to showing download progress. Returns a callback to call with the size of each block.
+    pub(crate) fn count_download(&self) -> impl Fn(u64) + use<> {
+        self.bar.set_style(style(DOWNLOADING));
+        let bar = self.bar.clone();
+        move |bytes| bar.inc(bytes)
+    }
+
     /// Hides the progress line while `print` writes to the terminal.
     pub(crate) fn suspend<T>(&self, print: impl FnOnce() -> T) -> T {
         self.bar.suspend(print)
@@ -106,7 +115,7 @@ mod tests {
 
     #[test]
     fn all_templates_are_valid() {
-        for template in [WAITING, RECEIVING, SENDING, SENDING_OF, SENT] {
+        for template in [WAITING, RECEIVING, SENDING, SENDING_OF, SENT, DOWNLOADING] {
             ProgressStyle::with_template(template).unwrap();
         }
     }

@@ -46,7 +46,9 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
         eprintln!("debug: hosts will be tried in this order: {}", list.join(", "));
     }
     // With a password, use HTTPS unless plain HTTP is requested.
-    let https = (global.https || (!global.basic_auth.is_empty() && !global.force_http))
+    let token = global.token.as_ref().map(|token| token.trim()).filter(|token| !token.is_empty());
+    let has_secret = token.map_or(!global.basic_auth.is_empty(), |_| !hosts.iter().all(is_safe_without_tls));
+    let https = (global.https || (has_secret && !global.force_http))
         .then_some(if global.no_check_certificate { CertificateCheck::Off } else { CertificateCheck::Full });
     let timeout = (global.timeout > 0).then(|| Duration::from_secs(global.timeout));
     let mut builder = Client::builder(hosts.clone());
@@ -59,7 +61,9 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     if let Some(timeout) = timeout {
         builder = builder.timeout(timeout);
     }
-    if !global.basic_auth.is_empty() {
+    if let Some(token) = token {
+        builder = builder.credentials(Credentials::bearer(token));
+    } else if !global.basic_auth.is_empty() {
         // If `CLUSTER_CREDENTIALS` was set from a file, the value may end with a line break.
         let credentials = global.basic_auth.trim_end_matches(['\r', '\n']);
         let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
@@ -73,6 +77,14 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
         let remedy = if is_unknown { remedy::UNKNOWN_NAME } else { "" };
         Failure::client("creating API client", format!("{error}{remedy}"))
     })
+}
+
+fn is_safe_without_tls(host: &Host) -> bool {
+    match host {
+        Host::Tcp(address) => address.ip().is_loopback(),
+        Host::Dns { name, .. } => name == "localhost",
+        Host::Unix(_) | Host::Libp2p { .. } => true,
+    }
 }
 
 /// Parses the `--host` list, expanding each `/dnsaddr` entry to the hosts it resolves to.

@@ -1,6 +1,7 @@
 //! Formats API responses as text (reference/cluster-ctl.md#text-output). Scripts parse this output, so it matches Go
 //! IPFS Cluster's byte for byte.
 
+mod access;
 mod added;
 mod browse;
 mod health;

@@ -10,7 +10,7 @@ use cluster_daemon::{
         StateExport, StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
     },
     config::{ConsensusKind, IpfsKind},
-    init::InitOptions,
+    init::{InitOptions, JoinArgument},
 };
 use std::path::PathBuf;
 
@@ -44,6 +44,14 @@ pub(crate) enum Verb {
     Init(InitArguments),
     /// Run the peer
     Daemon(DaemonArguments),
+    /// Look for common mistakes, and say how to mend them. The peer may run
+    ///
+    /// The exit status is 0 if there are none, and otherwise 3.
+    Doctor {
+        /// Print the report as JSON
+        #[arg(long)]
+        json: bool,
+    },
     /// Check the configuration, or convert it to the other format
     #[command(subcommand)]
     Config(ConfigVerb),
@@ -82,6 +90,15 @@ pub(crate) struct InitArguments {
     /// the peer connects to the peers of a domain without trusting them
     #[arg(long, value_name = "multiaddrs", default_value = "", hide_default_value = true)]
     peers: String,
+    /// Join a cluster with the secret word of "cluster-ctl peers invite": the word, a file with it, or - to read it from
+    /// standard input
+    #[arg(
+        long,
+        value_name = "word|file|-",
+        value_parser = |text: &str| Ok::<_, String>(JoinArgument(text.to_owned())),
+        conflicts_with_all = ["consensus", "custom_secret", "peers", "source_url"]
+    )]
+    join: Option<JoinArgument>,
     /// Overwrite an existing configuration without asking
     #[arg(long, short)]
     force: bool,
@@ -282,8 +299,18 @@ impl InitArguments {
     /// Builds the `init` command. `default_format` applies when `--format` is absent; the caller derives it from
     /// `argv[0]`.
     pub(crate) fn command(self, base: PathBuf, default_format: &str) -> Command {
-        let Self { consensus, datastore, ipfs, format, custom_secret, peers, force, randomports, source_url } =
-            self;
+        let Self {
+            consensus,
+            datastore,
+            ipfs,
+            format,
+            custom_secret,
+            peers,
+            join,
+            force,
+            randomports,
+            source_url,
+        } = self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
         let random_ports = randomports;
         Command::Init(InitOptions {
@@ -297,6 +324,7 @@ impl InitArguments {
             force,
             custom_secret,
             source_url,
+            join,
         })
     }
 }

@@ -3,7 +3,7 @@
 mod arguments;
 mod program;
 
-use cluster_daemon::{Environment, logging, memory};
+use cluster_daemon::{Environment, doctor::Report, logging, memory};
 use program::Parsed;
 use std::process::ExitCode;
 
@@ -24,6 +24,16 @@ fn main() -> ExitCode {
             println!("{}", env!("CARGO_PKG_VERSION"));
             ExitCode::SUCCESS
         }
+        Parsed::Doctor { base, json } => match Report::of(&base, &environment) {
+            Ok(report) => {
+                println!("{}", if json { report.json() } else { report.to_string() });
+                ExitCode::from(if report.is_sound() { 0 } else { 3 })
+            }
+            Err(error) => {
+                eprintln!("error starting: {error}");
+                ExitCode::FAILURE
+            }
+        },
         Parsed::Run { command, levels, debug } => {
             if let Err(error) = logging::start(levels.as_deref(), debug, &environment) {
                 eprintln!("error setting log levels: {error}");

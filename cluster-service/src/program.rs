@@ -4,12 +4,14 @@ use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
 use cluster_cli::{Program, Stop};
 use cluster_daemon::{Command, Environment, program_folder};
-use std::{ffi::OsString, process::ExitCode};
+use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 /// The parsed command line.
 pub(crate) enum Parsed {
     /// Print the version and nothing else.
     Version,
+    /// Examine the peer in this folder.
+    Doctor { base: PathBuf, json: bool },
     /// Run `command`, with logging configured by `levels` and `debug`.
     Run {
         command: Command,
@@ -52,6 +54,7 @@ pub(crate) fn parse(
     };
     let command = match verb {
         Verb::Version => return Ok(Parsed::Version),
+        Verb::Doctor { json } => return Ok(Parsed::Doctor { base: base()?, json }),
         Verb::Manuals(manuals) => return Err(program.print_manuals(&manuals)),
         Verb::Init(init) => {
             // Scripts that invoke this binary as `ipfs-cluster-service` expect a `service.json`.

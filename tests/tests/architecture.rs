@@ -29,7 +29,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("quickstart", &[]),
     ("service", &["daemon", "cli"]),
     ("follow", &["daemon", "client", "cli"]),
-    ("ctl", &["client", "swarm", "cli"]),
+    ("ctl", &["client", "swarm", "cli", "unixfs"]),
     (
         "testkit",
         &[

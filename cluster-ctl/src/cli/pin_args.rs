@@ -17,6 +17,17 @@ pub(crate) enum PinCommand {
     ///
     /// The existing pin stays. The IPFS daemons fetch only the blocks that differ.
     Update(PinUpdateArgs),
+    /// Bring back an unpinned pin with its name, options and holders
+    ///
+    /// This works for 7 days. The content comes back as long as a peer has not collected it as garbage.
+    Restore {
+        /// The pin
+        #[arg(value_name = "CID", required_unless_present = "since", conflicts_with = "since")]
+        cid: Option<String>,
+        /// Restore all that was unpinned since then: an age such as 10m, or a time such as 2026-01-31T12:00:00Z
+        #[arg(long, value_name = "age|time")]
+        since: Option<String>,
+    },
     /// List the pinset
     Ls {
         /// Show only this CID
@@ -27,6 +38,12 @@ pub(crate) enum PinCommand {
         filter: String,
         #[command(flatten)]
         search: SearchArgs,
+        /// List the unpinned pins that "pin restore" can bring back
+        #[arg(long, conflicts_with = "order")]
+        removed: bool,
+        /// With --removed: only those unpinned since then, such as 10m
+        #[arg(long, value_name = "age|time", requires = "removed")]
+        since: Option<String>,
     },
 }
 

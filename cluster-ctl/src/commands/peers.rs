@@ -1,6 +1,6 @@
 //! The `id`, `version` and `peers` commands.
 
-use super::repairs;
+use super::{access, repairs};
 use crate::{cli::PeersCommand, domains::peers_at, failure::Failure, session::Session};
 use cluster_client::{Multiaddr, PeerAddress, PeerId, parse_peer_id};
 
@@ -16,13 +16,14 @@ pub(super) async fn version(session: &mut Session) -> Result<(), Failure> {
     Ok(session.output.object(&version)?)
 }
 
-/// Runs `peers` with one of its commands: `ls`, `add`, `drain`, `undrain`, `rm`, `promote` or `demote`.
+/// Runs one of the commands of `peers`.
 pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Result<(), Failure> {
     match command {
         PeersCommand::Ls => {
             let peers = session.client.peers().await?;
             session.print_all(peers).await
         }
+        PeersCommand::Invite { follower } => access::invite(session, follower).await,
         PeersCommand::Add { peer, addresses } => {
             let new_peers = match peers_at(&peer).await? {
                 Some(peers) => peers.into_iter().collect(),

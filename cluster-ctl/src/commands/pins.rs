@@ -4,7 +4,7 @@ use super::{
     parse::parse_cid,
     pin_many::pin_many,
     pin_options::{add_options, update_options},
-    search,
+    restore, search,
     settle::WaitOptions,
 };
 use crate::{cli::PinCommand, failure::Failure, session::Session};
@@ -33,11 +33,16 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             let pin = session.client.pin(&path, &update_options(&args)?).await?;
             waiting.finish(session, &pin).await
         }
+        PinCommand::Restore { since: Some(since), .. } => restore::since(session, &since).await,
+        PinCommand::Restore { cid, since: None } => restore::one(session, &cid.unwrap_or_default()).await,
+        PinCommand::Ls { removed: true, cid, since, search, .. } => {
+            restore::list(session, cid.as_deref(), since.as_deref(), &search).await
+        }
         PinCommand::Ls { cid: Some(cid), .. } => {
             let pin = session.client.allocation(&parse_cid(&cid)?).await?;
             Ok(session.output.object(&pin)?)
         }
-        PinCommand::Ls { cid: None, filter, search } => {
+        PinCommand::Ls { cid: None, filter, search, .. } => {
             if PinKindFilter::parse(&filter).0.is_only_bad() && filter != "bad-type" {
                 return Err(Failure::client("parsing filter flag", "invalid filter name"));
             }

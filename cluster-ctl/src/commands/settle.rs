@@ -44,7 +44,11 @@ impl WaitOptions {
         }
         let status = match seen {
             Some(status) => status,
-            None => settled(&session.client, &cid, self.target).await?,
+            None => match settled(&session.client, &cid, self.target).await.map_err(Failure::from) {
+                // The change is made. The token just may not read its status.
+                Err(Failure::Call(error)) if error.code() == 403 => return Ok(session.output.object(pin)?),
+                status => status?,
+            },
         };
         Ok(session.output.object(&status)?)
     }

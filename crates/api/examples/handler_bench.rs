@@ -100,6 +100,7 @@ impl ClusterApi for Instantly {
         _: PinKey,
         _: Precondition,
         _: Option<RequestId>,
+        _: cluster_core::access::Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
         Box::pin(std::future::ready(Err(ApiError::NotPinned)))
     }

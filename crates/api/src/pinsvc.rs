@@ -33,8 +33,8 @@ impl HttpServer {
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
     pub async fn bind_pinning(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
+        let admission = Admission::new(&config, ApiName::Pinning, error::answer, Some(cluster.clone()));
         let service = Arc::new(Service { cluster, newer: NewerPins::default() });
-        let admission = Admission::new(&config, ApiName::Pinning, error::answer);
         Self::bind(ApiName::Pinning, router(routes::table(), service, admission), config).await
     }
 }

@@ -24,6 +24,7 @@ mod pins;
 mod piped_arguments;
 mod put;
 mod repo;
+mod scopes;
 mod service;
 mod socket_connector;
 mod upstream;
@@ -33,14 +34,13 @@ use crate::{
     server::{
         HttpServer,
         admission::{
-            auth,
+            auth::Logins,
             token::post_token,
             web_pages::{Effect, WebPages},
         },
         api_name::ApiName,
         bind_error::BindError,
         config::ServerConfig,
-        credentials::Credentials,
         reply::{ErrorForm, Reply},
         request_body::{self, BodyUse},
     },
@@ -55,6 +55,7 @@ use axum::{
 use call::Call;
 use cluster_core::{
     Multiaddr, PeerId,
+    access::Scopes,
     ports::{ClusterApi, cluster_api::ApiError},
 };
 use copied_headers::CopiedHeaders;
@@ -104,7 +105,7 @@ pub enum StartProxyError {
 
 struct Proxy {
     service: Arc<Service>,
-    credentials: Option<Credentials>,
+    logins: Logins,
     web_pages: WebPages,
     copied: CopiedHeaders,
 }
@@ -126,6 +127,7 @@ impl HttpServer {
         let daemon = daemon.map_or(Upstream::Embedded, |daemon| Upstream::Daemon(daemon.into()));
         let copied =
             CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
+        let logins = Logins { credentials, cluster: Some(cluster.clone()) };
         let service = Service {
             cluster,
             daemon,
@@ -134,7 +136,7 @@ impl HttpServer {
             import_settings: KnownSettings::default(),
         };
         let web_pages = WebPages::new(&config.server);
-        let proxy = Arc::new(Proxy { service: Arc::new(service), credentials, web_pages, copied });
+        let proxy = Arc::new(Proxy { service: Arc::new(service), logins, web_pages, copied });
         let limit = from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
         Ok(Self::bind(ApiName::Proxy, respond.layer(limit).with_state(proxy), config.server).await?)
     }
@@ -189,20 +191,31 @@ impl Service {
 
 async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
     let (mut head, body) = request.into_parts();
-    if let Err(refusal) = auth::log_in(proxy.credentials.as_ref(), &mut head, error::answer) {
-        return with_own_headers(*refusal);
-    }
+    let by = match proxy.logins.log_in(&mut head, error::answer) {
+        Ok(by) => by,
+        Err(refusal) => return with_own_headers(*refusal),
+    };
     let call = Call::of(&head);
+    if let Err(refusal) = scopes::check(&by, call, &head) {
+        return with_own_headers(ProxyError::Api(refusal.into()).reply());
+    }
     let from_daemon = match proxy.admit_page(&head, call).await {
         Ok(headers) => headers,
         Err(refusal) => return with_own_headers(*refusal),
     };
+    // Among the calls that need `admin` are some that only read, but the proxy cannot tell which.
+    if scopes::needed(call, &head) == Scopes::ADMIN && head.method != Method::OPTIONS {
+        proxy.logins.record(&by, format!("{} {}", head.method, head.uri.path()));
+    }
     if let Some(call) = call {
         return proxy.answer_call(call, head, body, from_daemon).await;
     }
     let request = Request::from_parts(head, body);
     // The proxy serves `/token` itself; Kubo has no such endpoint.
-    if proxy.credentials.is_some() && request.method() == Method::POST && request.uri().path() == "/token" {
+    if proxy.logins.credentials.is_some()
+        && request.method() == Method::POST
+        && request.uri().path() == "/token"
+    {
         return with_own_headers(post_token(&request, error::answer));
     }
     let forwarded = proxy.service.daemon.forward(request).await;

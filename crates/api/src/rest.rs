@@ -14,6 +14,7 @@ pub(crate) mod fuzzing;
 mod health;
 pub(crate) mod ndjson;
 mod openapi;
+mod operator;
 mod pages;
 mod peers;
 mod pins;
@@ -21,6 +22,7 @@ mod repairs;
 pub(crate) mod request;
 mod routes;
 mod statuses;
+mod web_page;
 
 use crate::server::{
     HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
@@ -35,7 +37,7 @@ impl HttpServer {
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
     pub async fn bind_rest(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
-        let admission = Admission::new(&config, ApiName::Rest, errors::answer);
+        let admission = Admission::new(&config, ApiName::Rest, errors::answer, Some(cluster.clone()));
         Self::bind(ApiName::Rest, router(routes::table(), cluster, admission), config).await
     }
 }

@@ -3,6 +3,7 @@
 mod add;
 mod browse;
 mod health;
+mod operator;
 mod page;
 mod peers;
 mod pins;
@@ -10,6 +11,7 @@ mod repairs;
 
 pub use add::AddOptions;
 pub use browse::{Order, Search};
+pub use operator::AuditFilter;
 pub use page::Page;
 
 use crate::{

@@ -1,18 +1,26 @@
-//! User and password of basic authentication.
+//! A password or a token.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http::HeaderValue;
 
-/// The `Authorization` header of basic authentication. `Debug` hides it.
+/// The `Authorization` header. `Debug` hides it.
 #[derive(Clone)]
 pub struct Credentials(HeaderValue);
 
 impl Credentials {
     /// Creates credentials from user and password.
     pub fn basic(user: &str, password: &str) -> Self {
-        let text = format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}")));
-        // The empty fallback is unreachable, because Base64 text is always a valid header value.
-        let mut value = HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static(""));
+        Self::of(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
+    }
+
+    /// Creates credentials from a token.
+    pub fn bearer(token: &str) -> Self {
+        Self::of(format!("Bearer {token}"))
+    }
+
+    fn of(text: String) -> Self {
+        // A server refuses the fallback. Sending nothing might let the client do more than its token.
+        let mut value = HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static("Bearer ipfsc_"));
         value.set_sensitive(true);
         Self(value)
     }

@@ -1,8 +1,9 @@
-//! The facts of a cluster that are no pins: who drains, who is retired, and what the planner is to do
-//! (reference/healing.md#facts-of-the-cluster).
+//! The facts of a cluster that are no pins: who drains, who is retired, who is trusted, which tokens exist, and what the
+//! planner is to do (reference/healing.md#facts-of-the-cluster).
 
 use crate::{
     PeerId, UnixMillis,
+    access::Grant,
     pinset::{RowReader, RowWriter, Staged},
     ports::datastore::{Snapshot, StoreError, Tree},
 };
@@ -26,10 +27,16 @@ pub enum Fact {
     Paused,
     /// The planner is to even out the fill of the peers.
     Rebalancing,
+    /// The peer is trusted, even if `trusted_peers` does not name it.
+    Trusted(PeerId),
+    /// In `trusted_peers`, `*` stands only for the peers that are [`Fact::Trusted`].
+    OnlyListedTrusted,
 }
 
 const DRAINS: &str = "drains/";
 const RETIRED: &str = "retired/";
+const TRUSTED: &str = "trusted/";
+const TOKEN: &str = "token/";
 
 impl Fact {
     fn name(self) -> String {
@@ -38,7 +45,34 @@ impl Fact {
             Self::Retired(peer) => format!("{RETIRED}{peer}"),
             Self::Paused => "paused".to_owned(),
             Self::Rebalancing => "rebalancing".to_owned(),
+            Self::Trusted(peer) => format!("{TRUSTED}{peer}"),
+            Self::OnlyListedTrusted => "only-listed-trusted".to_owned(),
         }
+    }
+}
+
+fn pass_name(hash: [u8; 32]) -> String {
+    format!("pass/{}", data_encoding::HEXLOWER.encode(&hash[..16]))
+}
+
+/// A name in the map of facts, and its new value.
+#[derive(Debug, Clone)]
+pub struct Write(String, Vec<u8>);
+
+impl Write {
+    /// Makes `fact` so or not.
+    pub fn fact(fact: Fact, is_so: bool) -> Self {
+        Self(fact.name(), Vec::from_iter(is_so.then_some(1)))
+    }
+
+    /// Stores a token, or revokes it.
+    pub fn token(name: &str, grant: Option<&Grant>) -> Self {
+        Self(format!("{TOKEN}{name}"), grant.map(Grant::encode).unwrap_or_default())
+    }
+
+    /// Stores the hash of an invitation's pass, and when it stops working.
+    pub fn pass(hash: [u8; 32], end: UnixMillis) -> Self {
+        Self(pass_name(hash), end.0.to_be_bytes().to_vec())
     }
 }
 
@@ -57,18 +91,44 @@ impl Facts {
 
     /// Lists the peers that drain or are retired.
     pub fn leaving(&self) -> Vec<PeerId> {
-        let names = self.0.iter().filter(|(_, register)| !register.val.is_empty()).map(|(name, _)| name);
-        names
-            .filter_map(|name| name.strip_prefix(DRAINS).or(name.strip_prefix(RETIRED))?.parse().ok())
-            .collect()
+        self.below(DRAINS).chain(self.below(RETIRED)).filter_map(|(peer, _)| peer.parse().ok()).collect()
     }
 
-    /// Returns the change that makes `fact` so or not. It wins over all that is in this map, whatever the clocks say.
+    /// Lists the peers that are [`Fact::Trusted`] and not retired.
+    pub fn trusted(&self) -> impl Iterator<Item = PeerId> {
+        let peers = self.below(TRUSTED).filter_map(|(peer, _)| peer.parse().ok());
+        peers.filter(|peer| !self.holds(Fact::Retired(*peer)))
+    }
+
+    /// Lists the tokens that are not revoked, with their names.
+    pub fn tokens(&self) -> impl Iterator<Item = (&str, Grant)> {
+        self.below(TOKEN).filter_map(|(name, value)| Some((name, Grant::decode(value)?)))
+    }
+
+    /// Returns when the pass with this hash stops working; `None` if it is unknown.
+    pub fn pass_ends(&self, hash: [u8; 32]) -> Option<UnixMillis> {
+        Some(UnixMillis(u64::from_be_bytes(self.0.get(&pass_name(hash))?.val[..].try_into().ok()?)))
+    }
+
+    fn below(&self, prefix: &'static str) -> impl Iterator<Item = (&str, &[u8])> {
+        let all = self.0.iter().filter(|(_, register)| !register.val.is_empty());
+        all.filter_map(move |(name, register)| Some((name.strip_prefix(prefix)?, &register.val[..])))
+    }
+
+    /// Returns the change that makes `fact` so or not.
     #[must_use]
     pub fn change(&self, fact: Fact, is_so: bool, author: PeerId, now: UnixMillis) -> Self {
-        let after = self.0.get(&fact.name()).map_or(0, |register| register.marker.0.saturating_add(1));
-        let register = LWWReg { val: Vec::from_iter(is_so.then_some(1)), marker: (after.max(now.0), author) };
-        Self([(fact.name(), register)].into())
+        self.changes(vec![Write::fact(fact, is_so)], author, now)
+    }
+
+    /// Returns the change that carries out `writes`. It wins over all that is in this map, whatever the clocks say.
+    #[must_use]
+    pub fn changes(&self, writes: Vec<Write>, author: PeerId, now: UnixMillis) -> Self {
+        let entry = |Write(name, val)| {
+            let after = self.0.get(&name).map_or(0, |register| register.marker.0.saturating_add(1));
+            (name, LWWReg { val, marker: (after.max(now.0), author) })
+        };
+        Self(writes.into_iter().map(entry).collect())
     }
 
     /// Takes over the newer writes of `other`.

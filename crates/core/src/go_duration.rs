@@ -19,6 +19,16 @@ pub enum DurationError {
 /// The maximum value of Go's `time.Duration`, which is an `i64` count of nanoseconds.
 const LONGEST_NANOS: u128 = i64::MAX as u128;
 
+/// Like [`parse`], but the text may begin with whole days, as in `90d` or `1d12h`.
+///
+/// # Errors
+/// As [`parse`].
+pub fn parse_with_days(text: &str) -> Result<Duration, DurationError> {
+    let Some((days, rest)) = text.split_once('d') else { return parse(text) };
+    let days = parse(&format!("{}h", 24 * u64::from(days.parse::<u32>().map_err(|_| DurationError::Form)?)))?;
+    Ok(days + if rest.is_empty() { Duration::ZERO } else { parse(rest)? })
+}
+
 /// Parses a Go duration string such as `1h30m` or `1.5s`. Every number needs a unit, except for a plain `0`.
 ///
 /// # Errors

@@ -4,6 +4,7 @@
 //! Nothing here performs I/O: there is no clock, thread, socket or file. Callers pass time and random numbers as
 //! arguments. The state machines read the store through a port, and return what the caller must do.
 
+pub mod access;
 pub mod allocation;
 pub mod backoff;
 pub mod closest;
@@ -16,6 +17,7 @@ pub mod facts;
 pub mod fuzzing;
 pub mod gathering;
 pub mod go_duration;
+pub mod invitation;
 pub mod metric;
 pub mod monitor;
 pub mod named;

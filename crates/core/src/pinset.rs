@@ -18,6 +18,7 @@ mod ownership;
 pub mod plan;
 mod position;
 pub mod read;
+pub mod removed;
 pub mod requests;
 mod row_codec;
 pub mod search;

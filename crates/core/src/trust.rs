@@ -1,6 +1,7 @@
 //! Tracks which peers are trusted (reference/wire-protocol.md#trust) and which are *forgotten*: removed with `peers rm
 //! --forget`, and refused until they are added again.
 
+use crate::facts::{Fact, Facts};
 use libp2p_identity::PeerId;
 use parking_lot::RwLock;
 use std::{collections::BTreeSet, io};
@@ -23,10 +24,13 @@ pub trait ForgottenPeers: Send + Sync + 'static {
     fn save(&self, peers: &BTreeSet<PeerId>) -> io::Result<()>;
 }
 
-/// The currently trusted peers: those in the configuration, minus those removed with `peers rm --forget`.
+/// The currently trusted peers: those in the configuration and in the facts of the cluster, minus
+/// those removed with `peers rm --forget`.
 pub struct TrustSet {
     local: PeerId,
     trust: Trust,
+    /// `trust`, as the facts of the cluster change it.
+    with_facts: RwLock<Trust>,
     forgotten: RwLock<BTreeSet<PeerId>>,
     list: Option<Box<dyn ForgottenPeers>>,
 }
@@ -45,22 +49,51 @@ impl TrustSet {
         forgotten: BTreeSet<PeerId>,
         list: Box<dyn ForgottenPeers>,
     ) -> Self {
-        Self { local, trust, forgotten: RwLock::new(forgotten), list: Some(list) }
+        Self {
+            local,
+            with_facts: RwLock::new(trust.clone()),
+            trust,
+            forgotten: RwLock::new(forgotten),
+            list: Some(list),
+        }
     }
 
     /// Creates a set without persistent storage, which therefore does not support [`TrustSet::set_forgotten`].
     pub fn fixed(local: PeerId, trust: Trust) -> Self {
-        Self { local, trust, forgotten: RwLock::default(), list: None }
+        Self {
+            local,
+            with_facts: RwLock::new(trust.clone()),
+            trust,
+            forgotten: RwLock::default(),
+            list: None,
+        }
     }
 
     /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
     /// peers.
     pub fn is_trusted(&self, peer: &PeerId) -> bool {
-        let listed = match &self.trust {
+        let listed = match &*self.with_facts.read() {
             Trust::Everyone => true,
             Trust::Only(peers) => peers.contains(peer),
         };
         *peer == self.local || (listed && !self.is_forgotten(peer))
+    }
+
+    /// Takes into account whom `facts` say to trust.
+    pub fn follow(&self, facts: &Facts) {
+        *self.with_facts.write() = match self.trust {
+            Trust::Everyone if !facts.holds(Fact::OnlyListedTrusted) => Trust::Everyone,
+            _ => Trust::Only(facts.trusted().chain(self.named()).chain([self.local]).collect()),
+        };
+    }
+
+    /// Returns whom this peer trusts now.
+    pub fn effective(&self) -> Trust {
+        let mut trust = self.with_facts.read().clone();
+        if let Trust::Only(peers) = &mut trust {
+            peers.retain(|peer| !self.is_forgotten(peer));
+        }
+        trust
     }
 
     /// Returns whether `peer` was removed with `peers rm --forget`.

@@ -110,14 +110,18 @@ pub fn run(command: Command, environment: &Environment) -> Result<(), CommandErr
 }
 
 fn run_daemon(options: DaemonOptions, environment: &Environment) -> Result<(), CommandError> {
-    let addresses = parse_bootstrap(options.bootstrap.as_deref().unwrap_or_default())?;
+    let mut addresses = parse_bootstrap(options.bootstrap.as_deref().unwrap_or_default())?;
+    let join_file = Some(options.base.join(crate::init::join::FILE)).filter(|file| file.exists());
+    if let Some(file) = &join_file {
+        addresses.extend(parse_bootstrap(&std::fs::read_to_string(file).unwrap_or_default())?);
+    }
     let mut prepared = Prepared::load(&options.base, environment)?;
     options.adjust(&mut prepared.config);
     if !options.allow_open_api {
         check_open_apis(&prepared.config)?;
     }
     let beside_go = if options.join_empty { BesideGo::Accept } else { BesideGo::Refuse };
-    let bootstrap = Bootstrap { addresses, trusted: !options.no_trust, beside_go };
+    let bootstrap = Bootstrap { addresses, trusted: !options.no_trust, beside_go, join_file };
     Ok(crate::daemon::run(prepared, &bootstrap)?)
 }
 

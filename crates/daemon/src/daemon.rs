@@ -22,7 +22,7 @@ mod opened_content;
 mod raft_member;
 mod raft_numbers;
 mod running_peer;
-mod settings;
+pub(crate) mod settings;
 mod shared_settings;
 mod traces;
 

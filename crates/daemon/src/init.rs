@@ -2,10 +2,12 @@
 
 mod choices;
 mod error;
+pub(crate) mod join;
 mod kubo_hint;
 mod prompt;
 
 pub use error::InitError;
+pub use join::{JoinArgument, JoinError};
 pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
 use crate::{
@@ -47,6 +49,8 @@ pub struct InitOptions {
     pub custom_secret: bool,
     /// URL from which the peer fetches its configuration at each start.
     pub source_url: Option<String>,
+    /// The invitation to a cluster (`--join`).
+    pub join: Option<JoinArgument>,
 }
 
 /// Creates or overwrites the files in a base folder, keeping any existing identity, and reports on standard error.
@@ -60,10 +64,11 @@ pub fn init(
     options: &InitOptions,
     environment: &Environment,
 ) -> Result<Option<(Config, Identity, ExecutionLock)>, InitError> {
+    let invitation = options.join.as_ref().map(JoinArgument::read).transpose()?;
     let consensus = parse_consensus(&options.consensus)?;
     let format = parse_format(&options.format)?;
     let source = options.source_url.as_deref().map(SourceUrl::parse).transpose()?;
-    let peers = parse_peers(&options.peers, consensus)?;
+    let mut peers = parse_peers(&options.peers, consensus)?;
     let datastore = options.datastore.as_deref().unwrap_or(match format {
         ConfigFormat::Toml => "fjall",
         ConfigFormat::Json => "pebble",
@@ -81,14 +86,33 @@ pub fn init(
         }
     }
 
-    let config = match source {
-        None => configure(options, (engine, consensus), &peers, environment)?,
-        Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
-    };
     let new_identity = match Identity::path(base).exists() {
         true => None,
         false => Some(Identity::for_new_peer(environment)?),
     };
+    let own_id = || {
+        new_identity
+            .as_ref()
+            .map_or_else(|| Identity::load(base, environment).map(|old| old.id()), |new| Ok(new.id()))
+    };
+    let welcome = match invitation {
+        Some(invitation) => Some(join::accept(invitation, own_id()?)?),
+        None => None,
+    };
+    let consensus = welcome.as_ref().map_or(consensus, join::Welcome::consensus);
+    let mut config = match source {
+        None => configure(options, (engine, consensus), &peers, environment)?,
+        Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
+    };
+    // It is written before the configuration: without it, a Raft peer would begin a cluster of its own.
+    match &welcome {
+        Some(welcome) => {
+            welcome.apply(&mut config);
+            peers.push(welcome.address.clone());
+            write(base.join(join::FILE), format!("{}\n", welcome.address).as_bytes())?;
+        }
+        None => drop(std::fs::remove_file(base.join(join::FILE))),
+    }
     if let Some(url) = &source {
         if options.ipfs == IpfsKind::Embedded {
             eprintln!("ignoring --ipfs: the configuration at {url} says what holds the content");
@@ -118,6 +142,7 @@ pub fn init(
     if source.is_some() {
         return Ok(None);
     }
+    welcome.inspect(join::Welcome::report);
     if options.ipfs == IpfsKind::Kubo {
         kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);
     }

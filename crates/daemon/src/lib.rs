@@ -5,6 +5,7 @@ pub mod command;
 pub mod config;
 mod content;
 pub mod daemon;
+pub mod doctor;
 pub mod follow;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
@@ -17,6 +18,7 @@ pub mod memory;
 mod pin_adoption;
 mod prepared;
 pub mod state;
+mod visiting;
 
 pub use cluster_core::PeerId;
 pub use command::{Command, CommandError, run};

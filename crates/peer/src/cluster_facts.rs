@@ -4,7 +4,7 @@
 use crate::{Informers, IpfsWatch, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     PeerId,
-    facts::{Fact, Facts},
+    facts::{Fact, Facts, Write},
     ports::{Consensus, cluster_api::ApiError},
 };
 use cluster_runtime::{now, round};
@@ -27,11 +27,21 @@ pub struct ClusterFacts {
     pub(crate) watch: IpfsWatch,
     /// Held while the facts are read, so that an older reading cannot replace a newer one.
     pub(crate) reading: tokio::sync::Mutex<()>,
+    /// Held from a decision until its write, so that the next decision sees it.
+    pub(crate) writing: tokio::sync::Mutex<()>,
 }
 
 impl ClusterFacts {
-    /// Makes `fact` so or not, and tells the running peers before it returns.
+    /// Makes `fact` so or not.
     pub(crate) async fn set(&self, fact: Fact, is_so: bool) -> Result<(), ApiError> {
+        self.write(|_| Ok(vec![Write::fact(fact, is_so)])).await
+    }
+
+    /// Writes what `decide` makes of the newest facts, and tells the running peers before it returns.
+    pub(crate) async fn write(
+        &self,
+        decide: impl FnOnce(&Facts) -> Result<Vec<Write>, ApiError>,
+    ) -> Result<(), ApiError> {
         if self.roster.is_follower {
             return Err(ApiError::FollowerMode);
         }
@@ -44,8 +54,11 @@ impl ClusterFacts {
             true => self.pinset.read_barrier().await?,
             false => self.exchange_with(self.differing()).await,
         }
-        let change = self.reload().await?.change(fact, is_so, self.roster.local, now());
+        let writing = self.writing.lock().await;
+        let known = self.reload().await?;
+        let change = known.changes(decide(&known)?, self.roster.local, now());
         self.consensus.merge_facts(change).await?;
+        drop(writing);
         self.reload().await?;
         self.exchange_with(self.others().collect()).await;
         Ok(())

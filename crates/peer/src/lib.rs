@@ -4,6 +4,7 @@
 
 mod adding;
 mod alerts;
+mod audit_log;
 mod block_release;
 mod cluster_facts;
 mod confirming;
@@ -18,6 +19,7 @@ mod ipfs_watch;
 mod measuring;
 mod membership;
 mod metrics_board;
+mod operator;
 mod pages;
 mod peer;
 mod pin_audit;
@@ -50,6 +52,7 @@ pub use ipfs_watch::IpfsWatch;
 pub use measuring::Measuring;
 pub use membership::Membership;
 pub use metrics_board::MetricsBoard;
+pub use operator::{OperatorConfig, PeerSettings, Question};
 pub use peer::{Peer, PeerConfig, PeerParts, PlaceOn};
 pub use pin_audit::PinAudit;
 pub use ping_value::{PeerReport, PingValue};

@@ -10,8 +10,10 @@ use crate::{
     ClusterFacts, Confirming, GoRepair, Informers, IpfsWatch, Measuring, Membership, MetricsBoard, Pinning,
     Repairs, TrackerPort,
     adding::Adding,
+    audit_log::AuditLog,
     health::Health,
     membership::PinsAtRisk,
+    operator::{Operator, OperatorConfig},
     pinning::CompleteCopies,
     pinset_reader::PinsetReader,
     roster::Roster,
@@ -21,7 +23,7 @@ use cluster_core::{
     PeerId, ReplicationFactors,
     facts::Facts,
     planner::PlannerConfig,
-    ports::{Consensus, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
+    ports::{Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
     tracker::InFlight,
     trust::TrustSet,
 };
@@ -68,6 +70,8 @@ pub struct PeerConfig {
     pub ping_interval: Duration,
     /// Directory for temporary files, used when data is too large for memory.
     pub scratch: PathBuf,
+    /// Settings for invitations, the audit log and the like.
+    pub operator: OperatorConfig,
 }
 
 /// The components that a `Peer` depends on.
@@ -84,6 +88,8 @@ pub struct PeerParts {
     pub store: Arc<dyn Datastore>,
     /// The IPFS daemon.
     pub ipfs: Arc<dyn IpfsConnector>,
+    /// Supplies verified blocks from the other peers.
+    pub others: Arc<dyn ContentSource>,
     /// The daemon's last known identity.
     pub watch: IpfsWatch,
     /// Submits changes of a pin's tracking state to the pinset's writer thread.
@@ -123,6 +129,7 @@ pub struct Peer {
     pub facts: Arc<ClusterFacts>,
     /// Finds the sizes of pins.
     pub measuring: Arc<Measuring>,
+    operator: Operator,
     adding: Adding,
     status: Arc<ClusterStatus>,
     local_status: Arc<LocalStatus>,
@@ -167,6 +174,7 @@ impl Peer {
             removals: Default::default(),
             typical_size: Default::default(),
             arrivals: Default::default(),
+            audit: AuditLog::new(&config.operator.audit_folder),
         });
         let pins_at_risk = Arc::new(PinsAtRisk {
             roster: roster.clone(),
@@ -184,7 +192,19 @@ impl Peer {
             informers: parts.informers.clone(),
             watch: parts.watch.clone(),
             reading: Default::default(),
+            writing: Default::default(),
         });
+        let operator = Operator {
+            config: config.operator,
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            facts: facts.clone(),
+            trust: parts.trust.clone(),
+            network: parts.network.clone(),
+            ipfs: parts.ipfs.clone(),
+            others: parts.others,
+        };
         let repairs = Arc::new(Repairs {
             config: config.planner.clone(),
             roster: roster.clone(),
@@ -236,6 +256,7 @@ impl Peer {
             repairs,
             facts,
             measuring,
+            operator,
             adding,
             status,
             local_status,

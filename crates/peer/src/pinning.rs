@@ -1,6 +1,7 @@
 //! Changes the pinset: pins, unpins, and chooses the peers that hold a pin.
 
 mod arrivals;
+mod callers;
 mod complete_copies;
 mod placing;
 mod removals;
@@ -8,10 +9,11 @@ mod retiring;
 
 pub(crate) use complete_copies::CompleteCopies;
 
-use crate::{MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
+use crate::{MetricsBoard, audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};
 use arrivals::Arrivals;
 use cluster_core::{
     Pin, PinKey, PinOptions, ReplicationFactors, ReplicationPolicy,
+    access::Caller,
     ports::{
         Consensus,
         cluster_api::{ApiError, PinWish},
@@ -37,10 +39,11 @@ pub struct Pinning {
     /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
     pub(crate) typical_size: AtomicU64,
     pub(crate) arrivals: Arrivals,
+    pub(crate) audit: AuditLog,
 }
 
 impl Pinning {
-    pub(crate) fn pin(&self, mut wish: PinWish) -> impl Future<Output = Result<(Pin, Etag), ApiError>> {
+    pub(crate) async fn pin(&self, mut wish: PinWish) -> Result<(Pin, Etag), ApiError> {
         let kind = match wish.pin.options.pin_update {
             Some(from) if from != wish.pin.cid => OperationKind::PinUpdate { pin: Box::new(wish.pin), from },
             same => {
@@ -48,12 +51,13 @@ impl Pinning {
                 OperationKind::Pin(Box::new(wish.pin))
             }
         };
-        self.submit(Operation {
+        let operation = Operation {
             precondition: wish.precondition,
             request_id: wish.request_id,
             expires_in: wish.expires_in,
             ..Operation::new(kind)
-        })
+        };
+        self.submit_for(&wish.by, "pin", operation).await
     }
 
     pub(crate) async fn unpin(
@@ -61,9 +65,10 @@ impl Pinning {
         key: PinKey,
         precondition: Precondition,
         request_id: Option<RequestId>,
+        by: Caller,
     ) -> Result<Pin, ApiError> {
         let operation = Operation { precondition, request_id, ..Operation::new(OperationKind::Unpin(key)) };
-        Ok(self.submit(operation).await?.0)
+        Ok(self.submit_for(&by, "unpin", operation).await?.0)
     }
 
     /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.

@@ -7,8 +7,11 @@ use crate::{
     pages::{FIRST_PAGE, PAGE, read_store, stream},
 };
 use cluster_core::{
-    Pin, PinKey, PinKindFilter,
-    pinset::read,
+    PeerId, Pin, PinKey, PinKindFilter,
+    pinset::{
+        counters::{Counter, Counters},
+        read,
+    },
     ports::{
         BoxStream, Consensus, Datastore, HeadsExchange,
         cluster_api::ApiError,
@@ -79,6 +82,13 @@ impl PinsetReader {
     /// Reads those of `keys` that are in the pinset.
     pub(crate) async fn pins_of(&self, keys: Vec<PinKey>) -> Result<Vec<(Pin, Etag)>, ApiError> {
         self.read(move |store| Ok(read::pins(&*store.snapshot()?, &keys)?)).await
+    }
+
+    /// Lists the peers to which a pin is allocated.
+    pub(crate) async fn holders(&self) -> Result<Vec<PeerId>, ApiError> {
+        let counters = self.read(|store| Ok(Counters::load(&*store.snapshot()?)?)).await?;
+        let peer = |(counter, _)| if let Counter::Peer(peer) = counter { Some(peer) } else { None };
+        Ok(counters.iter().filter_map(peer).collect())
     }
 
     /// Reads the next keys that the index of pins by peer lists under `prefix`.

@@ -118,6 +118,7 @@ impl Roster {
     }
 
     pub(crate) fn set_facts(&self, facts: Facts) {
+        self.trust.follow(&facts);
         let leaving = facts.leaving();
         *self.facts.lock() = (Arc::new(facts), leaving);
     }

@@ -15,6 +15,7 @@ mod raft;
 mod rpc;
 mod stream_io;
 mod swarm;
+mod visitor;
 
 #[cfg(test)]
 mod recording;
@@ -29,3 +30,4 @@ pub use host::{
 };
 pub use open_streams::{BoxedStream, Duplex, OpenError, OpenStreams};
 pub use swarm::{Swarm, SwarmParts, Trusted};
+pub use visitor::Visitor;

@@ -39,6 +39,7 @@ mod nginx;
 mod node_speed;
 mod old_stores;
 mod one_peer;
+mod operator;
 mod ordinary_acts;
 mod other_gateways;
 mod partition;

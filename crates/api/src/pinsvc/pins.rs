@@ -4,7 +4,10 @@ use super::{
     delegates::Delegates, error::PinningError, list_query::ListQuery, listing, pin_status::describe,
     requested::Requested, service::Service, status,
 };
-use crate::server::reply::{Reply, empty, object};
+use crate::server::{
+    admission::auth::caller,
+    reply::{Reply, empty, object},
+};
 use axum::extract::State;
 use bytes::Bytes;
 use cluster_api_types::pinsvc::Status;
@@ -16,7 +19,7 @@ use cluster_core::{
         consensus::{Precondition, Rejection, SubmitError},
     },
 };
-use http::{StatusCode, Uri};
+use http::{StatusCode, Uri, request::Parts};
 use std::sync::Arc;
 
 type Shared = State<Arc<Service>>;
@@ -28,9 +31,9 @@ pub(super) async fn list_pins(State(service): Shared, uri: Uri) -> Answer {
     Ok(object(StatusCode::OK, &listing::list(&service, query).await?))
 }
 
-pub(super) async fn post_pin(State(service): Shared, body: Bytes) -> Answer {
+pub(super) async fn post_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
     let pin = Requested::read(&body)?.pin();
-    request(&*service.cluster, pin, None).await
+    request(&*service.cluster, pin, None, &head).await
 }
 
 pub(super) async fn get_pin(State(service): Shared, uri: Uri) -> Answer {
@@ -42,15 +45,15 @@ pub(super) async fn get_pin(State(service): Shared, uri: Uri) -> Answer {
     Ok(object(StatusCode::OK, &describe(&pin, status::of(&found.peers), &found.peers, &delegates)))
 }
 
-pub(super) async fn replace_pin(State(service): Shared, uri: Uri, body: Bytes) -> Answer {
+pub(super) async fn replace_pin(State(service): Shared, head: Parts, body: Bytes) -> Answer {
     let api = &*service.cluster;
-    let key = request_id(&uri)?;
+    let key = request_id(&head.uri)?;
     let requested = Requested::read(&body)?;
     let old = find(api, key.clone()).await?;
     let is_other = requested.cid != old.cid;
-    let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid)).await?;
+    let reply = request(api, requested.in_place_of(&old), is_other.then_some(old.cid), &head).await?;
     if is_other {
-        match api.unpin(key, Precondition::None, None).await {
+        match api.unpin(key, Precondition::None, None, caller(&head)).await {
             // Another request may have removed the old pin already.
             Ok(_) | Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {}
             Err(error) => return Err(error.into()),
@@ -59,17 +62,23 @@ pub(super) async fn replace_pin(State(service): Shared, uri: Uri, body: Bytes) -
     Ok(reply)
 }
 
-pub(super) async fn delete_pin(State(service): Shared, uri: Uri) -> Answer {
+pub(super) async fn delete_pin(State(service): Shared, head: Parts) -> Answer {
     let api = &*service.cluster;
-    let pin = find(api, request_id(&uri)?).await?;
-    api.unpin(pin.key(), Precondition::None, None).await?;
+    let pin = find(api, request_id(&head.uri)?).await?;
+    api.unpin(pin.key(), Precondition::None, None, caller(&head)).await?;
     Ok(empty(StatusCode::ACCEPTED))
 }
 
 /// Submits `pin` to the cluster. The response always has status `queued`, even if the content is already pinned.
-async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>) -> Answer {
-    let wish =
-        PinWish { pin, expires_in: None, precondition: Precondition::None, request_id: None, replaces };
+async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>, head: &Parts) -> Answer {
+    let wish = PinWish {
+        pin,
+        expires_in: None,
+        precondition: Precondition::None,
+        request_id: None,
+        replaces,
+        by: caller(head),
+    };
     let (pin, _) = api.pin(wish).await?;
     Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
 }

@@ -13,13 +13,15 @@ use std::sync::Arc;
 
 pub(super) fn table() -> Vec<Endpoint<Arc<Service>>> {
     vec![
-        get("/pins", pins::list_pins),
-        post("/pins", pins::post_pin).body(BodyUse::Whole),
-        get("/pins/{requestid}", pins::get_pin),
-        post("/pins/{requestid}", pins::replace_pin).body(BodyUse::Whole),
-        delete("/pins/{requestid}", pins::delete_pin),
-        get("/health", async || empty(StatusCode::NO_CONTENT)).permission(Permission::Open),
-        post("/token", async |request: Request| token::post_token(&request, error::answer)),
+        get("/pins", Permission::READ, pins::list_pins),
+        post("/pins", Permission::PIN, pins::post_pin).body(BodyUse::Whole),
+        get("/pins/{requestid}", Permission::READ, pins::get_pin),
+        post("/pins/{requestid}", Permission::UNPIN, pins::replace_pin).body(BodyUse::Whole),
+        delete("/pins/{requestid}", Permission::UNPIN, pins::delete_pin),
+        get("/health", Permission::Open, async || empty(StatusCode::NO_CONTENT)),
+        post("/token", Permission::LOGIN, async |request: Request| {
+            token::post_token(&request, error::answer)
+        }),
     ]
 }
 

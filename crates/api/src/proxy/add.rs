@@ -19,7 +19,7 @@ use crate::{
         },
         request::query::Query,
     },
-    server::{reply::Reply, request_body::BodyTimeout},
+    server::{admission::auth::caller, reply::Reply, request_body::BodyTimeout},
 };
 use axum::body::Body;
 use bytes::Bytes;
@@ -51,6 +51,7 @@ pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<R
         None => service.import_settings.read(&service.daemon, &head.headers).await,
     };
     let AddQuery { mut wish, kept, is_streamed } = query(&arguments, &settings)?;
+    wish.by = caller(head);
     let base = CidBase::of(&arguments)?;
     if let Some(name) = arguments.text(&["pin-name"]) {
         name.clone_into(&mut wish.pin.name);

@@ -3,7 +3,7 @@
 use super::{answer::line, arguments::Arguments, cid_base::CidBase, error::ProxyError, piped_arguments};
 use crate::{
     rest::request::{pin_options, query::Query},
-    server::reply::Reply,
+    server::{admission::auth::caller, reply::Reply},
 };
 use axum::body::Body;
 use cluster_api_types::{CidText, kubo::Pins};
@@ -54,7 +54,7 @@ pub(super) async fn remove(api: &dyn ClusterApi, head: &Parts, body: Body) -> Re
         paths.map(|path| async move {
             let cid = resolve(api, &path).await?;
             let precondition = if only_direct { while_direct(api, cid).await? } else { Precondition::None };
-            unpin(api, cid, precondition).await?;
+            unpin(api, cid, precondition, head).await?;
             Ok(cid)
         }),
     )
@@ -75,7 +75,7 @@ pub(super) async fn update(api: &dyn ClusterApi, head: &Parts) -> Result<Reply, 
     wish.pin.options.pin_update = Some(from);
     api.pin(of(&wish, to)).await?;
     if arguments.switch(&["unpin"]) != Some(false) {
-        unpin(api, from, Precondition::None).await?;
+        unpin(api, from, Precondition::None, head).await?;
     }
     Ok(pins(&[from, to], base))
 }
@@ -87,7 +87,14 @@ pub(super) fn wish(head: &Parts) -> Result<PinWish, ProxyError> {
     if let Some(name) = Arguments::of(&head.uri).text(&["pin-name"]) {
         name.clone_into(&mut pin.options.name);
     }
-    Ok(PinWish { pin, expires_in, precondition: Precondition::None, request_id: None, replaces: None })
+    Ok(PinWish {
+        pin,
+        expires_in,
+        precondition: Precondition::None,
+        request_id: None,
+        replaces: None,
+        by: caller(head),
+    })
 }
 
 pub(super) fn of(wish: &PinWish, cid: Cid) -> PinWish {
@@ -143,8 +150,13 @@ async fn while_direct(api: &dyn ClusterApi, cid: Cid) -> Result<Precondition, Pr
     }
 }
 
-async fn unpin(api: &dyn ClusterApi, cid: Cid, precondition: Precondition) -> Result<(), ProxyError> {
-    match api.unpin(PinKey::from_cid(&cid), precondition, None).await {
+async fn unpin(
+    api: &dyn ClusterApi,
+    cid: Cid,
+    precondition: Precondition,
+    head: &Parts,
+) -> Result<(), ProxyError> {
+    match api.unpin(PinKey::from_cid(&cid), precondition, None, caller(head)).await {
         Err(ApiError::NotPinned | ApiError::Submit(SubmitError::Rejected(Rejection::NotPinned))) => {
             Err(ProxyError::NotPinned)
         }

@@ -14,9 +14,10 @@ use super::{
     errors::{answer as answer_error, of_api},
     request::query::Query,
 };
-use crate::server::{reply::Reply, request_body::BodyTimeout};
+use crate::server::{admission::auth::caller, reply::Reply, request_body::BodyTimeout};
 use answer::{driven, streamed, whole};
 use axum::extract::{Request, State};
+use cluster_core::ports::add_api::AddWish;
 use cluster_runtime::now;
 use http::{HeaderValue, StatusCode, header};
 use multipart::Multipart;
@@ -68,7 +69,7 @@ pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Req
         Err(busy) => return *busy,
     };
     let pieces = pieces::pieces(body, form, BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT), kept);
-    let reports = match api.add(wish, pieces) {
+    let reports = match api.add(AddWish { by: caller(&head), ..wish }, pieces) {
         Ok(reports) => reports,
         Err(error) => return of_api(&error),
     };

@@ -5,6 +5,7 @@ mod lines;
 
 use super::{
     cluster::Cluster,
+    errors,
     ndjson::{self, push_line},
     request::{
         conditions::parse_etag_text,
@@ -12,6 +13,7 @@ use super::{
     },
 };
 use crate::server::{
+    admission::auth::caller,
     error_status,
     reply::Reply,
     request_body::{BodyTimeout, expects_continue},
@@ -23,6 +25,7 @@ use axum::{
 use cluster_api_types::{BulkAction, BulkChange, BulkLineError, BulkOutcome, CidText, ConvertError};
 use cluster_core::{
     ErrorChain, Pin, PinKey, PinOptions,
+    access::{Caller, Scopes},
     ports::{
         ClusterApi,
         cluster_api::{ApiError, PinWish},
@@ -46,23 +49,31 @@ pub(crate) async fn post_changes(
 ) -> Reply {
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
-    if expects_continue(&head) {
+    let (by, mut first) = (caller(&head), Vec::new());
+    if !(by.scopes.allow(Scopes::PIN) && by.scopes.allow(Scopes::UNPIN)) {
+        // A request that begins with nothing but refused changes is refused as a whole.
+        let group = tokio::time::timeout(CONTINUE_LIMIT, lines.group()).await.unwrap_or_default();
+        first = make(&api, &by, group).await;
+        if !first.is_empty() && first.iter().all(|outcome| outcome.code == StatusCode::FORBIDDEN) {
+            return errors::answer(StatusCode::FORBIDDEN, &first[0].error);
+        }
+    } else if expects_continue(&head) {
         // Poll the body first so that hyper sends `100 Continue`, which must precede the response headers. Use a short
         // timeout, because some clients send nothing until they get the response headers.
         let _ = tokio::time::timeout(CONTINUE_LIMIT, lines.fill()).await;
     }
     let outcomes = stream::unfold(lines, move |mut lines| {
-        let api = api.clone();
+        let (api, by) = (api.clone(), by.clone());
         async move {
             let group = lines.group().await;
-            if group.is_empty() { None } else { Some((Ok(make(&api, group).await), lines)) }
+            if group.is_empty() { None } else { Some((Ok(make(&api, &by, group).await), lines)) }
         }
     });
-    ndjson::follow(outcomes.boxed(), push_line)
+    ndjson::follow(stream::iter((!first.is_empty()).then_some(Ok(first))).chain(outcomes).boxed(), push_line)
 }
 
 /// Applies a group of changes concurrently. Changes to the same CID are applied in order.
-async fn make(api: &Arc<dyn ClusterApi>, lines: Vec<Line>) -> Vec<BulkOutcome> {
+async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
     for (number, line) in lines {
@@ -73,13 +84,18 @@ async fn make(api: &Arc<dyn ClusterApi>, lines: Vec<Line>) -> Vec<BulkOutcome> {
             outcomes.extend(join_all(running.drain(..)).await);
             keys = HashSet::from([change.key.clone()]);
         }
-        running.push(outcome(api, number, change));
+        running.push(outcome(api, by, number, change));
     }
     outcomes.extend(join_all(running).await);
     outcomes
 }
 
-async fn outcome(api: &Arc<dyn ClusterApi>, line: u64, change: Result<Change, LineError>) -> BulkOutcome {
+async fn outcome(
+    api: &Arc<dyn ClusterApi>,
+    by: &Caller,
+    line: u64,
+    change: Result<Change, LineError>,
+) -> BulkOutcome {
     let change = match change {
         Ok(change) => change,
         Err(LineError { cid, code, error }) => {
@@ -87,7 +103,7 @@ async fn outcome(api: &Arc<dyn ClusterApi>, line: u64, change: Result<Change, Li
         }
     };
     let cid = change.cid.clone();
-    match change.make(&**api).await {
+    match change.make(&**api, by.clone()).await {
         Ok(etag) => BulkOutcome { line, cid, code: StatusCode::OK.as_u16(), error: String::new(), etag },
         Err(error) => {
             let code = error_status::status(&error).as_u16();
@@ -186,15 +202,16 @@ impl Change {
     }
 
     /// Applies the change. Returns the new pin's ETag, or `None` for an unpin.
-    async fn make(self, api: &dyn ClusterApi) -> Result<Option<String>, ApiError> {
+    async fn make(self, api: &dyn ClusterApi, by: Caller) -> Result<Option<String>, ApiError> {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
         match pin {
             Some(pin) => {
-                let (_, etag) =
-                    api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await?;
+                let (_, etag) = api
+                    .pin(PinWish { pin, expires_in, precondition, request_id, replaces: None, by })
+                    .await?;
                 Ok(Some(etag.to_string()))
             }
-            None => api.unpin(key, precondition, request_id).await.map(|_| None),
+            None => api.unpin(key, precondition, request_id, by).await.map(|_| None),
         }
     }
 }

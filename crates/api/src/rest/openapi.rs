@@ -29,9 +29,14 @@ fn document() -> serde_json::Result<String> {
             continue;
         };
         operation.insert("operationId".to_owned(), to_raw_value(&id)?);
-        if endpoint.permission == Permission::Open {
-            operation.insert("security".to_owned(), RawValue::from_string("[]".to_owned())?);
-        }
+        match endpoint.permission {
+            Permission::Open => {
+                operation.insert("security".to_owned(), RawValue::from_string("[]".to_owned())?)
+            }
+            Permission::AnyOf(scopes) => {
+                operation.insert("x-scopes".to_owned(), to_raw_value(&scopes.names())?)
+            }
+        };
         let methods = paths.entry(endpoint.path.replace("{*", "{")).or_default();
         methods.insert(endpoint.method.as_str().to_ascii_lowercase(), operation);
     }

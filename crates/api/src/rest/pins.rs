@@ -13,7 +13,10 @@ use super::{
         query::Query,
     },
 };
-use crate::server::reply::{Reply, object};
+use crate::server::{
+    admission::auth::caller,
+    reply::{Reply, object},
+};
 use axum::extract::{Request, State};
 use cluster_api_types::{Pin, TextCache};
 use cluster_core::{
@@ -78,7 +81,9 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let (pin, expires_in) = pin_options::pin(cid, &query, now()).map_err(bad_request)?;
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
-    let (pin, etag) = api.pin(PinWish { pin, expires_in, precondition, request_id, replaces: None }).await?;
+    let (pin, etag) = api
+        .pin(PinWish { pin, expires_in, precondition, request_id, replaces: None, by: caller(head) })
+        .await?;
     let mut wire = Pin::from(&pin);
     // Empty metadata is `{}` in this response, but `null` in all others
     // (reference/rest-api.md#pin-options-in-the-query).
@@ -88,7 +93,7 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
 
 async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
-    let pin = api.unpin(PinKey::from_cid(&cid), precondition, request_id).await?;
+    let pin = api.unpin(PinKey::from_cid(&cid), precondition, request_id, caller(head)).await?;
     Ok(object(StatusCode::OK, &Pin::from(&pin)))
 }
 

@@ -1,72 +1,93 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
-use super::{add, bulk, cluster::Cluster, errors, events, health, openapi, peers, pins, repairs, statuses};
+use super::{
+    add, bulk, cluster::Cluster, errors, events, health, openapi, operator, peers, pins, repairs, statuses,
+    web_page,
+};
 use crate::server::{
-    admission::{Permission::Open, token},
+    admission::{Permission, token},
     request_body::BodyUse::{Streamed, Whole},
     routes::{Endpoint, delete, get, post},
 };
 use axum::extract::Request;
-use cluster_core::ports::ClusterApi;
+use cluster_core::{access::Scopes, ports::ClusterApi};
 use std::sync::Arc;
 
-/// Returns the table of endpoints. They need a login unless they name another permission.
+/// Returns the table of endpoints. A change of a pin is checked once more where it is made.
 pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
     let uploads = add::Uploads::default();
     let post_add = move |cluster: Cluster, request: Request| add::post_add(cluster, uploads.clone(), request);
     let post_token = async |request: Request| token::post_token(&request, errors::answer);
     let mut table = vec![
-        get("/id", peers::get_id).operation("getId"),
-        get("/version", peers::get_version).operation("getVersion"),
-        get("/peers", peers::list_peers).operation("listPeers"),
-        post("/peers", peers::post_peer).operation("addPeer").body(Whole),
-        delete("/peers/{peer}", peers::delete_peer).operation("removePeer"),
-        post("/peers/{peer}/promote", peers::promote_peer).operation("promotePeer"),
-        post("/peers/{peer}/demote", peers::demote_peer).operation("demotePeer"),
-        get("/peers/{peer}/drain", repairs::get_drain).operation("getDrain"),
-        post("/peers/{peer}/drain", repairs::post_drain).operation("drainPeer"),
-        delete("/peers/{peer}/drain", repairs::delete_drain).operation("undrainPeer"),
-        get("/rebalance/plan", repairs::get_rebalance_plan).operation("planRebalance"),
-        post("/rebalance", repairs::post_rebalance).operation("rebalance"),
-        delete("/rebalance", repairs::delete_rebalance).operation("stopRebalance"),
-        post("/repair/pause", repairs::post_pause).operation("pauseRepairs"),
-        post("/repair/resume", repairs::post_resume).operation("resumeRepairs"),
-        post("/add", post_add).operation("addContent").body(Streamed),
-        get("/allocations", pins::list_allocations).operation("listAllocations"),
-        get("/allocations/{hash}", pins::get_allocation).operation("getAllocation"),
-        get("/pins", statuses::list_statuses).operation("listStatuses"),
-        post("/pins", bulk::post_changes).operation("change").body(Streamed),
-        get("/pins/{hash}", statuses::get_status).operation("getStatus"),
-        post("/pins/{hash}", pins::post_pin).operation("pin"),
-        delete("/pins/{hash}", pins::delete_pin).operation("unpin"),
-        post("/pins/{hash}/recover", statuses::recover_pin).operation("recover"),
-        post("/pins/recover", statuses::recover_all).operation("recoverAll"),
-        post("/pins/ipfs/{*path}", pins::post_path).operation("pinIpfsPath"),
-        post("/pins/ipns/{*path}", pins::post_path).operation("pinIpnsPath"),
-        post("/pins/ipld/{*path}", pins::post_path).operation("pinIpldPath"),
-        delete("/pins/ipfs/{*path}", pins::delete_path).operation("unpinIpfsPath"),
-        delete("/pins/ipns/{*path}", pins::delete_path).operation("unpinIpnsPath"),
-        delete("/pins/ipld/{*path}", pins::delete_path).operation("unpinIpldPath"),
-        post("/ipfs/gc", health::collect_garbage).operation("collectGarbage"),
-        get("/health", health::get_health).operation("getHealth").permission(Open),
-        get("/health/content", repairs::get_content_health).operation("getContentHealth"),
-        get("/health/graph", health::get_graph).operation("getGraph"),
-        get("/health/crdt", health::get_crdt).operation("getCrdtHealth"),
-        get("/health/raft", health::get_raft).operation("getRaftHealth"),
-        get("/health/alerts", health::list_alerts).operation("listAlerts"),
-        get("/health/bandwidth", health::get_bandwidth).operation("getBandwidth"),
-        get("/monitor/metrics", health::list_metric_names).operation("listMetricNames"),
-        get("/monitor/metrics/{name}", health::list_metrics).operation("listMetrics"),
-        get("/totals", health::get_totals).operation("getTotals"),
-        get("/events", events::list_events).operation("listEvents"),
-        get("/openapi.json", openapi::get_document).operation("getOpenApi"),
-        post("/token", post_token).operation("makeToken"),
+        get("/id", Permission::READ, peers::get_id).operation("getId"),
+        get("/version", Permission::READ, peers::get_version).operation("getVersion"),
+        get("/peers", Permission::READ, peers::list_peers).operation("listPeers"),
+        post("/peers", Permission::ADMIN, peers::post_peer).operation("addPeer").body(Whole),
+        delete("/peers/{peer}", Permission::ADMIN, peers::delete_peer).operation("removePeer"),
+        post("/peers/{peer}/promote", Permission::ADMIN, peers::promote_peer).operation("promotePeer"),
+        post("/peers/{peer}/demote", Permission::ADMIN, peers::demote_peer).operation("demotePeer"),
+        get("/peers/{peer}/drain", Permission::READ, repairs::get_drain).operation("getDrain"),
+        post("/peers/{peer}/drain", Permission::ADMIN, repairs::post_drain).operation("drainPeer"),
+        delete("/peers/{peer}/drain", Permission::ADMIN, repairs::delete_drain).operation("undrainPeer"),
+        get("/rebalance/plan", Permission::READ, repairs::get_rebalance_plan).operation("planRebalance"),
+        post("/rebalance", Permission::ADMIN, repairs::post_rebalance).operation("rebalance"),
+        delete("/rebalance", Permission::ADMIN, repairs::delete_rebalance).operation("stopRebalance"),
+        post("/repair/pause", Permission::ADMIN, repairs::post_pause).operation("pauseRepairs"),
+        post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
+        post("/add", Permission::PIN, post_add).operation("addContent").body(Streamed),
+        get("/allocations", Permission::READ, pins::list_allocations).operation("listAllocations"),
+        get("/allocations/{hash}", Permission::READ, pins::get_allocation).operation("getAllocation"),
+        get("/pins", Permission::READ, statuses::list_statuses).operation("listStatuses"),
+        post("/pins", Permission::AnyOf(Scopes::PIN | Scopes::UNPIN), bulk::post_changes)
+            .operation("change")
+            .body(Streamed),
+        get("/pins/{hash}", Permission::READ, statuses::get_status).operation("getStatus"),
+        post("/pins/{hash}", Permission::PIN, pins::post_pin).operation("pin"),
+        delete("/pins/{hash}", Permission::UNPIN, pins::delete_pin).operation("unpin"),
+        post("/pins/{hash}/recover", Permission::PIN, statuses::recover_pin).operation("recover"),
+        post("/pins/recover", Permission::PIN, statuses::recover_all).operation("recoverAll"),
+        post("/pins/ipfs/{*path}", Permission::PIN, pins::post_path).operation("pinIpfsPath"),
+        post("/pins/ipns/{*path}", Permission::PIN, pins::post_path).operation("pinIpnsPath"),
+        post("/pins/ipld/{*path}", Permission::PIN, pins::post_path).operation("pinIpldPath"),
+        delete("/pins/ipfs/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpfsPath"),
+        delete("/pins/ipns/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpnsPath"),
+        delete("/pins/ipld/{*path}", Permission::UNPIN, pins::delete_path).operation("unpinIpldPath"),
+        post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),
+        get("/health", Permission::Open, health::get_health).operation("getHealth"),
+        get("/health/content", Permission::READ, repairs::get_content_health).operation("getContentHealth"),
+        get("/health/graph", Permission::READ, health::get_graph).operation("getGraph"),
+        get("/health/crdt", Permission::READ, health::get_crdt).operation("getCrdtHealth"),
+        get("/health/raft", Permission::READ, health::get_raft).operation("getRaftHealth"),
+        get("/health/alerts", Permission::READ, health::list_alerts).operation("listAlerts"),
+        get("/health/bandwidth", Permission::READ, health::get_bandwidth).operation("getBandwidth"),
+        get("/monitor/metrics", Permission::READ, health::list_metric_names).operation("listMetricNames"),
+        get("/monitor/metrics/{name}", Permission::READ, health::list_metrics).operation("listMetrics"),
+        get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
+        get("/events", Permission::READ, events::list_events).operation("listEvents"),
+        get("/openapi.json", Permission::READ, openapi::get_document).operation("getOpenApi"),
+        post("/token", Permission::LOGIN, post_token).operation("makeToken"),
+        get("/session", Permission::LOGIN, operator::get_session).operation("getSession"),
+        get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),
+        post("/tokens/{name}", Permission::ADMIN, operator::post_token).operation("createToken"),
+        delete("/tokens/{name}", Permission::ADMIN, operator::delete_token).operation("revokeToken"),
+        post("/peers/invite", Permission::ADMIN, operator::post_invitation).operation("invite"),
+        get("/audit", Permission::READ, operator::get_audit).operation("getAudit"),
+        get("/removed", Permission::READ, operator::list_removed).operation("listRemoved"),
+        post("/removed/{hash}/restore", Permission::PIN, operator::restore_pin).operation("restore"),
+        get("/blocks/{hash}", Permission::READ, operator::get_block).operation("getBlock"),
     ];
+    table.extend(["/ui", "/ui/", "/ui/{*file}"].map(|path| get(path, Permission::Open, web_page::get_file)));
     // When two routes match a request, Go IPFS Cluster picks the first, whereas axum picks the more specific one. So
     // these specific routes repeat the handlers that Go picks, which take `recover` or `ipfs` for a CID or a path.
-    table.extend([get("/pins/recover", statuses::get_status), delete("/pins/recover", pins::delete_pin)]);
+    table.extend([
+        get("/pins/recover", Permission::READ, statuses::get_status),
+        delete("/pins/recover", Permission::UNPIN, pins::delete_pin),
+    ]);
     for path in ["/pins/ipfs/recover", "/pins/ipns/recover", "/pins/ipld/recover"] {
-        table.extend([post(path, statuses::recover_pin), delete(path, pins::delete_path)]);
+        table.extend([
+            post(path, Permission::PIN, statuses::recover_pin),
+            delete(path, Permission::UNPIN, pins::delete_path),
+        ]);
     }
     table
 }

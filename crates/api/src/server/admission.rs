@@ -9,15 +9,16 @@ pub(crate) mod web_pages;
 use super::{
     api_name::{self, ApiName},
     config::ServerConfig,
-    credentials::Credentials,
     reply::{ErrorForm, Reply},
 };
+use auth::Logins;
 use axum::{
     extract::{Request, State},
     middleware::Next,
 };
+use cluster_core::{access::Scopes, ports::ClusterApi};
 use cors::Cors;
-use http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use http::{HeaderName, HeaderValue, Method, StatusCode, header, request::Parts};
 use std::sync::Arc;
 use web_pages::{Effect, WebPages};
 
@@ -26,22 +27,36 @@ use web_pages::{Effect, WebPages};
 pub(crate) enum Permission {
     /// Nothing. Even web pages may call it.
     Open,
-    /// A password or token, if the API has users.
-    Login,
+    /// One of these scopes. A user with a password has all of them, and so has anybody if the API has no users.
+    AnyOf(Scopes),
+}
+
+impl Permission {
+    /// Any password or token.
+    pub(crate) const LOGIN: Self = Self::AnyOf(Scopes::ALL);
+    pub(crate) const READ: Self = Self::AnyOf(Scopes::READ);
+    pub(crate) const PIN: Self = Self::AnyOf(Scopes::PIN);
+    pub(crate) const UNPIN: Self = Self::AnyOf(Scopes::UNPIN);
+    pub(crate) const ADMIN: Self = Self::AnyOf(Scopes::ADMIN);
 }
 
 /// The settings that the layers of an API share.
 pub(crate) struct Admission {
     name: ApiName,
     web_pages: WebPages,
-    credentials: Option<Credentials>,
+    logins: Logins,
     cors: Cors,
     headers: Vec<(HeaderName, HeaderValue)>,
     pub(super) error: ErrorForm,
 }
 
 impl Admission {
-    pub(crate) fn new(config: &ServerConfig, name: ApiName, error: ErrorForm) -> Self {
+    pub(crate) fn new(
+        config: &ServerConfig,
+        name: ApiName,
+        error: ErrorForm,
+        cluster: Option<Arc<dyn ClusterApi>>,
+    ) -> Self {
         let pairs = config.headers.iter().flat_map(|(name, values)| values.iter().map(move |v| (name, v)));
         let headers = pairs.filter_map(|(header, value)| {
             let pair =
@@ -60,7 +75,7 @@ impl Admission {
         Self {
             name,
             web_pages: WebPages::new(config),
-            credentials: config.credentials.clone(),
+            logins: Logins { credentials: config.credentials.clone(), cluster },
             cors: Cors::new(config.cors.clone()),
             headers,
             error,
@@ -74,20 +89,34 @@ pub(super) async fn authorize(
     request: Request,
     next: Next,
 ) -> Reply {
+    let Permission::AnyOf(needed) = permission else { return next.run(request).await };
     let (mut head, body) = request.into_parts();
-    if permission == Permission::Login {
-        // This comes first, so that a stranger's page cannot make the browser ask for the password.
-        if let Err(unlisted) = admission.web_pages.check(&head, Effect::of_method(&head)) {
-            let message = unlisted.message(&format!("{}.cors_allowed_origins", admission.name.section()));
-            let mut reply = (admission.error)(StatusCode::FORBIDDEN, &message);
-            admission.cors.decorate(&head.method, head.headers.get(header::ORIGIN), reply.headers_mut());
-            return reply;
-        }
-        if let Err(refusal) = auth::log_in(admission.credentials.as_ref(), &mut head, admission.error) {
-            return *refusal;
-        }
+    let forbidden = |head: &Parts, message: &str| {
+        let mut reply = (admission.error)(StatusCode::FORBIDDEN, message);
+        admission.cors.decorate(&head.method, head.headers.get(header::ORIGIN), reply.headers_mut());
+        reply
+    };
+    // This comes first, so that a stranger's page cannot make the browser ask for the password.
+    if let Err(unlisted) = admission.web_pages.check(&head, Effect::of_method(&head)) {
+        return forbidden(
+            &head,
+            &unlisted.message(&format!("{}.cors_allowed_origins", admission.name.section())),
+        );
     }
-    next.run(Request::from_parts(head, body)).await
+    let by = match admission.logins.log_in(&mut head, admission.error) {
+        Ok(by) => by,
+        Err(refusal) => return *refusal,
+    };
+    if let Err(refusal) = by.check(needed, "make this request") {
+        return forbidden(&head, &refusal.to_string());
+    }
+    let audited = (needed == Scopes::ADMIN && !head.method.is_safe())
+        .then(|| format!("{} {}", head.method, head.uri.path()));
+    let reply = next.run(Request::from_parts(head, body)).await;
+    if let Some(request) = audited.filter(|_| reply.status().is_success()) {
+        admission.logins.record(&by, request);
+    }
+    reply
 }
 
 /// The layer that answers preflights and paths that are not canonical, and adds the CORS headers.

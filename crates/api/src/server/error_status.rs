@@ -17,6 +17,7 @@ pub(crate) fn status(error: &ApiError) -> StatusCode {
         return StatusCode::INTERNAL_SERVER_ERROR;
     }
     match error.kind() {
+        _ if matches!(error, ApiError::NotAllowed(_)) => StatusCode::FORBIDDEN,
         ErrorKind::Invalid => StatusCode::BAD_REQUEST,
         ErrorKind::NotFound => StatusCode::NOT_FOUND,
         ErrorKind::Gone => StatusCode::GONE,

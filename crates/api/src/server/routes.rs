@@ -30,26 +30,34 @@ pub(crate) struct Endpoint<S> {
     handler: MethodRouter<S>,
 }
 
-pub(crate) fn get<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
-    Endpoint::new(Method::GET, path, routing::get(handler))
+pub(crate) fn get<S: Shared, T: 'static>(
+    path: &'static str,
+    permission: Permission,
+    handler: impl Handler<T, S>,
+) -> Endpoint<S> {
+    Endpoint::new(Method::GET, path, permission, routing::get(handler))
 }
 
-pub(crate) fn post<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
-    Endpoint::new(Method::POST, path, routing::post(handler))
+pub(crate) fn post<S: Shared, T: 'static>(
+    path: &'static str,
+    permission: Permission,
+    handler: impl Handler<T, S>,
+) -> Endpoint<S> {
+    Endpoint::new(Method::POST, path, permission, routing::post(handler))
 }
 
-pub(crate) fn delete<S: Shared, T: 'static>(path: &'static str, handler: impl Handler<T, S>) -> Endpoint<S> {
-    Endpoint::new(Method::DELETE, path, routing::delete(handler))
+pub(crate) fn delete<S: Shared, T: 'static>(
+    path: &'static str,
+    permission: Permission,
+    handler: impl Handler<T, S>,
+) -> Endpoint<S> {
+    Endpoint::new(Method::DELETE, path, permission, routing::delete(handler))
 }
 
 impl<S> Endpoint<S> {
-    /// Creates an endpoint that needs a login and ignores the body.
-    fn new(method: Method, path: &'static str, handler: MethodRouter<S>) -> Self {
-        Self { method, path, permission: Permission::Login, operation: None, body: BodyUse::Ignored, handler }
-    }
-
-    pub(crate) fn permission(self, permission: Permission) -> Self {
-        Self { permission, ..self }
+    /// Creates an endpoint that ignores the body.
+    fn new(method: Method, path: &'static str, permission: Permission, handler: MethodRouter<S>) -> Self {
+        Self { method, path, permission, operation: None, body: BodyUse::Ignored, handler }
     }
 
     pub(crate) fn operation(self, id: &'static str) -> Self {
@@ -79,12 +87,12 @@ pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Ad
         paths.entry(endpoint.path).or_default().push(endpoint);
     }
     let not_found = move || async move { error(StatusCode::NOT_FOUND, "not found") };
-    let mut router = Router::new().fallback(not_found.layer(layers(Permission::Login, BodyUse::Ignored)));
+    let mut router = Router::new().fallback(not_found.layer(layers(Permission::LOGIN, BodyUse::Ignored)));
     for (path, endpoints) in paths {
         let allowed =
             endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");
         let not_allowed = move || async move { (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]) };
-        let not_allowed = |body| not_allowed.clone().layer(layers(Permission::Login, body));
+        let not_allowed = |body| not_allowed.clone().layer(layers(Permission::LOGIN, body));
         // axum would give HEAD to the handler of GET, but Go IPFS Cluster responds with 405.
         let mut methods = routing::any(not_allowed(BodyUse::Ignored)).head(not_allowed(BodyUse::Ignored));
         // `curl -T` uploads with PUT. Its user should learn that the method is wrong, not that the body is too large.

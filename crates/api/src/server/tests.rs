@@ -30,10 +30,10 @@ async fn an_api_needs_only_its_routes_and_its_form_of_errors() {
         cors: config::CorsRules::default(),
     };
     let table = vec![
-        get("/echo/{name}", async || "nothing"),
-        post("/echo/{name}", async |body: String| body).body(BodyUse::Whole),
+        get("/echo/{name}", admission::Permission::READ, async || "nothing"),
+        post("/echo/{name}", admission::Permission::PIN, async |body: String| body).body(BodyUse::Whole),
     ];
-    let router = routes::router(table, (), Admission::new(&config, ApiName::Rest, error));
+    let router = routes::router(table, (), Admission::new(&config, ApiName::Rest, error, None));
     let server = HttpServer::bind(ApiName::Rest, router, config).await.unwrap();
     let address = server.local_addrs()[0];
     let (stop, stopped) = oneshot::channel::<()>();

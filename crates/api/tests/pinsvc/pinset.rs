@@ -120,6 +120,7 @@ impl ClusterApi for Pinset {
         key: PinKey,
         _: Precondition,
         _: Option<RequestId>,
+        _: cluster_core::access::Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
         let removed = self.pins.lock().unwrap().remove(&key);
         Box::pin(async { removed.map(|(pin, _)| pin).ok_or(ApiError::NotPinned) })

@@ -449,6 +449,7 @@ impl ClusterApi for FakeApi {
         key: PinKey,
         precondition: Precondition,
         request_id: Option<RequestId>,
+        _: cluster_core::access::Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
         let id = request_id.as_ref().map(RequestId::as_str);
         let answer =

@@ -141,6 +141,7 @@ impl Mutation<'_> {
         self.staged.delete(Tree::Pins, key.as_bytes().to_vec());
         self.unindex(key, &before.pin);
         self.changes.push(Change { key: key.clone(), kind: ChangeKind::Unpinned });
+        self.keep_removed(key, before)?;
         self.untrack(key, &before.pin)
     }
 

@@ -3,7 +3,7 @@
 pub use super::add_input_error::AddInputError;
 
 use super::{BoxStream, api_error::ApiError};
-use crate::PinOptions;
+use crate::{PinOptions, access::Caller};
 use bytes::Bytes;
 use libp2p_identity::PeerId;
 use std::time::Duration;
@@ -31,6 +31,8 @@ pub struct AddWish {
     pub wrap: bool,
     /// Whether to report how much of each file was read.
     pub progress: bool,
+    /// Who adds.
+    pub by: Caller,
 }
 
 /// The format of an upload.

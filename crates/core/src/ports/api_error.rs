@@ -122,6 +122,12 @@ pub enum ApiError {
         /// The name of the unsupported feature.
         what: &'static str,
     },
+    /// The caller's token lacks a scope.
+    #[error(transparent)]
+    NotAllowed(#[from] crate::access::NotAllowed),
+    /// Something other than a pin or a peer does not exist.
+    #[error("{0}")]
+    NotFound(String),
     /// The peer is stopping.
     #[error("the peer is stopping")]
     Stopping,
@@ -146,8 +152,8 @@ impl ApiError {
             Self::Search(SearchError::NotReady { .. }) => ErrorKind::Busy,
             Self::BadPosition | Self::BadImport(_) | Self::AddInput(_) => ErrorKind::Invalid,
             Self::EventsGone { .. } => ErrorKind::Gone,
-            Self::NotPinned | Self::UnknownPeer(_) => ErrorKind::NotFound,
-            Self::FollowerMode => ErrorKind::Forbidden,
+            Self::NotPinned | Self::UnknownPeer(_) | Self::NotFound(_) => ErrorKind::NotFound,
+            Self::FollowerMode | Self::NotAllowed(_) => ErrorKind::Forbidden,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
             Self::Stopping => ErrorKind::Unavailable,
         }

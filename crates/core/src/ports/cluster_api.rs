@@ -15,10 +15,11 @@ use super::{
     browse_api::BrowseApi,
     consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
     ipfs_connector::RepoStat,
+    operator_api::OperatorApi,
     repair_api::RepairApi,
     swarm::Traffic,
 };
-use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis};
+use crate::{Metric, Pin, PinKey, PinKindFilter, StatusFilter, UnixMillis, access::Caller};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
@@ -63,6 +64,8 @@ pub struct PinWish {
     pub request_id: Option<RequestId>,
     /// A pin that this one replaces without copying its options, unlike the option `pin_update`.
     pub replaces: Option<Cid>,
+    /// Who asks.
+    pub by: Caller,
 }
 
 /// How to remove a peer.
@@ -134,6 +137,14 @@ pub trait MembershipApi: Send + Sync + 'static {
 /// # Cancel safety
 /// Dropping a future or stream discards the result, but a requested change may still be applied.
 pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
+    /// Returns the operations for those who run the cluster.
+    ///
+    /// # Errors
+    /// [`ApiError::Unsupported`] if the implementation has none.
+    fn operator(&self) -> Result<&dyn OperatorApi, ApiError> {
+        Err(ApiError::Unsupported { what: "this request" })
+    }
+
     /// Returns whether the pinset of this peer can be read now.
     fn is_readable(&self) -> bool;
 
@@ -149,6 +160,7 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
         key: PinKey,
         precondition: Precondition,
         request_id: Option<RequestId>,
+        by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>>;
 
     /// Resolves a path to the CID to pin or unpin.

@@ -171,6 +171,11 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// the caller's ID; it is not transmitted, since the connection identifies the caller. Go peers do not support
     /// this.
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
+
+    /// `Cluster.Ask`: answers a question of the caller `from`. Go peers lack it.
+    fn ask(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(std::future::ready(Err(CallError::Refused { method: "Cluster.Ask" })))
+    }
 }
 
 /// Provides RPC clients for other cluster peers.

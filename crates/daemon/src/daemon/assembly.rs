@@ -16,7 +16,9 @@ use super::{
 use crate::{prepared::Prepared, state::OpenedState};
 use cluster_api::{HttpMetrics, HttpServer};
 use cluster_consensus::StoredBlocks;
-use cluster_core::{PeerId, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet};
+use cluster_core::{
+    PeerId, facts::Facts, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet,
+};
 use cluster_node::Node;
 use cluster_peer::{ContentPeers, Informers, IpfsWatch, MetricsBoard, Peer, PeerParts, Sources};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
@@ -37,7 +39,7 @@ pub(super) struct Assembly {
     pub(super) swarm: Swarm,
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
-    content_peers: ContentPeers,
+    others: Arc<Sources>,
     pub(super) watch: IpfsWatch,
     pub(super) in_flight: InFlight,
     pub(super) board: MetricsBoard,
@@ -87,6 +89,9 @@ impl Assembly {
         let trust = Arc::new(TrustSet::new(id, trust, forgotten, Box::new(forgotten_file)));
 
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
+        // Before the first connection, so that a follower is not trusted even for a moment.
+        let facts = opened.store.snapshot().and_then(|view| Facts::load(&*view));
+        trust.follow(&facts.map_err(crate::state::StateError::from)?);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)
@@ -138,7 +143,10 @@ impl Assembly {
         if consensus.raft.is_some() {
             RaftNumbers::register(&numbers, consensus.port.clone())?;
         }
+        // No gateways outside are asked: strangers must not make this peer fetch what they like.
+        let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
         let parts = PeerParts {
+            others: others.clone(),
             consensus: consensus.port.clone(),
             members: consensus.members.clone(),
             trust: trust.clone(),
@@ -163,7 +171,7 @@ impl Assembly {
             swarm,
             ipfs,
             node: content.node,
-            content_peers,
+            others,
             watch,
             in_flight,
             board,
@@ -198,9 +206,7 @@ impl Assembly {
         }
         if let Some(gateway) = &config.gateway {
             let (settings, limits) = listen::gateway_config(gateway, base);
-            // No gateways outside are asked: strangers must not make this peer fetch what they like.
-            let others = Arc::new(Sources::new(Some(self.content_peers.clone()), Vec::new()));
-            let server = HttpServer::bind_gateway(settings, self.ipfs.clone(), others)
+            let server = HttpServer::bind_gateway(settings, self.ipfs.clone(), self.others.clone())
                 .await
                 .map_err(DaemonError::BindGateway)?;
             servers.gateway = Some(server.with_limits(limits));

@@ -177,7 +177,13 @@ impl Assembly {
     pub(super) fn start_joining(&self, bootstrap: &Bootstrap, jobs: &Tasks) {
         for address in &bootstrap.addresses {
             let (peer, informers) = (self.peer.clone(), self.informers.clone());
-            let join = joining::join(peer, address.clone(), informers, self.joined.clone());
+            let join = joining::join(
+                peer,
+                address.clone(),
+                informers,
+                self.joined.clone(),
+                bootstrap.join_file.clone(),
+            );
             jobs.run_until_stop("join", OnEnd::Nothing, join);
         }
     }

@@ -11,7 +11,7 @@ use std::{
 
 type Read = fn(&ContentHealth) -> u64;
 
-const GAUGES: [(&str, &str, Read); 10] = [
+const GAUGES: [(&str, &str, Read); 12] = [
     ("pins_at_factor", "Pins with all the living copies that they should have", |health| {
         health.census.at_factor
     }),
@@ -24,6 +24,14 @@ const GAUGES: [(&str, &str, Read); 10] = [
     ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy),
     ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy),
     ("pins_stuck", "Pins that the planner cannot help", |health| health.stuck),
+    ("peers_silent", "Peers that should hold pins and do not answer", |health| {
+        health.peers.iter().filter(|peer| !peer.is_up && peer.pins > 0).count() as u64
+    }),
+    ("fullest_peer_percent", "The greatest share of its capacity that a peer has filled", |health| {
+        let fills =
+            health.peers.iter().filter_map(|peer| peer.bytes.saturating_mul(100).checked_div(peer.capacity));
+        fills.max().unwrap_or(0)
+    }),
     ("moving_copies", "Copies in flight", |health| health.moving_copies),
     ("moving_bytes", "Bytes of the copies in flight", |health| health.moving_bytes),
     ("repairs_paused", "1 while the planner is paused", |health| health.is_paused.into()),

@@ -8,7 +8,7 @@ use cluster_core::{
 };
 use cluster_peer::{Informers, Peer};
 use futures_util::StreamExt;
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// Delay before retrying a failed attempt to join the cluster.
@@ -23,6 +23,8 @@ pub struct Bootstrap {
     pub trusted: bool,
     /// What to do if our store is empty but the base folder holds a Go IPFS Cluster peer's state.
     pub beside_go: BesideGo,
+    /// The file that `init --join` has left. It is deleted once the peer has joined.
+    pub join_file: Option<PathBuf>,
 }
 
 impl Bootstrap {
@@ -53,7 +55,13 @@ impl Bootstrap {
 
 /// Joins the cluster through `address` (a peer or a `/dnsaddr` domain), retrying until it succeeds. Then notifies
 /// `joined`, broadcasts this peer's metrics immediately, and retries failed pins.
-pub(super) async fn join(peer: Arc<Peer>, address: Multiaddr, informers: Informers, joined: Arc<Notify>) {
+pub(super) async fn join(
+    peer: Arc<Peer>,
+    address: Multiaddr,
+    informers: Informers,
+    joined: Arc<Notify>,
+    join_file: Option<PathBuf>,
+) {
     let mut is_logged = false;
     loop {
         match peer.membership.join(address.clone()).await {
@@ -71,6 +79,10 @@ pub(super) async fn join(peer: Arc<Peer>, address: Multiaddr, informers: Informe
             }
         }
         tokio::time::sleep(RETRY_PAUSE).await;
+    }
+    if let Some(file) = join_file {
+        // If it stays, the peer only joins once more.
+        let _ = std::fs::remove_file(file);
     }
     joined.notify_one();
     informers.publish_all_now();

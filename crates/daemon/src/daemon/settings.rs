@@ -6,7 +6,10 @@ use crate::{
 };
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
-use cluster_peer::{DiskInformer, InformersConfig, PeerConfig, PinqueueInformer, PlaceOn, TagsInformer};
+use cluster_peer::{
+    DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer, PlaceOn,
+    TagsInformer,
+};
 use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
 
@@ -91,6 +94,28 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf) -> PeerConf
         },
         ping_interval: cluster.monitor_ping_interval,
         scratch,
+        operator: OperatorConfig {
+            secret: cluster.secret.clone(),
+            settings: shared(&prepared.config),
+            audit_folder: prepared.base.join("audit"),
+            gateway: prepared
+                .config
+                .gateway
+                .as_ref()
+                .and_then(|gateway| gateway.listen_multiaddress.first().cloned()),
+        },
+    }
+}
+
+/// Returns the settings that a peer tells others.
+pub(crate) fn shared(config: &Config) -> PeerSettings {
+    PeerSettings {
+        peername: config.cluster.peername.clone(),
+        follower: config.cluster.follower_mode,
+        cluster_name: config.consensus.crdt().map(|crdt| crdt.cluster_name.clone()),
+        replication: (config.cluster.replication_factor_min, config.cluster.replication_factor_max),
+        allocate_by: config.allocator.allocate_by.clone(),
+        ..PeerSettings::default()
     }
 }
 

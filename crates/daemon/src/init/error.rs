@@ -50,6 +50,9 @@ pub enum InitError {
     /// The user was asked for confirmation, but did not answer.
     #[error("asking for confirmation: {0}")]
     Prompt(#[from] PromptError),
+    /// The invitation does not work.
+    #[error("joining: {0}")]
+    Join(#[from] super::join::JoinError),
     /// No secret was entered.
     #[error("reading cluster secret: {0}")]
     AskSecret(#[source] PromptError),

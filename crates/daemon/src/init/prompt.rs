@@ -53,8 +53,13 @@ pub fn confirm_on_terminal(question: &str) -> Result<bool, PromptError> {
 
 /// Prompts for the cluster secret on standard input, with terminal echo disabled.
 pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
+    hidden_on_terminal("Enter cluster secret (32-byte hex string): ")
+}
+
+/// Reads a line without showing it.
+pub(super) fn hidden_on_terminal(prompt: &str) -> Result<Zeroizing<String>, PromptError> {
     let mut output = io::stdout().lock();
-    write!(output, "Enter cluster secret (32-byte hex string): ")?;
+    write!(output, "{prompt}")?;
     output.flush()?;
     let mut line = Zeroizing::new(String::new());
     let hidden = EchoOff::begin();

@@ -4,6 +4,7 @@ use super::Adding;
 use cid::Cid;
 use cluster_core::{
     PeerId, Pin, PinDepth, PinKey,
+    access::{Caller, Scopes},
     ports::{
         add_api::AddWish,
         cluster_api::ApiError,
@@ -26,7 +27,9 @@ impl Adding {
             let was_pinned = roots.len() == 1 || self.pinset.pin_of(key.clone()).await?.is_some();
             if let Err(error) = self.pin_root(*root, wish, allocations).await {
                 for key in new {
-                    if let Err(error) = self.pinning.unpin(key.clone(), Precondition::None, None).await {
+                    // Whoever may add may take back a pin that this upload has made.
+                    let by = Caller { scopes: Scopes::UNPIN, ..wish.by.clone() };
+                    if let Err(error) = self.pinning.unpin(key.clone(), Precondition::None, None, by).await {
                         tracing::warn!(
                             target: "adder", cid = %key, %error,
                             "cannot remove a pin left behind by a failed upload; remove it with `cluster-ctl pin rm`"
@@ -47,6 +50,7 @@ impl Adding {
         pin.depth = PinDepth::RECURSIVE;
         pin.allocations = allocations.to_vec();
         let kind = OperationKind::Pin(Box::new(pin));
-        self.pinning.submit(Operation { expires_in: wish.expires_in, ..Operation::new(kind) }).await.map(drop)
+        let operation = Operation { expires_in: wish.expires_in, ..Operation::new(kind) };
+        self.pinning.submit_for(&wish.by, "add", operation).await.map(drop)
     }
 }

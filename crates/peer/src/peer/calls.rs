@@ -130,6 +130,10 @@ impl PeerCalls for Peer {
         Box::pin(self.health.collect_own_garbage())
     }
 
+    fn ask(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(async move { self.operator.answer(from, &question).await })
+    }
+
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         Box::pin(async move { Ok(self.heads.exchange_heads(from, payload).await) })
     }

@@ -3,8 +3,9 @@
 use super::Peer;
 use cluster_core::{
     Cid, Pin, PinKey, PinKindFilter, StatusFilter,
+    access::Caller,
     ports::{
-        AddApi, BoxFuture, BoxStream, ClusterApi,
+        AddApi, BoxFuture, BoxStream, ClusterApi, OperatorApi,
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
         consensus::{Etag, Precondition, RequestId},
@@ -22,6 +23,10 @@ impl AddApi for Peer {
 }
 
 impl ClusterApi for Peer {
+    fn operator(&self) -> Result<&dyn OperatorApi, ApiError> {
+        Ok(&self.operator)
+    }
+
     fn is_readable(&self) -> bool {
         self.pinset.is_readable()
     }
@@ -39,8 +44,9 @@ impl ClusterApi for Peer {
         key: PinKey,
         precondition: Precondition,
         request_id: Option<RequestId>,
+        by: Caller,
     ) -> BoxFuture<'_, Result<Pin, ApiError>> {
-        Box::pin(self.pinning.unpin(key, precondition, request_id))
+        Box::pin(self.pinning.unpin(key, precondition, request_id, by))
     }
 
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>> {

@@ -85,6 +85,10 @@ impl Cluster {
             place_on: PlaceOn::All,
             ping_interval: Duration::from_secs(15),
             scratch: std::env::temp_dir(),
+            operator: cluster_peer::OperatorConfig {
+                audit_folder: env!("CARGO_TARGET_TMPDIR").into(),
+                ..Default::default()
+            },
         };
         let pins = Arc::new(Pins::default());
         let others = ids.iter().copied().zip(receivers.clone()).collect::<HashMap<_, _>>();
@@ -95,6 +99,7 @@ impl Cluster {
             trust: Arc::new(TrustSet::fixed(ids[0], Trust::Everyone)),
             store: Arc::new(MemoryStore::new()),
             ipfs,
+            others: Arc::new(cluster_peer::Sources::new(None, Vec::new())),
             watch: IpfsWatch::default(),
             tracker: Arc::new(Unused),
             in_flight: InFlight::default(),

@@ -69,6 +69,7 @@ pub struct HttpHost {
 struct Open {
     peer: PeerId,
     address: Multiaddr,
+    protocols: &'static [StreamProtocol],
     reply: oneshot::Sender<Opened>,
 }
 
@@ -202,10 +203,25 @@ impl HttpHost {
     /// # Errors
     /// When the peer cannot be reached, has another ID, or does not speak the protocol.
     pub async fn open(&self, peer: PeerId, address: Multiaddr) -> Result<BoxedStream, OpenError> {
+        Ok(self.open_one_of(peer, address, PROTOCOLS).await?.1)
+    }
+
+    pub(crate) async fn open_one_of(
+        &self,
+        peer: PeerId,
+        address: Multiaddr,
+        protocols: &'static [StreamProtocol],
+    ) -> Opened {
         let (reply, answer) = oneshot::channel();
-        self.commands.send(Open { peer, address, reply }).await.map_err(|_| OpenError::Stopping)?;
-        let (_, stream) = answer.await.map_err(|_| OpenError::Stopping)??;
-        Ok(stream)
+        self.commands
+            .send(Open { peer, address, protocols, reply })
+            .await
+            .map_err(|_| OpenError::Stopping)?;
+        answer.await.map_err(|_| OpenError::Stopping)?
+    }
+
+    pub(crate) fn id(&self) -> PeerId {
+        self.id
     }
 }
 
@@ -213,7 +229,7 @@ struct Worker {
     swarm: libp2p::Swarm<HttpBehaviour>,
     requests: mpsc::Receiver<Open>,
     /// The callers waiting to open a stream once the dial to their peer completes.
-    waiting: HashMap<PeerId, Vec<oneshot::Sender<Opened>>>,
+    waiting: HashMap<PeerId, Vec<Open>>,
 }
 
 impl Worker {
@@ -238,12 +254,13 @@ impl Worker {
         }
     }
 
-    fn on_request(&mut self, Open { peer, address, reply }: Open) {
+    fn on_request(&mut self, request: Open) {
+        let (peer, address) = (request.peer, request.address.clone());
         if self.swarm.is_connected(&peer) {
-            self.swarm.behaviour_mut().streams.open(peer, PROTOCOLS, reply);
+            self.swarm.behaviour_mut().streams.open(peer, request.protocols, request.reply);
             return;
         }
-        self.waiting.entry(peer).or_default().push(reply);
+        self.waiting.entry(peer).or_default().push(request);
         let dial = DialOpts::peer_id(peer)
             .condition(PeerCondition::DisconnectedAndNotDialing)
             .addresses(vec![address])
@@ -257,8 +274,8 @@ impl Worker {
     fn on_event(&mut self, event: SwarmEvent<HttpBehaviourEvent>) {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, .. } => {
-                for reply in self.waiting.remove(&peer_id).unwrap_or_default() {
-                    self.swarm.behaviour_mut().streams.open(peer_id, PROTOCOLS, reply);
+                for Open { protocols, reply, .. } in self.waiting.remove(&peer_id).unwrap_or_default() {
+                    self.swarm.behaviour_mut().streams.open(peer_id, protocols, reply);
                 }
             }
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), error, .. } => {
@@ -269,7 +286,7 @@ impl Worker {
     }
 
     fn give_up(&mut self, peer: &PeerId, cause: &str) {
-        for reply in self.waiting.remove(peer).unwrap_or_default() {
+        for Open { reply, .. } in self.waiting.remove(peer).unwrap_or_default() {
             // This fails if the caller has stopped waiting.
             let _ = reply.send(Err(OpenError::NotConnected(cause.to_owned())));
         }

@@ -235,6 +235,10 @@ impl PeerCalls for FakePeer {
         self.stream(format!("statuses_of {} keys", keys.len()), &[statuses])
     }
 
+    fn ask(&self, _: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        self.answer("ask".to_owned(), &question)
+    }
+
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
         self.answer("holdings".to_owned(), &holdings())
     }

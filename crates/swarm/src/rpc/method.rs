@@ -53,6 +53,7 @@ macro_rules! methods {
 
 methods! {
     ClusterAlerts = "Cluster" "Alerts" Unary,
+    ClusterAsk = "Cluster" "Ask" Unary,
     ClusterBandwidthByProtocol = "Cluster" "BandwidthByProtocol" Unary,
     ClusterBlockAllocate = "Cluster" "BlockAllocate" Unary,
     ClusterConnectGraph = "Cluster" "ConnectGraph" Unary,
@@ -120,8 +121,10 @@ impl Method {
     pub(super) fn policy(self, follower: bool) -> Policy {
         match self {
             // Exchanging heads or facts needs no trust: followers need ours, and those of untrusted peers are
-            // ignored. Followers have surplus copies too, and must be able to ask for confirmations.
-            Self::ClusterExchangeFacts
+            // ignored. Followers have surplus copies too, and must be able to ask for confirmations. Which
+            // questions need trust is decided where they are answered.
+            Self::ClusterAsk
+            | Self::ClusterExchangeFacts
             | Self::ClusterId
             | Self::ClusterIdStream
             | Self::ClusterPeerAdd
@@ -191,6 +194,7 @@ impl Method {
         matches!(
             self,
             Self::CrdtExchangeHeads
+                | Self::ClusterAsk
                 | Self::ClusterExchangeFacts
                 | Self::ClusterHoldings
                 | Self::TrackerConfirm
@@ -230,7 +234,7 @@ impl Method {
     pub(super) fn argument_limits(self) -> Limits {
         match self {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
-            Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
+            Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
             Self::IpfsBlockStream => Limits::BLOCK,
             Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,

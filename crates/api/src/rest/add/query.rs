@@ -114,6 +114,7 @@ impl AddQuery {
                 only_hash,
                 wrap,
                 progress,
+                by: Default::default(),
             },
             kept: KeptAttributes {
                 mode: switch("preserve-mode")?.unwrap_or(false),

@@ -5,25 +5,87 @@ use crate::server::{
     credentials::Credentials,
     reply::{ErrorForm, Reply},
 };
+use cluster_core::{
+    access::{Caller, TOKEN_PREFIX},
+    ports::{ClusterApi, OperatorApi},
+};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header, request::Parts};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 const BASIC: &str = "Basic realm=\"Restricted IPFS Cluster API\"";
 const BEARER: &str = "Bearer realm=\"Restricted IPFS Cluster API\"";
 const BAD_TOKEN: &str = "Bearer realm=\"Restricted IPFS Cluster API\", error=\"invalid_token\"";
 
-/// Adds the user of a request to its extensions, if the API has users. Returns the response that refuses the request.
-pub(crate) fn log_in(
-    credentials: Option<&Credentials>,
-    head: &mut Parts,
-    error: ErrorForm,
-) -> Result<(), Box<Reply>> {
-    // Browsers send CORS preflights without a password.
-    if let Some(credentials) = credentials.filter(|_| head.method != Method::OPTIONS) {
-        let user = check(credentials, &head.headers, error)?;
-        head.extensions.insert(Authenticated { user, credentials: credentials.clone() });
+/// Is among the extensions of a request to an API that has users.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HasPassword;
+
+/// Returns who has sent a request that has passed [`Logins::log_in`].
+pub(crate) fn caller(head: &Parts) -> Caller {
+    head.extensions.get().cloned().unwrap_or_default()
+}
+
+/// The users of an API, and the tokens of its cluster.
+pub(crate) struct Logins {
+    pub(crate) credentials: Option<Credentials>,
+    pub(crate) cluster: Option<Arc<dyn ClusterApi>>,
+}
+
+impl Logins {
+    /// Finds out who has sent a request, and adds that to its extensions. The error is the response that refuses it.
+    pub(crate) fn log_in(&self, head: &mut Parts, error: ErrorForm) -> Result<Caller, Box<Reply>> {
+        // Browsers send CORS preflights without a password.
+        if head.method == Method::OPTIONS {
+            return Ok(Caller::default());
+        }
+        let by = match (cluster_token(&head.headers), &self.credentials) {
+            // A token limits its holder even on an API without users.
+            (Some(token), _) => {
+                // The proxy would pass it on to Kubo.
+                head.headers.remove(header::AUTHORIZATION);
+                let message = "unauthorized: the token is unknown, revoked or expired";
+                let known = self.operator().and_then(|operator| operator.caller_of(&token));
+                known.ok_or_else(|| refuse(error(StatusCode::UNAUTHORIZED, message), &[BAD_TOKEN]))?
+            }
+            (None, Some(credentials)) => {
+                let user = check(credentials, &head.headers, error)?;
+                let by = Caller { name: Some(user.as_str().into()), ..Caller::default() };
+                head.extensions.insert(Authenticated { user, credentials: credentials.clone() });
+                by
+            }
+            (None, None) => return Ok(Caller::default()),
+        };
+        if self.credentials.is_some() {
+            head.extensions.insert(HasPassword);
+        }
+        head.extensions.insert(by.clone());
+        Ok(by)
     }
-    Ok(())
+
+    /// Writes a request to the audit log.
+    pub(crate) fn record(&self, by: &Caller, request: String) {
+        if let Some(operator) = self.operator() {
+            operator.record(by, request);
+        }
+    }
+
+    fn operator(&self) -> Option<&dyn OperatorApi> {
+        self.cluster.as_ref()?.operator().ok()
+    }
+}
+
+/// Returns the token of the cluster that a request has as its bearer token, or as its password: some clients can send
+/// only that.
+fn cluster_token(headers: &HeaderMap) -> Option<String> {
+    let (scheme, value) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    let token = match scheme.eq_ignore_ascii_case("basic") {
+        true => String::from_utf8(decode(value)?.1).ok()?,
+        false => value.trim().to_owned(),
+    };
+    token.starts_with(TOKEN_PREFIX).then_some(token)
 }
 
 fn check(credentials: &Credentials, headers: &HeaderMap, error: ErrorForm) -> Result<String, Box<Reply>> {

@@ -90,6 +90,7 @@ fn kinds_and_policies_match_the_reference() {
     assert_eq!(
         unlisted,
         [
+            &Method::ClusterAsk,
             &Method::ClusterExchangeFacts,
             &Method::ClusterHoldings,
             &Method::TrackerConfirm,

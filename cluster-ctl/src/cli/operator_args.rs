@@ -1,0 +1,69 @@
+//! Flags of `get`, `token` and `audit` (reference/cluster-ctl.md#commands).
+
+use clap::{Args, Subcommand};
+use std::path::PathBuf;
+
+/// Flags of `get`.
+#[derive(Debug, Args)]
+pub(crate) struct GetArgs {
+    /// What to fetch
+    #[arg(value_name = "CID[/path]")]
+    pub(crate) path: String,
+    /// Where to write it; - for standard output [default: the last part of the path]
+    #[arg(short = 'o', long, value_name = "path")]
+    pub(crate) output: Option<PathBuf>,
+    /// Write a CAR file with all its blocks
+    #[arg(long)]
+    pub(crate) car: bool,
+    /// Replace an existing file
+    #[arg(long)]
+    pub(crate) force: bool,
+}
+
+/// Commands about tokens.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Make a token that holds on all peers, and print it
+    ///
+    /// It is shown only this once. Give it to this program in the variable CLUSTER_TOKEN, and to others as a
+    /// bearer token.
+    Create {
+        /// The name by which it is listed, revoked, and shown in the audit log
+        #[arg(value_name = "name")]
+        name: String,
+        /// Comma-separated list of what it may do: read, pin, unpin, admin
+        #[arg(long, value_name = "scopes", required = true)]
+        scope: Vec<String>,
+        /// How long it works, such as 90d or 12h [default: for ever]
+        #[arg(long, value_name = "duration")]
+        expires: Option<String>,
+    },
+    /// List the tokens
+    Ls,
+    /// Make a token stop working on all peers
+    Revoke {
+        /// Its name
+        #[arg(value_name = "name")]
+        name: String,
+    },
+}
+
+/// Flags of `audit`.
+#[derive(Debug, Args)]
+pub(crate) struct AuditArgs {
+    /// Only changes of this pin
+    #[arg(long, value_name = "CID")]
+    pub(crate) cid: Option<String>,
+    /// Only changes by the user or token with this name, or of pins with this name
+    #[arg(long, value_name = "name")]
+    pub(crate) name: Option<String>,
+    /// Only changes since then: an age such as 10m or 2d, or a time such as 2026-01-31T12:00:00Z
+    #[arg(long, value_name = "age|time")]
+    pub(crate) since: Option<String>,
+    /// Only changes until then
+    #[arg(long, value_name = "age|time")]
+    pub(crate) until: Option<String>,
+    /// How many of the newest changes to show, up to 1000
+    #[arg(long, value_name = "count", default_value_t = 100)]
+    pub(crate) limit: usize,
+}

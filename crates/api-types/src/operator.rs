@@ -1,0 +1,119 @@
+//! Tokens, invitations, the audit log and removed pins (reference/objects.md#access).
+
+use crate::{PeerText, Pin, Timestamp};
+use cluster_core::{
+    UnixMillis,
+    pinset::removed::{KEPT_FOR, Removed},
+    ports::operator_api,
+};
+use serde::{Deserialize, Serialize};
+
+/// Who the peer takes the client for.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Session {
+    /// The name of the user or token; empty without either.
+    pub name: String,
+    /// Whether that is a token.
+    pub token: bool,
+    /// What the client may do.
+    pub scopes: Vec<String>,
+    /// Whether the API refuses clients without a password or token.
+    pub has_password: bool,
+    /// Where the gateway of the peer, or of its Kubo, listens; empty if there is none.
+    pub gateway: String,
+}
+
+/// What is known of a token.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TokenInfo {
+    /// Its name.
+    pub name: String,
+    /// What it may do.
+    pub scopes: Vec<String>,
+    /// When it was made.
+    pub created: Timestamp,
+    /// When it stops working; the zero time for never.
+    pub expires: Timestamp,
+    /// Whether that time has passed.
+    pub expired: bool,
+}
+
+/// An invitation to the cluster.
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Invitation {
+    /// The word for `init --join`. It is a secret, so `Debug` hides it.
+    pub word: String,
+    /// What the operator should know.
+    pub notes: Vec<String>,
+}
+
+impl std::fmt::Debug for Invitation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Invitation").field("notes", &self.notes).finish_non_exhaustive()
+    }
+}
+
+/// A change that somebody has made.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditEntry {
+    /// When.
+    pub time: Timestamp,
+    /// The name of the user or token; empty without either.
+    pub by: String,
+    /// Whether that is a token.
+    pub token: bool,
+    /// `pin`, `add`, `unpin` or `restore`; otherwise the method and path of the request.
+    pub action: String,
+    /// The CID of the pin; empty if the change is about none.
+    pub cid: String,
+    /// The name of the pin.
+    pub name: String,
+    /// The replication factors and the expiry of the pin.
+    pub detail: String,
+    /// The peer that took the request.
+    pub peer: PeerText,
+    /// Its display name.
+    pub peername: String,
+}
+
+/// What the peers have in their audit logs.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditTrail {
+    /// The entries, newest first.
+    pub entries: Vec<AuditEntry>,
+    /// The peers whose entries are missing.
+    pub missing: Vec<PeerText>,
+}
+
+impl From<operator_api::AuditTrail> for AuditTrail {
+    fn from(trail: operator_api::AuditTrail) -> Self {
+        let entries = trail.entries.into_iter().map(|(entry, peer, peername)| {
+            let operator_api::AuditEntry { time, by, token, action, cid, name, detail } = entry;
+            let (time, peer) = (UnixMillis(time).into(), (&peer).into());
+            AuditEntry { time, by, token, action, cid, name, detail, peer, peername }
+        });
+        Self { entries: entries.collect(), missing: trail.missing.iter().map(PeerText::from).collect() }
+    }
+}
+
+/// A pin that can be restored.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RemovedPin {
+    /// The pin as it was.
+    pub pin: Pin,
+    /// When the peer learned of its removal.
+    pub removed_at: Timestamp,
+    /// Until when it can be restored.
+    pub restorable_until: Timestamp,
+}
+
+impl From<&Removed> for RemovedPin {
+    fn from(Removed { pin, at }: &Removed) -> Self {
+        Self { pin: pin.into(), removed_at: (*at).into(), restorable_until: at.plus(KEPT_FOR).into() }
+    }
+}

@@ -1,0 +1,38 @@
+//! Serves the files of the web page, which are in the folder `ui` (web-page.md). The page uses only the REST API.
+
+use super::errors;
+use crate::server::reply::{Reply, empty};
+use http::{HeaderValue, StatusCode, Uri, header};
+
+/// The page may load nothing from elsewhere, run no inline code, and stand in no frame.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
+                      base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+#[derive(rust_embed::Embed)]
+#[folder = "ui"]
+struct Files;
+
+pub(crate) async fn get_file(uri: Uri) -> Reply {
+    let name = match uri.path().strip_prefix("/ui/") {
+        Some("") => "index.html",
+        Some(name) => name,
+        None => {
+            let mut reply = empty(StatusCode::TEMPORARY_REDIRECT);
+            // Relative, because a reverse proxy may serve the API below a path.
+            reply.headers_mut().insert(header::LOCATION, HeaderValue::from_static("ui/"));
+            return reply;
+        }
+    };
+    let Some(file) = Files::get(name) else { return errors::answer(StatusCode::NOT_FOUND, "not found") };
+    let mut reply = Reply::new(file.data.into());
+    for (name, value) in [
+        (header::CONTENT_TYPE, mime_guess::from_path(name).first_raw().unwrap_or("text/plain")),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::REFERRER_POLICY, "same-origin"),
+        (header::CACHE_CONTROL, "no-cache"),
+    ] {
+        reply.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    reply
+}

@@ -1,0 +1,109 @@
+//! Tokens, invitations, the audit log, removed pins and blocks. A Go peer answers all of these with code 404 or 405.
+
+use super::{Answer, Call, Client};
+use crate::{Cid, ClientError, Lines, lines::read_whole};
+use bytes::Bytes;
+use cluster_api_types::{AuditTrail, Invitation, Pin, RemovedPin, Session, Token, TokenInfo};
+use http::Method;
+
+/// Which entries of the audit log to return. An empty text selects all.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AuditFilter {
+    /// Only those about this CID.
+    pub cid: String,
+    /// Only those whose user, token or pin has this name.
+    pub name: String,
+    /// Only those from this time on: RFC 3339, or an age such as `10m`.
+    pub since: String,
+    /// Only those up to this time.
+    pub until: String,
+    /// Only the newest so many, up to 1,000; `None` means 100.
+    pub limit: Option<usize>,
+}
+
+impl Client {
+    /// Returns who the peer takes this client for (`GET /session`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn session(&self) -> Result<Session, ClientError> {
+        self.object(Call::new(Method::GET, "/session")).await
+    }
+
+    /// Makes a token (`POST /tokens/{name}`). `scopes` is a list such as `read,pin`, and `expires` a duration such as `90d`.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 412 if the name is taken.
+    pub async fn create_token(
+        &self,
+        name: &str,
+        scopes: &str,
+        expires: Option<&str>,
+    ) -> Result<Token, ClientError> {
+        let query = [("scope", scopes), ("expires", expires.unwrap_or_default())];
+        self.object(Call::new(Method::POST, "/tokens").segment(name).query(query)).await
+    }
+
+    /// Lists the tokens (`GET /tokens`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn tokens(&self) -> Result<Lines<TokenInfo>, ClientError> {
+        self.stream(Call::new(Method::GET, "/tokens")).await
+    }
+
+    /// Revokes a token (`DELETE /tokens/{name}`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 for an unknown name.
+    pub async fn revoke_token(&self, name: &str) -> Result<(), ClientError> {
+        self.nothing(Call::new(Method::DELETE, "/tokens").segment(name)).await
+    }
+
+    /// Makes an invitation for a trusted member, or for a follower (`POST /peers/invite`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 412 for a follower of a Raft cluster.
+    pub async fn invite(&self, follower: bool) -> Result<Invitation, ClientError> {
+        self.object(Call::new(Method::POST, "/peers/invite").query(follower.then_some(("follower", "true"))))
+            .await
+    }
+
+    /// Reads the audit logs of all peers (`GET /audit`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn audit(&self, filter: &AuditFilter) -> Result<AuditTrail, ClientError> {
+        let AuditFilter { cid, name, since, until, limit } = filter;
+        let limit = limit.map(|limit| limit.to_string()).unwrap_or_default();
+        let query = [("cid", cid), ("name", name), ("since", since), ("until", until), ("limit", &limit)];
+        self.object(Call::new(Method::GET, "/audit").query(query.map(|(name, value)| (name, value.as_str()))))
+            .await
+    }
+
+    /// Lists the pins that can be restored (`GET /removed`). `since` is a time, or an age such as `10m`.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn removed(&self, since: Option<&str>) -> Result<Lines<RemovedPin>, ClientError> {
+        self.stream(Call::new(Method::GET, "/removed").query(since.map(|since| ("since", since)))).await
+    }
+
+    /// Pins a removed pin again, as it was (`POST /removed/{hash}/restore`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 if there is no such removed pin, 412 if it is pinned.
+    pub async fn restore(&self, cid: &Cid) -> Result<Pin, ClientError> {
+        self.object(Call::new(Method::POST, &format!("/removed/{cid}/restore"))).await
+    }
+
+    /// Reads a block from the cluster (`GET /blocks/{hash}`). The caller must check it against its CID.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 if no running peer has it.
+    pub async fn block(&self, cid: &Cid) -> Result<Bytes, ClientError> {
+        let Answer { host, request, body, .. } =
+            self.send(Call::new(Method::GET, &format!("/blocks/{cid}"))).await?;
+        read_whole(body, &host, &request).await
+    }
+}

@@ -1,0 +1,108 @@
+//! The word with which a new machine joins a cluster (reference/access.md#invitations).
+
+use crate::{
+    ClusterSecret, Multiaddr, PeerId, access, pasted,
+    pinset::{RowReader, RowWriter},
+};
+use data_encoding::BASE32_NOPAD;
+use zeroize::Zeroizing;
+
+const PREFIX: &str = "ipfscjoin";
+const VERSION: u8 = 1;
+
+/// The word ends with this many bytes of the hash of the rest.
+const CHECKSUM: usize = 4;
+
+/// All that is needed to reach a cluster. Its settings are not in here: the newcomer asks the peer for them.
+pub struct Invitation {
+    /// The cluster secret.
+    pub secret: Option<ClusterSecret>,
+    /// The peer that invites.
+    pub peer: PeerId,
+    /// Its addresses, without its ID.
+    pub addresses: Vec<Multiaddr>,
+    /// What a newcomer shows in order to be trusted; `None` for a follower.
+    pub pass: Option<Zeroizing<[u8; 16]>>,
+}
+
+impl std::fmt::Debug for Invitation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Invitation").field("peer", &self.peer).finish_non_exhaustive()
+    }
+}
+
+/// Why a word cannot be read. No message repeats any of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum WordError {
+    /// It is something else.
+    #[error("this is no invitation: one begins with \"{PREFIX}\", and `cluster-ctl peers invite` prints it")]
+    NoInvitation,
+    /// Its checksum is wrong.
+    #[error("the invitation is damaged: some of it is missing or was changed. Copy the whole word again")]
+    Damaged,
+    /// It has another version.
+    #[error("the invitation comes from a newer release: update this program")]
+    Newer,
+}
+
+impl Invitation {
+    /// Writes the word. It has only letters and digits, so a double click selects all of it.
+    pub fn word(&self) -> Zeroizing<String> {
+        let row = RowWriter::new(VERSION)
+            .bytes(self.secret.as_ref().map_or(&[][..], |secret| secret.expose()))
+            .bytes(self.pass.as_ref().map_or(&[][..], |pass| &pass[..]))
+            .bytes(&self.peer.to_bytes());
+        let row = self.addresses.iter().fold(row, |row, address| row.bytes(address.as_ref()));
+        let mut bytes = Zeroizing::new(row.finish());
+        let checksum = access::hash(&bytes);
+        bytes.extend(&checksum[..CHECKSUM]);
+        Zeroizing::new(format!("{PREFIX}{}", BASE32_NOPAD.encode(&bytes).to_ascii_lowercase()))
+    }
+
+    /// Reads a word, even if a mail program has broken it into lines.
+    ///
+    /// # Errors
+    /// [`WordError`].
+    pub fn read(text: &str) -> Result<Self, WordError> {
+        let mut word = Zeroizing::new(pasted::bare(text).replace(char::is_whitespace, ""));
+        word.make_ascii_uppercase();
+        let digits = word.strip_prefix(&PREFIX.to_ascii_uppercase()).ok_or(WordError::NoInvitation)?;
+        let bytes = Zeroizing::new(BASE32_NOPAD.decode(digits.as_bytes()).map_err(|_| WordError::Damaged)?);
+        let (row, checksum) = bytes.split_last_chunk::<CHECKSUM>().ok_or(WordError::Damaged)?;
+        if !access::hash(row).starts_with(checksum) {
+            return Err(WordError::Damaged);
+        }
+        Self::decode(RowReader::new(row, VERSION).ok_or(WordError::Newer)?).ok_or(WordError::Damaged)
+    }
+
+    fn decode(mut row: RowReader<'_>) -> Option<Self> {
+        let secret = row.bytes()?.try_into().ok().map(ClusterSecret::from_bytes);
+        let pass = row.bytes()?.try_into().ok().map(Zeroizing::new);
+        let (peer, mut addresses) = (PeerId::from_bytes(row.bytes()?).ok()?, Vec::new());
+        while !row.is_empty() {
+            addresses.push(row.bytes()?.to_vec().try_into().ok()?);
+        }
+        Some(Self { secret, peer, addresses, pass })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_word_survives_a_mail_and_every_damage_is_noticed() {
+        let (secret, pass) = (Some(ClusterSecret::from_bytes([7; 32])), Some(Zeroizing::new([9; 16])));
+        let addresses = vec!["/ip4/192.0.2.1/tcp/9096".parse().unwrap()];
+        let word = Invitation { secret, peer: PeerId::random(), addresses, pass }.word();
+        let mailed = format!(" \"{}\r\n{}\"\n", &word[..72], &word[72..]);
+        assert_eq!(Invitation::read(&mailed).unwrap().word(), word);
+        for at in PREFIX.len()..word.len() {
+            let other = if &word[at..=at] == "a" { "q" } else { "a" };
+            for damaged in [word[..at].to_owned(), [&word[..at], other, &word[at + 1..]].concat()] {
+                assert_eq!(Invitation::read(&damaged).unwrap_err(), WordError::Damaged, "{at}");
+            }
+        }
+        assert_eq!(Invitation::read("hello").unwrap_err(), WordError::NoInvitation);
+    }
+}

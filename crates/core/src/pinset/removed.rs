@@ -1,0 +1,101 @@
+//! Keeps removed pins for a while, so that they can be restored (reference/copies.md#restoring-pins).
+
+use super::{
+    mutation::{Before, Mutation},
+    row_codec::{RowReader, RowWriter},
+};
+use crate::{
+    Pin, PinKey, PinKind, UnixMillis,
+    ports::datastore::{Cursor, Snapshot, StoreError, Tree},
+};
+use std::time::Duration;
+
+/// How long a removed pin can be restored.
+pub const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
+
+const VERSION: u8 = 1;
+const PREFIX: &[u8] = b"removed/";
+
+/// One removal in 256 looks at this many rows, and deletes the old ones. So they cannot pile up, and need no index.
+const SWEPT_ROWS: usize = 1024;
+
+/// A pin as it was when it was removed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Removed {
+    /// The pin.
+    pub pin: Pin,
+    /// When this peer learned of the removal.
+    pub at: UnixMillis,
+}
+
+fn row_key(key: &PinKey) -> Vec<u8> {
+    [PREFIX, key.as_bytes()].concat()
+}
+
+/// Returns the time and the encoded pin of a row that is not too old.
+fn recent(row: &[u8], now: UnixMillis) -> Option<(UnixMillis, &[u8])> {
+    let mut row = RowReader::new(row, VERSION)?;
+    let at = UnixMillis(row.int()?);
+    (now.since(at) < KEPT_FOR).then(|| (at, row.rest()))
+}
+
+fn restorable(
+    view: &dyn Snapshot,
+    key: &PinKey,
+    row: &[u8],
+    now: UnixMillis,
+) -> Result<Option<Removed>, StoreError> {
+    let Some((at, value)) = recent(row, now) else { return Ok(None) };
+    let is_back = view.get(Tree::Pins, key.as_bytes())?.is_some();
+    Ok(Pin::decode(key, value).ok().filter(|_| !is_back).map(|pin| Removed { pin, at }))
+}
+
+/// Returns the removed pin of `key`, unless it is pinned again.
+///
+/// # Errors
+/// When the store fails.
+pub fn get(view: &dyn Snapshot, key: &PinKey, now: UnixMillis) -> Result<Option<Removed>, StoreError> {
+    view.get(Tree::Meta, &row_key(key))?.map_or(Ok(None), |row| restorable(view, key, &row, now))
+}
+
+/// Returns a cursor for [`page`].
+pub fn cursor() -> Cursor {
+    Cursor::prefix(Tree::Meta, PREFIX)
+}
+
+/// Reads the next removed pins that are not pinned again.
+///
+/// # Errors
+/// When the store fails.
+pub fn page(view: &dyn Snapshot, cursor: &mut Cursor, now: UnixMillis) -> Result<Vec<Removed>, StoreError> {
+    let mut found = Vec::new();
+    for (key, row) in cursor.next_page_of(view, SWEPT_ROWS)? {
+        if let Ok(key) = PinKey::from_bytes(&key[PREFIX.len()..]) {
+            found.extend(restorable(view, &key, &row, now)?);
+        }
+    }
+    Ok(found)
+}
+
+impl Mutation<'_> {
+    pub(super) fn keep_removed(&mut self, key: &PinKey, before: &Before) -> Result<(), StoreError> {
+        if before.pin.kind != PinKind::Data {
+            return Ok(());
+        }
+        let own = row_key(key);
+        // A key ends with a hash, so this picks removals, and the places where their sweeps begin, at random.
+        if own.last() == Some(&0) {
+            for (key, row) in self.staged.range_from(Tree::Meta, PREFIX, &own, SWEPT_ROWS)? {
+                if recent(&row, self.now).is_none() {
+                    self.staged.delete(Tree::Meta, key);
+                }
+            }
+        }
+        self.staged.put(
+            Tree::Meta,
+            own,
+            RowWriter::new(VERSION).int(self.now.0).raw(before.value()).finish(),
+        );
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! API operations for those who run a cluster: tokens, invitations, the audit log, and getting pins and content back.
+
+use super::{BoxFuture, BoxStream, api_error::ApiError};
+use crate::{
+    Cid, Multiaddr, PeerId, Pin, PinKey,
+    access::{Caller, Grant, Scopes},
+    pinset::removed::Removed,
+};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use zeroize::Zeroizing;
+
+/// A change that somebody has made. This is also its form on disk and between peers.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditEntry {
+    /// When, in milliseconds since 1970.
+    pub time: u64,
+    /// The name of the user or token; empty for a client without either.
+    pub by: String,
+    /// Whether `by` names a token.
+    pub token: bool,
+    /// `pin`, `add`, `unpin` or `restore`; otherwise the method and path of the request.
+    pub action: String,
+    /// The CID of the pin.
+    pub cid: String,
+    /// The name of the pin.
+    pub name: String,
+    /// The replication factors and the expiry that the pin has got.
+    pub detail: String,
+}
+
+/// Which entries of the audit log to return.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AuditQuery {
+    /// Only those about this CID.
+    pub cid: Option<String>,
+    /// Only those whose user, token or pin has this name.
+    pub name: Option<String>,
+    /// Only those from this time on, in milliseconds since 1970.
+    pub since: Option<u64>,
+    /// Only those up to this time.
+    pub until: Option<u64>,
+    /// Only the newest so many.
+    pub limit: usize,
+}
+
+impl AuditQuery {
+    /// The greatest `limit`.
+    pub const MAX_LIMIT: usize = 1000;
+}
+
+/// What the peers have logged.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AuditTrail {
+    /// The entries, newest first, each with the ID and name of the peer that took the request.
+    pub entries: Vec<(AuditEntry, PeerId, String)>,
+    /// The peers whose entries are missing, because they gave none.
+    pub missing: Vec<PeerId>,
+}
+
+/// The result of inviting.
+pub struct Invited {
+    /// The word for the newcomer.
+    pub word: Zeroizing<String>,
+    /// What the operator should know.
+    pub notes: Vec<String>,
+}
+
+impl std::fmt::Debug for Invited {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Invited").field("notes", &self.notes).finish_non_exhaustive()
+    }
+}
+
+/// The operations.
+pub trait OperatorApi: Send + Sync + 'static {
+    /// Returns whose token this is; `None` if it is unknown, revoked or expired. Does not block.
+    fn caller_of(&self, token: &str) -> Option<Caller>;
+
+    /// Makes a token that holds on all peers, and returns it. Only its hash is stored.
+    fn create_token(
+        &self,
+        name: String,
+        scopes: Scopes,
+        lifetime: Option<Duration>,
+    ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>>;
+
+    /// Lists the tokens by name, expired ones too.
+    fn tokens(&self) -> Vec<(String, Grant)>;
+
+    /// Revokes a token. All running peers know it when this returns.
+    fn revoke_token(&self, name: String) -> BoxFuture<'_, Result<(), ApiError>>;
+
+    /// Makes an invitation for a trusted member, or for a follower.
+    fn invite(&self, follower: bool) -> BoxFuture<'_, Result<Invited, ApiError>>;
+
+    /// Writes to the audit log that a request has changed something other than a pin.
+    fn record(&self, by: &Caller, request: String);
+
+    /// Reads the audit logs of all peers.
+    fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>>;
+
+    /// Streams the pins that can be restored, in key order.
+    fn removed(&self) -> BoxStream<'static, Result<Vec<Removed>, ApiError>>;
+
+    /// Pins a removed pin again, as it was.
+    fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;
+
+    /// Reads a block from this peer, or else from another.
+    fn block(&self, cid: Cid) -> BoxFuture<'_, Result<Bytes, ApiError>>;
+
+    /// Returns where the gateway of this peer, or that of its Kubo, listens.
+    fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>>;
+}

@@ -1,0 +1,99 @@
+//! `doctor`: looks for common mistakes, whether the peer runs or not, and changes nothing
+//! (reference/cluster-service.md#doctor).
+
+mod content;
+mod machine;
+mod peers;
+
+use crate::{Config, Environment, ExecutionLock, Identity, config::OpenApiError};
+use serde::Serialize;
+use std::{fmt::Display, io, path::Path};
+
+/// Something that is wrong.
+#[derive(Debug, Serialize)]
+struct Finding {
+    /// The kind of mistake, for scripts.
+    check: &'static str,
+    cause: String,
+    remedy: String,
+}
+
+/// What `doctor` has found.
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    running: bool,
+    peers_reached: usize,
+    problems: Vec<Finding>,
+}
+
+impl Report {
+    /// Examines the peer whose folder is `base`.
+    ///
+    /// # Errors
+    /// When no threads can be started.
+    pub fn of(base: &Path, environment: &Environment) -> io::Result<Self> {
+        let holder = ExecutionLock::holder(base);
+        let mut report = Self { running: !matches!(holder, Ok(None)), ..Self::default() };
+        let config = Config::load(base, environment).map_err(|error| {
+            report.found("configuration", error, "correct it, or run `cluster-service init`")
+        });
+        let Ok(config) = config else { return Ok(report) };
+        let identity = Identity::load(base, environment)
+            .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
+        report.check_settings(&config);
+        report.check_machine(base, &config, holder.ok().flatten());
+        crate::daemon::runtime()?.block_on(async {
+            report.check_content(base, &config).await;
+            if let Ok(identity) = identity {
+                report.check_peers(base, &config, identity.id()).await;
+            }
+        });
+        Ok(report)
+    }
+
+    /// Returns whether nothing was found.
+    pub fn is_sound(&self) -> bool {
+        self.problems.is_empty()
+    }
+
+    /// Returns the report as JSON.
+    pub fn json(&self) -> String {
+        serde_json::to_string_pretty(self).unwrap_or_default()
+    }
+
+    fn found(&mut self, check: &'static str, cause: impl Display, remedy: impl Display) {
+        self.problems.push(Finding { check, cause: cause.to_string(), remedy: remedy.to_string() });
+    }
+
+    fn check_settings(&mut self, config: &Config) {
+        for OpenApiError { section, listen, .. } in config.open_apis() {
+            self.found(
+                "open-api",
+                format!("{section} has no password, so anybody who reaches {listen} can unpin everything"),
+                format!("set {section}.basic_auth_credentials, or listen on a loopback address"),
+            );
+        }
+        if config.cluster.disable_repinning && !config.cluster.follower_mode {
+            self.found(
+                "healing-off",
+                "healing is switched off: this peer does not have the copies of a lost peer replaced",
+                "set cluster.disable_repinning to false",
+            );
+        }
+    }
+}
+
+impl Display for Report {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        for Finding { check, cause, remedy } in &self.problems {
+            writeln!(f, "PROBLEM ({check}): {cause}\n  remedy: {remedy}\n")?;
+        }
+        let state = if self.running { "runs" } else { "does not run" };
+        write!(
+            f,
+            "problems found: {} | the peer {state} | other peers reached: {}",
+            self.problems.len(),
+            self.peers_reached
+        )
+    }
+}

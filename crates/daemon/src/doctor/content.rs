@@ -1,0 +1,77 @@
+//! Checks of what holds the content: Kubo, or the embedded node.
+
+use super::Report;
+use crate::{Config, content::kubo_config};
+use cluster_core::ports::{IpfsConnector, ipfs_connector::IpfsError};
+use cluster_ipfs::{Kubo, KuboConfig};
+use indicatif::BinaryBytes;
+use std::{fs, path::Path, time::Duration};
+
+/// The minor version of Kubo that this release is tested with, and the one below which a Kubo counts as old.
+const TESTED: u64 = 43;
+const OLD_BELOW: u64 = TESTED - 10;
+
+/// From this fill on, a store is nearly full.
+const FULL_PERCENT: u64 = 90;
+
+const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+
+impl Report {
+    pub(super) async fn check_content(&mut self, base: &Path, config: &Config) {
+        if let Some(embedded) = &config.embedded {
+            let packs = fs::read_dir(base.join(&embedded.folder).join("packs")).into_iter().flatten();
+            let used = packs.filter_map(|pack| Some(pack.ok()?.metadata().ok()?.len())).sum();
+            let max = embedded.storage_max.map_or(0, |size| size.bytes());
+            return self.check_fill(
+                "node-full",
+                "the embedded node",
+                (used, max),
+                "ipfs_connector.embedded.storage_max",
+            );
+        }
+        let address = &config.ipfshttp.node_multiaddress;
+        let checked =
+            match Kubo::new(KuboConfig { ipfs_request_timeout: ANSWER_LIMIT, ..kubo_config(config) }) {
+                Ok(kubo) => self.check_kubo(&kubo).await.map_err(|error| error.to_string()),
+                Err(error) => Err(error.to_string()),
+            };
+        if let Err(error) = checked {
+            self.found(
+                "kubo-absent",
+                format!("Kubo cannot be used at {address}: {error}"),
+                "start Kubo, or correct node_multiaddress and api_secret in ipfs_connector.ipfshttp",
+            );
+        }
+    }
+
+    async fn check_kubo(&mut self, kubo: &Kubo) -> Result<(), IpfsError> {
+        let version = kubo.version().await?;
+        let minor = version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse::<u64>().ok());
+        if minor.is_some_and(|minor| minor < OLD_BELOW) {
+            let cause = format!("Kubo {version} is old: this release is tested with 0.{TESTED}");
+            self.found("kubo-old", cause, "update Kubo");
+        }
+        // A large repository may take long to say its size. That is no mistake.
+        match kubo.repo_stat().await {
+            Ok(repo) => self.check_fill(
+                "kubo-full",
+                "Kubo",
+                (repo.repo_size, repo.storage_max),
+                "Kubo's Datastore.StorageMax",
+            ),
+            Err(IpfsError::Timeout { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    fn check_fill(&mut self, check: &'static str, what: &str, (used, max): (u64, u64), setting: &str) {
+        if max > 0 && used >= max / 100 * FULL_PERCENT {
+            self.found(
+                check,
+                format!("{what} is full, or nearly: it uses {} of {}", BinaryBytes(used), BinaryBytes(max)),
+                format!("raise {setting}, run `cluster-ctl ipfs gc`, or add a peer and run `cluster-ctl rebalance`"),
+            );
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Checks of the other peers: visits each one that this peer knows of, and compares clocks and settings.
+
+use super::Report;
+use crate::{
+    Config,
+    daemon::settings::shared,
+    init::join,
+    visiting::{VisitError, visit},
+};
+use cluster_core::{Multiaddr, PeerId, go_duration};
+use cluster_peer::{PeerSettings, Question};
+use cluster_runtime::now;
+use futures_util::{StreamExt, stream};
+use multiaddr::Protocol;
+use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+
+const VISITS_AT_ONCE: usize = 16;
+
+/// Beyond this, metrics expire early or late, and so do pins and tokens.
+const CLOCKS_APART: Duration = Duration::from_secs(5);
+
+impl Report {
+    pub(super) async fn check_peers(&mut self, base: &Path, config: &Config, own: PeerId) {
+        let ask = async |(peer, addresses): (PeerId, Vec<Multiaddr>)| {
+            let answer = async {
+                let (calls, _) = visit(config.cluster.secret.as_ref(), peer, &addresses).await?;
+                let asked = now().0;
+                // Go peers and older releases have no answer.
+                let settings = Question::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
+                Ok(settings.map(|settings| {
+                    (settings.time.abs_diff(settings.time.clamp(asked, now().0.max(asked))), settings)
+                }))
+            };
+            (peer, answer.await)
+        };
+        let mut known = known_peers(base, config);
+        known.remove(&own);
+        let (ours, mut silent) = (shared(config), 0);
+        let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
+        while let Some((peer, answer)) = answers.next().await {
+            *(if answer.is_ok() { &mut self.peers_reached } else { &mut silent }) += 1;
+            match answer {
+                Ok(None) => {}
+                Ok(Some((apart, theirs))) => self.compare(own, &ours, (peer, &theirs), Duration::from_millis(apart)),
+                Err(error @ VisitError::OtherSecret(_)) => self.found(
+                    "secret",
+                    format!("the peer {peer}: {error}"),
+                    "give all peers the same cluster.secret, and see whether CLUSTER_SECRET overrides it",
+                ),
+                Err(error @ VisitError::Unreachable(_)) => self.found(
+                    "unreachable",
+                    format!("the peer {peer}: {error}"),
+                    "start it, or open its port in the firewall. If it is gone for good: `cluster-ctl peers rm --forget`",
+                ),
+            }
+        }
+        let (min, peers) = (ours.replication.0, self.peers_reached + silent + 1);
+        if !ours.follower && usize::try_from(min).is_ok_and(|min| min > peers) {
+            self.found(
+                "factors",
+                format!("the replication factor cannot be met: each pin needs {min} peers, and this peer knows of {peers}"),
+                "add peers with `cluster-ctl peers invite`, or lower cluster.replication_factor_min",
+            );
+        }
+    }
+
+    fn compare(
+        &mut self,
+        own: PeerId,
+        ours: &PeerSettings,
+        (peer, theirs): (PeerId, &PeerSettings),
+        apart: Duration,
+    ) {
+        let peer = format!("the peer {:?} ({peer})", theirs.peername);
+        if apart > CLOCKS_APART {
+            let apart = go_duration::print(Duration::from_secs(apart.as_secs()));
+            self.found(
+                "clock",
+                format!("the clock of {peer} is {apart} off this one"),
+                "run NTP on both machines",
+            );
+        }
+        let shown = |settings: &PeerSettings| {
+            let consensus = settings
+                .cluster_name
+                .as_ref()
+                .map_or("raft".to_owned(), |name| format!("crdt with cluster_name {name:?}"));
+            let (min, max) = settings.replication;
+            [
+                consensus,
+                format!("replication factors {min}..{max}"),
+                format!("allocate_by {:?}", settings.allocate_by),
+            ]
+        };
+        // Followers make no pins, so only their consensus matters.
+        let both_write = !ours.follower && !theirs.follower;
+        for (here, there) in
+            shown(ours).into_iter().zip(shown(theirs)).take(if both_write { usize::MAX } else { 1 })
+        {
+            if here != there {
+                self.found(
+                    "settings",
+                    format!("{peer} has {there}, but this peer has {here}"),
+                    "give both the same setting",
+                );
+            }
+        }
+        if !ours.follower
+            && theirs.trusted.as_ref().is_some_and(|trusted| !trusted.contains(&own.to_string()))
+        {
+            self.found(
+                "trust",
+                format!("{peer} does not trust this peer, and ignores its pins"),
+                format!("add {own} to its consensus.crdt.trusted_peers"),
+            );
+        }
+    }
+}
+
+fn known_peers(base: &Path, config: &Config) -> BTreeMap<PeerId, Vec<Multiaddr>> {
+    let files = [base.join(&config.cluster.peerstore_file), base.join(join::FILE)];
+    let text = files.map(|path| fs::read_to_string(path).unwrap_or_default()).join("\n");
+    let stored = text.lines().filter_map(|line| line.trim().parse::<Multiaddr>().ok());
+    let mut known = BTreeMap::<_, Vec<_>>::new();
+    for mut address in stored.chain(config.cluster.peer_addresses.iter().cloned()) {
+        if let Some(Protocol::P2p(peer)) = address.pop() {
+            let addresses = known.entry(peer).or_default();
+            addresses.extend((!addresses.contains(&address)).then_some(address));
+        }
+    }
+    known
+}

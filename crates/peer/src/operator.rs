@@ -1,0 +1,125 @@
+//! What those who run a cluster ask of a peer: tokens, invitations, the audit log, and getting pins and content back.
+
+mod inviting;
+mod questions;
+mod tokens;
+
+pub use questions::{PeerSettings, Question};
+
+use crate::{ClusterFacts, Pinning, pages, pinset_reader::PinsetReader, roster::Roster};
+use bytes::Bytes;
+use cluster_core::{
+    Cid, ClusterSecret, Multiaddr, Pin, PinKey,
+    access::{Caller, Grant, Scopes},
+    pinset::removed::{self, Removed},
+    ports::{
+        BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
+        cluster_api::ApiError,
+        operator_api::{AuditQuery, AuditTrail, Invited},
+    },
+    trust::TrustSet,
+};
+use cluster_runtime::now;
+use std::{path::PathBuf, sync::Arc, time::Duration};
+use zeroize::Zeroizing;
+
+/// The settings of the [`Operator`].
+#[derive(Debug, Clone, Default)]
+pub struct OperatorConfig {
+    /// The cluster secret, for invitations.
+    pub secret: Option<ClusterSecret>,
+    /// What this peer tells of its settings.
+    pub settings: PeerSettings,
+    /// The folder of the audit log.
+    pub audit_folder: PathBuf,
+    /// Where this peer's gateway listens, if it has one.
+    pub gateway: Option<Multiaddr>,
+}
+
+/// Implements [`OperatorApi`].
+pub(crate) struct Operator {
+    pub(crate) config: OperatorConfig,
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) trust: Arc<TrustSet>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) ipfs: Arc<dyn IpfsConnector>,
+    pub(crate) others: Arc<dyn ContentSource>,
+}
+
+impl OperatorApi for Operator {
+    fn caller_of(&self, token: &str) -> Option<Caller> {
+        tokens::caller_of(&self.roster.facts(), token)
+    }
+
+    fn create_token(
+        &self,
+        name: String,
+        scopes: Scopes,
+        lifetime: Option<Duration>,
+    ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>> {
+        Box::pin(tokens::create(&self.facts, name, scopes, lifetime))
+    }
+
+    fn tokens(&self) -> Vec<(String, Grant)> {
+        self.roster.facts().tokens().map(|(name, grant)| (name.to_owned(), grant)).collect()
+    }
+
+    fn revoke_token(&self, name: String) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(tokens::revoke(&self.facts, name))
+    }
+
+    fn invite(&self, follower: bool) -> BoxFuture<'_, Result<Invited, ApiError>> {
+        Box::pin(self.make_invitation(follower))
+    }
+
+    fn record(&self, by: &Caller, request: String) {
+        self.pinning.audit.record_request(by, &request);
+    }
+
+    fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>> {
+        Box::pin(self.gather_audit(query))
+    }
+
+    fn removed(&self) -> BoxStream<'static, Result<Vec<Removed>, ApiError>> {
+        let (store, mut cursor) = (self.pinset.store.clone(), removed::cursor());
+        pages::stream(move || match cursor.is_done() {
+            true => Ok(None),
+            false => Ok(Some(removed::page(&*store.snapshot()?, &mut cursor, now())?)),
+        })
+    }
+
+    fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>> {
+        Box::pin(self.pinning.restore(key, by))
+    }
+
+    fn block(&self, cid: Cid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
+        Box::pin(async move {
+            // Kubo does not check what it reads, and another peer may have the block intact.
+            let own = self.ipfs.get_block(cid).await;
+            let is_intact = |block: &&Bytes| cluster_unixfs::cid_format::matches(&cid, block) != Some(false);
+            if let Some(block) = own.iter().flatten().find(is_intact) {
+                return Ok(block.clone());
+            }
+            match self.others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?) {
+                Some(block) => Ok(block),
+                None => own
+                    .map_err(ApiError::from)
+                    .and(Err(ApiError::NotFound(format!("no running peer has the block {cid}")))),
+            }
+        })
+    }
+
+    fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>> {
+        Box::pin(async move {
+            if self.config.gateway.is_some() {
+                return self.config.gateway.clone();
+            }
+            // The value is JSON: an address, or a list of them.
+            let value = self.ipfs.config_value("Addresses.Gateway".to_owned()).await.ok()??;
+            value.split('"').nth(1)?.parse().ok().filter(|address: &Multiaddr| !address.is_empty())
+        })
+    }
+}

@@ -1,0 +1,106 @@
+//! `cluster-service doctor` finds seeded mistakes, and none on a sound cluster.
+
+use super::Ran;
+use cluster_testkit::service::Programs;
+use cluster_tests::{
+    content_peer::{
+        ContentPeer,
+        Holder::{Kubo, Node},
+    },
+    one_peer::port_in,
+};
+use serde_json::Value;
+use std::{
+    io::{Read, Write},
+    net::TcpListener,
+    process::Command,
+};
+
+/// Runs `script` in a shell, in which `"$@"` is the doctor of `peer` and `$BASE` its folder. Returns the failed checks.
+fn findings(peer: &ContentPeer, script: &str) -> String {
+    let (mut shell, base) = (Command::new("unshare"), peer.peer.base());
+    shell
+        .args(["-rm", "sh", "-c", script, "sh"])
+        .arg(Programs::build().unwrap().service)
+        .args(["doctor", "--json"]);
+    let ran =
+        Ran::of(shell.envs(peer.peer.variables().to_vec()).env("BASE", base).env("IPFS_CLUSTER_PATH", base));
+    let report: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{ran:?}"));
+    let problems = report["problems"].as_array().unwrap();
+    assert_eq!(ran.code, if problems.is_empty() { 0 } else { 3 });
+    assert!(problems.iter().all(|problem| problem["cause"] != "" && problem["remedy"] != ""));
+    // The disk of the machine that runs the test may really be that full.
+    let checks = problems.iter().map(|problem| problem["check"].as_str().unwrap());
+    Vec::from_iter(checks.filter(|check| *check != "disk-full" || script.contains("tmpfs"))).join(",")
+}
+
+/// Answers like a Kubo of 2021, and returns its address.
+fn old_kubo() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten().take(2) {
+            assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+            let body = r#"{"Version":"0.10.0","RepoSize":1,"StorageMax":1000}"#;
+            write!(
+                stream,
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            )
+            .unwrap();
+        }
+    });
+    address
+}
+
+#[test]
+fn each_seeded_mistake_is_found_and_nothing_else() {
+    let mut first = ContentPeer::start(Kubo, &[]).unwrap();
+    let mut second = first.add_peer(Node, &[]).unwrap();
+    let peerstore = first.peer.base().join("peerstore");
+    first
+        .until("it knows the other", || Ok(std::fs::read_to_string(&peerstore)?.contains(second.peer.id())))
+        .unwrap();
+    for peer in [&first, &second] {
+        assert_eq!(findings(peer, r#""$@""#), "");
+    }
+    first.peer.stop().unwrap();
+    let secret = format!("CLUSTER_SECRET={}", "1".repeat(64));
+    let old = format!("CLUSTER_IPFSHTTP_NODEMULTIADDRESS={}", old_kubo());
+    let port = |peer: &ContentPeer| port_in(&peer.peer, "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS").unwrap();
+    let taken = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/127.0.0.1/tcp/{}", port(&second));
+    let open = format!("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS=/ip4/0.0.0.0/tcp/{}", port(&first));
+    let copy = "mkdir $BASE.copy && mount -t tmpfs -o size=20m none $BASE.copy && cp -p $BASE/*.* $BASE.copy && IPFS_CLUSTER_PATH=$BASE.copy";
+    for (before, expected) in [
+        ("", ""),
+        (&*secret, "secret"),
+        ("faketime -m --exclude-monotonic -f +90s", "clock"),
+        (&taken, "port"),
+        ("CLUSTER_IPFSHTTP_NODEMULTIADDRESS=/ip4/127.0.0.1/tcp/1", "kubo-absent"),
+        (&old, "kubo-old"),
+        (copy, "disk-full"),
+        ("ulimit -n 256 &&", "open-files"),
+        (&open, "open-api"),
+        ("CLUSTER_CRDT_CLUSTERNAME=other", "settings"),
+        ("CLUSTER_REPLICATIONFACTORMIN=1 CLUSTER_REPLICATIONFACTORMAX=2", "settings"),
+        ("CLUSTER_REPLICATIONFACTORMIN=3 CLUSTER_REPLICATIONFACTORMAX=3", "settings,factors"),
+        ("CLUSTER_DISABLEREPINNING=true", "healing-off"),
+        ("CLUSTER_MONITORPINGINTERVAL=often", "configuration"),
+        ("trap 'chmod 600 $BASE/identity.json' EXIT; chmod 644 $BASE/identity.json;", "file-mode"),
+    ] {
+        if before.starts_with("faketime") && Command::new("faketime").output().is_err() {
+            println!("skipped: the check of the clock needs faketime");
+            continue;
+        }
+        assert_eq!(findings(&first, &format!(r#"{before} "$@""#)), expected, "{before}");
+    }
+
+    let kubo = first.kubo.as_ref().unwrap();
+    kubo.ipfs(&["config", "Datastore.StorageMax", "1kB"]).unwrap();
+    second.peer.stop().unwrap();
+    second.peer.join(&[]);
+    second.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &second.peer.id().to_owned());
+    assert_eq!(findings(&first, r#""$@""#), "kubo-full,unreachable");
+    second.peer.start().unwrap();
+    assert_eq!(findings(&first, r#""$@""#), "kubo-full,trust");
+}

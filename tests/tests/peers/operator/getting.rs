@@ -1,0 +1,100 @@
+//! `cluster-ctl get`.
+
+use super::{Ran, ctl};
+use cluster_testkit::service::Programs;
+use cluster_tests::{
+    content_peer::{
+        ContentPeer,
+        Holder::{Kubo, Node},
+    },
+    one_peer::{fill_folder, made_up_cid},
+};
+use std::{
+    fs,
+    io::{Read, Write},
+    net::TcpListener,
+    process::Command,
+};
+
+#[test]
+fn content_comes_back_through_a_peer_that_does_not_hold_it() {
+    let holder = ContentPeer::start(Kubo, &[]).unwrap();
+    let other = holder.add_peer(Node, &[]).unwrap();
+    let (site, path) = (holder.path("site"), |name: &str| holder.path(name).to_str().unwrap().to_owned());
+    fill_folder(&site).unwrap();
+    fs::write(site.join("zeros"), vec![0; 9 << 20]).unwrap();
+    std::os::unix::fs::symlink("large", site.join("link")).unwrap();
+    (0..300).for_each(|number| fs::write(site.join(format!("a b/{number}")), number.to_string()).unwrap());
+    let options = ["--replication-min", "1", "--replication-max", "1", "--allocations", holder.peer.id()];
+    let cid = holder.add(&site, &[&options[..], &["--max-directory-links", "50"]].concat()).unwrap();
+
+    let get = |arguments: &[&str]| ctl(&other.peer, &[&["get"], arguments].concat());
+    get(&["-o", &path("back"), &cid]).ok();
+    Ran::of(Command::new("diff").args(["-r", "--no-dereference", &path("site"), &path("back")])).ok();
+    get(&["-o", &path("back"), "--force", &cid]).fails_with("not empty");
+    assert_eq!(get(&["-o", "-", &format!("/ipfs/{cid}/a b/100% + é.txt")]).ok(), "text");
+
+    let large = format!("{cid}/large");
+    fs::write(path("mine"), "mine").unwrap();
+    get(&["-o", &path("mine"), &large]).fails_with("--force");
+    get(&["-o", &path("mine"), "--force", &made_up_cid(1).unwrap().to_string()])
+        .fails_with("no running peer has");
+    get(&["-o", &path("none"), &format!("{cid}/none")]).fails_with("no link named");
+    assert_eq!(fs::read(path("mine")).unwrap(), b"mine");
+    get(&["-o", &path("mine"), "--force", &large]).ok();
+    assert!(fs::read(path("mine")).unwrap() == fs::read(site.join("large")).unwrap());
+
+    get(&["--car", "-o", &path("ours.car"), &cid]).ok();
+    holder.kubo.as_ref().unwrap().export_car(&cid, &holder.path("kubo.car")).unwrap();
+    assert!(fs::read(path("ours.car")).unwrap() == fs::read(path("kubo.car")).unwrap());
+}
+
+#[test]
+fn no_name_in_the_content_writes_outside_the_path() {
+    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let (kubo, outside) = (peer.kubo.as_ref().unwrap(), peer.path("outside"));
+    let store = |json: String| {
+        fs::write(peer.path("node.json"), json).unwrap();
+        kubo.ipfs(&["dag", "put", "--store-codec", "dag-pb", peer.path("node.json").to_str().unwrap()])
+            .unwrap()
+    };
+    let folder = |entries: &[(&str, &str)]| {
+        let link = |(name, cid): &(&str, &str)| serde_json::json!({"Hash": {"/": cid.trim()}, "Name": name});
+        store(serde_json::json!({"Data": {"/": {"bytes": "CAE"}}, "Links": Vec::from_iter(entries.iter().map(link))}).to_string())
+    };
+    fs::create_dir(&outside).unwrap();
+    std::os::unix::fs::symlink(&outside, peer.path("link")).unwrap();
+    let link = kubo.ipfs(&["add", "-Q", peer.path("link").to_str().unwrap()]).unwrap();
+    let (file, absolute) = ("bafkqaaa", outside.join("file"));
+    let inner = folder(&[("file", file)]);
+    for entries in [
+        &[("../../outside/file", file)][..],
+        &[(absolute.to_str().unwrap(), file)],
+        &[("..", &inner)],
+        &[("twice", &link), ("twice", &inner)],
+        &[("twice", &inner), ("twice", &link)],
+    ] {
+        let ran =
+            ctl(&peer.peer, &["get", "-o", peer.path("target").to_str().unwrap(), folder(entries).trim()]);
+        ran.fails_with("error getting");
+        assert!(
+            !peer.path("target").exists() && fs::read_dir(&outside).unwrap().next().is_none(),
+            "{entries:?}"
+        );
+    }
+}
+
+#[test]
+fn a_wrong_block_is_noticed() {
+    let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
+    let host = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
+    std::thread::spawn(move || {
+        let mut stream = listener.accept().unwrap().0;
+        assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwrong").unwrap();
+    });
+    let mut get = Command::new(Programs::build().unwrap().ctl);
+    get.current_dir(&folder).args(["--host", &host, "get", &made_up_cid(1).unwrap().to_string()]);
+    Ran::of(&mut get).fails_with("does not match");
+    assert!(fs::read_dir(&folder).unwrap().next().is_none());
+}

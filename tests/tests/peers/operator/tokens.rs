@@ -1,0 +1,185 @@
+//! Tokens, their scopes, and the audit log.
+
+use super::ctl;
+use cluster_tests::{
+    content_peer::{
+        ContentPeer,
+        Holder::{Kubo, Node},
+    },
+    http::{Connection, Response},
+    one_peer::{files_below, identity_cid, port_in},
+};
+use serde_json::Value;
+use std::fs;
+
+const REST: &str = "CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS";
+const PINNING: &str = "CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS";
+const PROXY: &str = "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS";
+const SCOPES: [&str; 4] = ["read", "pin", "unpin", "admin"];
+
+/// `request` is method, path and body, with a space between them.
+fn send(peer: &ContentPeer, api: &str, token: &str, request: &str) -> Response {
+    let parts = Vec::from_iter(request.splitn(3, ' ').chain([""]));
+    let headers = [("Authorization", format!("Bearer {token}"))];
+    let mut connection = Connection::open(port_in(&peer.peer, api).unwrap()).unwrap();
+    connection.request_with_headers(parts[0], parts[1], &headers, parts[2].as_bytes()).unwrap()
+}
+
+fn create(peer: &ContentPeer, scopes: &str) -> String {
+    peer.ctl(&["token", "create", "--scope", scopes, "--expires", "90d", &scopes.replace(',', "-")]).unwrap()
+}
+
+#[test]
+fn every_route_takes_exactly_the_scopes_that_it_declares() {
+    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let tokens = SCOPES.map(|scope| (scope, create(&peer, scope)));
+    let walk = |api, request: &str, needed: &[&str]| {
+        for (scope, token) in &tokens {
+            let is_allowed = *scope == "admin" || needed.contains(scope);
+            assert_eq!(send(&peer, api, token, request).status == 403, !is_allowed, "{request} with {scope}");
+        }
+        assert_eq!(send(&peer, api, "ipfsc_unknown", request).status, 401, "{request}");
+    };
+    let document: Value = serde_json::from_slice(&peer.rest("GET", "/openapi.json").unwrap().body).unwrap();
+    for (path, methods) in
+        document["paths"].as_object().unwrap().iter().filter(|(path, _)| *path != "/health")
+    {
+        for (method, operation) in methods.as_object().unwrap() {
+            let needed = operation["x-scopes"]
+                .as_array()
+                .unwrap_or_else(|| panic!("{method} {path} declares no scope"));
+            let needed = Vec::from_iter(needed.iter().map(|scope| scope.as_str().unwrap()));
+            assert!(method == "get" || path == "/token" || !needed.contains(&"read"), "{method} {path}");
+            assert!(method != "delete" || !needed.contains(&"pin"), "{method} {path}");
+            let path = path.replace(['{', '}'], "");
+            walk(REST, &format!("{} {path}?follow=false&cid=bafkqaaa", method.to_uppercase()), &needed);
+        }
+    }
+    walk(REST, "GET /audit", &[]);
+    for (request, scope) in [
+        ("GET /pins", "read"),
+        ("GET /pins/x", "read"),
+        ("POST /pins", "pin"),
+        ("POST /pins/x", "unpin"),
+        ("DELETE /pins/x", "unpin"),
+    ] {
+        walk(PINNING, request, &[scope]);
+    }
+    for (scope, calls) in [
+        ("read", "pin/ls repo/stat cat block/get id"),
+        ("pin", "pin/add add block/put dag/put?pin dag/import pin/update?unpin=false"),
+        ("unpin", "pin/rm pin/rm/x"),
+        (
+            "admin",
+            "pin/update repo/gc block/rm files/rm config add?to-files=/x pin/update/x cat/../pin/rm pin%2Frm /pin/rm",
+        ),
+    ] {
+        calls.split(' ').for_each(|call| walk(PROXY, &format!("POST /api/v0/{call}"), &[scope]));
+    }
+}
+
+#[test]
+fn a_token_that_may_not_unpin_finds_no_other_road() {
+    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let token = create(&peer, "read,pin");
+    let file = peer.path("file");
+    fs::write(&file, "kept").unwrap();
+    let (cid, other) = (peer.add(&file, &[]).unwrap(), identity_cid("other").unwrap());
+    let before = peer.ctl(&["pin", "ls", &cid]).unwrap();
+    let short = "replication=1&expire-in=1h";
+    assert_eq!(send(&peer, REST, &token, &format!("POST /pins/{other}?{short}")).status, 200);
+    for (api, request) in [
+        (REST, format!("DELETE /pins/{cid}")),
+        (REST, format!("DELETE /pins/ipfs/{cid}")),
+        (REST, format!("POST /pins/{cid}?expire-in=2s")),
+        (REST, format!("POST /pins/ipfs/{cid}?expire-at=2100-01-01T00:00:00Z")),
+        (REST, format!("POST /pins/{cid}?replication=1")),
+        (REST, format!("POST /pins/{cid}?mode=direct")),
+        (REST, format!("POST /pins/{cid}?pin-update={other}")),
+        (REST, format!(r#"POST /pins {{"op":"unpin","cid":"{cid}"}}"#)),
+        (REST, format!(r#"POST /pins {{"op":"pin","cid":"{cid}","expire_in":"2s"}}"#)),
+        (PINNING, format!(r#"POST /pins/{cid} {{"cid":"{other}"}}"#)),
+        (PROXY, format!("POST /api/v0/pin/update?arg={cid}&arg={other}")),
+        (PROXY, format!("POST /api/v0/pin/add?arg={cid}&{short}")),
+        (PROXY, format!("POST /api/v0/block/rm?arg={cid}")),
+    ] {
+        assert_eq!(send(&peer, api, &token, &request).status, 403, "{request}");
+    }
+    let with_token = |arguments: &[&str]| ctl(&peer.peer, &[&["--token", &token], arguments].concat());
+    with_token(&["add", "--expire-in", "2s", file.to_str().unwrap()]).fails_with("needs the scope unpin");
+    let mixed = format!(
+        "POST /pins {{\"op\":\"pin\",\"cid\":\"bafkqaaa\"}}\n{{\"op\":\"unpin\",\"cid\":\"{cid}\"}}\n"
+    );
+    assert!(String::from_utf8_lossy(&send(&peer, REST, &token, &mixed).body).contains("\"code\":403"));
+    assert_eq!(peer.ctl(&["pin", "ls", &cid]).unwrap(), before);
+    with_token(&["pin", "add", "--name", "renamed", &cid]).ok();
+    with_token(&["pin", "add", &other.to_string()]).ok();
+}
+
+fn tokens_and_audit_span_the_cluster(consensus: &'static str) {
+    let first = ContentPeer::start_with_consensus(consensus, Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
+    let mut second = first.add_peer(Node, &[("CLUSTER_PEERNAME", "second")]).unwrap();
+    first
+        .until("tokens can be made", || {
+            Ok(first.ctl(&["token", "create", "--scope", "read", "probe"]).is_ok())
+        })
+        .unwrap();
+    let (token, brief) = (
+        create(&first, "pin,unpin"),
+        first.ctl(&["token", "create", "--scope", "read", "--expires", "1ms", "brief"]).unwrap(),
+    );
+    assert_eq!(send(&second, REST, &token, "POST /pins/bafkqaaa?name=report").status, 200);
+    ctl(&first.peer, &["token", "create", "--scope", "admin", "brief"]).fails_with("there is one named");
+    assert_eq!(send(&second, REST, &brief, "GET /id").status, 401);
+
+    second.peer.kill().unwrap();
+    second.peer.set_variable("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word");
+    second.peer.start().unwrap();
+    second
+        .until("it unpins", || Ok(ctl(&second.peer, &["--token", &token, "pin", "rm", "bafkqaaa"]).code == 0))
+        .unwrap();
+    ctl(&second.peer, &["pin", "ls"]).fails_with("401");
+    ctl(&second.peer, &["-f", "--basic-auth", "ann:word", "token", "revoke", "pin-unpin"]).ok();
+    assert_eq!(send(&first, PINNING, &token, "POST /pins").status, 401);
+    let listed = first.ctl(&["token", "ls"]).unwrap();
+    assert!(
+        listed.contains("brief | read |") && listed.contains("EXPIRED") && !listed.contains("pin-unpin"),
+        "{listed}"
+    );
+
+    let audit = |filter: &[&str]| {
+        let out = first.ctl(&[&["audit"], filter].concat()).unwrap();
+        Vec::from_iter(
+            out.lines().map(|line| line.split_once(" | ").unwrap().1.rsplit_once(" (").unwrap().0.to_owned()),
+        )
+    };
+    let of_pin = ["pin", "unpin"].map(|action| {
+        format!("token pin-unpin | {action} bafkqaaa | report | replication -1..-1 | via second")
+    });
+    for filter in [["--cid", "bafkqaaa"], ["--name", "report"], ["--name", "pin-unpin"]] {
+        assert_eq!(audit(&filter), of_pin);
+    }
+    assert_eq!(
+        audit(&["--since", "1h", "--limit", "1"]),
+        ["user ann | DELETE /tokens/pin-unpin | via second"]
+    );
+    assert_eq!((audit(&[]).len(), audit(&["--until", "1h"]).len()), (6, 0));
+    for peer in [&first, &second] {
+        let has_token = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains(&token);
+        let files = files_below(peer.peer.base()).unwrap();
+        assert!(
+            !files.iter().any(|file| fs::read(file).is_ok_and(has_token))
+                && !peer.peer.log_text().contains(&token)
+        );
+    }
+}
+
+#[test]
+fn tokens_and_audit_span_a_cluster_with_the_merkle_crdt() {
+    tokens_and_audit_span_the_cluster("crdt");
+}
+
+#[test]
+fn tokens_and_audit_span_a_cluster_with_raft() {
+    tokens_and_audit_span_the_cluster("raft");
+}
