@@ -393,6 +393,9 @@ fn names_versions_and_help_are_the_expected_ones() {
     assert_eq!(text(&plain(&["--version"]).stdout), "cluster-service version 1.1.6\n");
     assert_eq!(text(&plain(&["-v"]).stdout), "cluster-service version 1.1.6\n");
     assert_eq!(text(&plain(&["version"]).stdout), "1.1.6\n");
+    let own =
+        format!("ipfs-cluster-rs {} ({})\n", include_str!("../suite-version").trim(), env!("BUILT_COMMIT"));
+    assert_eq!(text(&plain(&["version"]).stderr), own);
     let folder = tempfile::tempdir().unwrap();
     let other = folder.path().join("ipfs-cluster-service");
     std::os::unix::fs::symlink(PROGRAM, &other).unwrap();
