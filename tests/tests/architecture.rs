@@ -27,6 +27,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("client", &["api-types"]),
     ("cli", &[]),
     ("quickstart", &[]),
+    ("release", &[]),
     ("service", &["daemon", "cli"]),
     ("follow", &["daemon", "client", "cli"]),
     ("ctl", &["client", "swarm", "cli", "unixfs"]),
