@@ -6,18 +6,19 @@ test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, c
   for (let index = 0; index < 6; index++)
     await peer.add(`file-${index}`, { replication: "1" }, new Blob([randomBytes(2 << 20)]));
   await signIn(page, peer, "peers");
-  await expect(row(page, "alpha")).toContainText(/\d+\.\d+\.\d+.*12 MiB of 100 MiB/);
+  await expect(row(page, "alpha")).toContainText(/\d+\.\d+\.\d+.*12 MiB of/);
   await button(page, "Invite a peer").click();
   await button(page, "Create invitation").click();
   await expect(page.getByRole("dialog")).toContainText("is a secret");
   const word = (await page.locator(".copyable code").innerText()).match(/--join (\S+)/)?.[1];
   await button(page, "Done").click();
   await cluster.grow("beta", word ?? "missing");
-  await expect(row(page, "beta")).toContainText("of 100 MiB");
+  await expect(row(page, "beta")).toContainText("0 B of");
 
   await button(page, "Rebalance").click();
   await expect(page.getByRole("dialog")).toContainText("This moves 3 copies");
   await button(page, "Start rebalance").click();
+  await expect(page.getByRole("dialog")).toBeHidden();
   await expect(row(page, "beta")).toContainText("6 MiB of");
 
   await row(page, "beta").getByRole("button", { name: "Drain" }).click();

@@ -73,7 +73,7 @@ test("pins a CID, shows why it fails, and retries", async ({ page, cluster }) =>
 });
 
 test("pages and searches a large pinset with bounded requests", async ({ page, peer }) => {
-  const total = Number(process.env.PINS ?? 2000);
+  const total = 4000;
   const nameOf = (/** @type {number} */ index) => `item-${String(index).padStart(7, "0")}`;
   for (let first = 0; first < total; first += 2000) {
     const names = Array.from({ length: 2000 }, (_, index) => nameOf(first + index));
@@ -84,6 +84,12 @@ test("pages and searches a large pinset with bounded requests", async ({ page, p
   page.on("request", (request) => /\/(pins|allocations)(\?|$)/.test(request.url()) && lists.push(request.url()));
   await signIn(page, peer, "pins");
   const names = page.locator("tbody a");
+  await expect(names).toHaveCount(25);
+  await page.getByLabel("Status").selectOption("Failed or silent");
+  await expect(page.getByText("No pin matches")).toBeVisible();
+  // With an order, the peer cannot use its index of statuses.
+  expect(lists.filter((url) => /filter=/.test(url) && /order=/.test(url))).toEqual([]);
+  await page.getByLabel("Status").selectOption("Any status");
   await expect(names).toHaveCount(25);
   await page.getByLabel("Search").fill("item-00001");
   await expect(names.first()).toHaveText(nameOf(100));

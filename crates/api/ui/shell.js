@@ -51,7 +51,9 @@ export function Shell({ session, signOut }) {
   const { connection, tick, refresh } = useLive(may("read"));
   const [notice, notify] = useState(/** @type {Notice | undefined} */ (undefined));
   const dismiss = useCallback(() => notify(undefined), []);
-  const health = useLoad("", tick, async (signal) =>
+  // This is costly while many copies are incomplete, so only the views that show it keep it fresh.
+  const showsHealth = route.view === "" || route.view === "peers";
+  const health = useLoad(String(showsHealth), showsHealth ? tick : 0, async (signal) =>
     may("read") ? /** @type {Health} */ (await object("GET", "health/content", { signal })) : undefined,
   );
 

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "../vendor/hooks.js";
 
 /** @import { Loaded } from "./types.js" */
 
-const LONGEST_REST_MS = 5000;
+const LONGEST_REST_MS = 10_000;
 
 /**
  * Calls `read` when `key` changes, and again when `tick` does. Reads never overlap, and a slow one is followed by a

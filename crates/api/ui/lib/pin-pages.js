@@ -31,12 +31,14 @@ export async function readPage({ search, filter, cursor }, signal) {
   }
   // The pinset is local and answers at once, whereas statuses wait for the slowest peer.
   const path = filter ? "pins" : "allocations";
+  // Each kind of search has an index of its own. Sorting its results by time would mean reading all pins instead.
+  const order = !search && !filter && "newest";
   const deadline = performance.now() + SEARCH_MS;
   const rows = [];
   let next = cursor;
   do {
     const limit = PAGE_SIZE - rows.length;
-    const query = { "name-prefix": search, order: !search && "newest", filter, limit, cursor: next };
+    const query = { "name-prefix": search, order, filter, limit, cursor: next };
     /** @type {{items: (Pin | PinStatus)[], next: string}} */
     const page = await list(path, { query, signal });
     rows.push(...page.items.map(rowOf));

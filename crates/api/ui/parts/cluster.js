@@ -12,6 +12,9 @@ const NEARLY_FULL = 0.9;
 /** @param {{peer: string, peername: string}} peer */
 export const peerName = ({ peer, peername }) => peername || shortId(peer);
 
+/** @param {{peer: string, peername: string}} a @param {{peer: string, peername: string}} b */
+export const byName = (a, b) => peerName(a).localeCompare(peerName(b), undefined, { numeric: true });
+
 /** @param {PeerContent} peer */
 export function peerBadge({ up, draining, retired }) {
   if (retired) return badge({ label: "Retired", tone: "plain" });

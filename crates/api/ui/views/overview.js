@@ -6,7 +6,7 @@ import { bytes, copies, count, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { readPage } from "../lib/pin-pages.js";
 import { card, empty, facts, foreign, hint, icon, loaded, pinLink, table, warning, when } from "../parts/basics.js";
-import { fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
+import { byName, fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
 import { h } from "../vendor/preact.js";
 
@@ -116,7 +116,7 @@ function NewestPins() {
 export function Overview() {
   return loaded(useApp().health, (health) => {
     const problems = problemList(health.problems);
-    const peers = (health.peers ?? []).toSorted((a, b) => peerName(a).localeCompare(peerName(b)));
+    const peers = (health.peers ?? []).toSorted(byName);
     return [
       verdict(health),
       figures(health),

@@ -61,7 +61,7 @@ export function Rebalance({ close }) {
   if (!plan.data?.copies)
     return closable(
       close,
-      loaded(plan, () => h("p", null, "Nothing would move: the peers are as evenly filled as they can be.")),
+      loaded(plan, () => h("p", null, "Nothing would move: the fill is even, or the copies must stay where they are.")),
     );
   async function onSubmit() {
     await request("POST", "rebalance");

@@ -5,7 +5,7 @@ import { useApp } from "../lib/context.js";
 import { bytes, copies, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { failure, foreign, heading, hint, identifier, loaded, table } from "../parts/basics.js";
-import { fill, peerBadge, peerName } from "../parts/cluster.js";
+import { byName, fill, peerBadge, peerName } from "../parts/cluster.js";
 import { DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { Fragment, h } from "../vendor/preact.js";
@@ -73,23 +73,19 @@ export function Peers() {
 
   /** @param {PeerContent[]} peers */
   const show = (peers) => [
-    table(
-      peers.toSorted((a, b) => peerName(a).localeCompare(peerName(b))),
-      ({ peer }) => peer,
-      {
-        Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
-        State: (peer) => {
-          const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
-          return [peerBadge(peer), error && h("p", { class: "detail" }, error)];
-        },
-        Version: (peer) => memberOf(peer)?.version || "–",
-        Pins: ({ pins }) => (Number.isNaN(pins) ? "–" : number(pins)),
-        Fill: (peer) => fill(peer),
-        ...((may("admin") || peers.some(({ draining }) => draining)) && {
-          Actions: (peer) => h(PeerActions, { peer }),
-        }),
+    table(peers.toSorted(byName), ({ peer }) => peer, {
+      Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
+      State: (peer) => {
+        const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
+        return [peerBadge(peer), error && h("p", { class: "detail" }, error)];
       },
-    ),
+      Version: (peer) => memberOf(peer)?.version || "–",
+      Pins: ({ pins }) => (Number.isNaN(pins) ? "–" : number(pins)),
+      Fill: (peer) => fill(peer),
+      ...((may("admin") || peers.some(({ draining }) => draining)) && {
+        Actions: (peer) => h(PeerActions, { peer }),
+      }),
+    }),
     peers.length === 1 &&
       hint("This peer is alone. Invite another machine, so that your content survives the loss of this one."),
     moving && hint(moving),

@@ -6,7 +6,7 @@ import { bytes, count } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { stateOf, summarize } from "../lib/status.js";
 import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
-import { AuditGaps, actor, GatewayLink, peerName } from "../parts/cluster.js";
+import { AuditGaps, actor, byName, GatewayLink, peerName } from "../parts/cluster.js";
 import { DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { Fragment, h } from "../vendor/preact.js";
@@ -59,7 +59,8 @@ function options(pin, status) {
 function holders(status) {
   const copies = Object.entries(status.peer_map ?? {})
     .map(([peer, copy]) => ({ ...copy, peer }))
-    .filter((copy) => copy.surplus || (copy.status !== "remote" && copy.status !== "unpinned"));
+    .filter((copy) => copy.surplus || (copy.status !== "remote" && copy.status !== "unpinned"))
+    .sort(byName);
   if (!copies.length) return hint("No peer holds this content.");
   return table(copies, ({ peer }) => peer, {
     Peer: (copy) => h("strong", { class: "name" }, foreign(peerName(copy))),

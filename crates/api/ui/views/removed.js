@@ -41,7 +41,7 @@ export function RemovedPins() {
           Name: ({ pin }) => pinLink(pin),
           CID: ({ pin }) => identifier(pin.cid),
           Unpinned: ({ removed_at }) => when(removed_at),
-          Forgotten: ({ restorable_until }) => when(restorable_until),
+          "Last chance": ({ restorable_until }) => when(restorable_until),
           ...(may("pin") && { Actions: ({ pin }) => h(RestoreButton, { cid: pin.cid }) }),
         },
       ),
