@@ -6,8 +6,9 @@ mod machine;
 mod peers;
 
 use crate::{Config, Environment, ExecutionLock, Identity, config::OpenApiError};
+use rustix::process::Pid;
 use serde::Serialize;
-use std::{fmt::Display, io, path::Path};
+use std::{fmt::Display, fs, io, path::Path};
 
 /// Something that is wrong.
 #[derive(Debug, Serialize)]
@@ -34,6 +35,12 @@ impl Report {
     pub fn of(base: &Path, environment: &Environment) -> io::Result<Self> {
         let holder = ExecutionLock::holder(base);
         let mut report = Self { running: !matches!(holder, Ok(None)), ..Self::default() };
+        let process = holder.ok().flatten();
+        // A running peer may have got its secret and more from variables that this shell lacks.
+        let variables = read_of(process, "environ");
+        let variables = variables.split('\0').filter_map(|pair| pair.split_once('='));
+        let variables = variables.filter(|(name, _)| name.starts_with("CLUSTER_"));
+        let environment = &environment.clone().or(variables);
         let config = Config::load(base, environment).map_err(|error| {
             report.found("configuration", error, "correct it, or run `cluster-service init`")
         });
@@ -41,11 +48,11 @@ impl Report {
         let identity = Identity::load(base, environment)
             .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
         report.check_settings(&config);
-        report.check_machine(base, &config, holder.ok().flatten());
+        report.check_machine(base, &config, process);
         crate::daemon::runtime()?.block_on(async {
             report.check_content(base, &config).await;
             if let Ok(identity) = identity {
-                report.check_peers(base, &config, identity.id()).await;
+                report.check_peers(base, &config, identity.id(), &read_of(process, "cmdline")).await;
             }
         });
         Ok(report)
@@ -81,6 +88,13 @@ impl Report {
             );
         }
     }
+}
+
+/// Reads a file of the running peer below `/proc`. It is empty if the peer does not run, or is another user's.
+fn read_of(process: Option<Pid>, file: &str) -> String {
+    let bytes =
+        process.and_then(|process| fs::read(format!("/proc/{}/{file}", process.as_raw_nonzero())).ok());
+    String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
 }
 
 impl Display for Report {

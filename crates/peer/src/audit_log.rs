@@ -16,7 +16,7 @@ use std::{
 };
 
 /// Each of the two logs has this many files. When the newest is full, the oldest is deleted.
-const FILES: usize = 4;
+const FILES: usize = 16;
 
 /// Longer names of pins and paths of requests are cut, so that a few requests cannot push all others out.
 const MAX_TEXT: usize = 256;
@@ -29,7 +29,10 @@ pub(crate) struct AuditLog {
 
 impl AuditLog {
     pub(crate) fn new(folder: &Path) -> Self {
-        Self { pins: Rotated::new(folder, "pins", 32 << 20), other: Rotated::new(folder, "cluster", 1 << 20) }
+        Self {
+            pins: Rotated::new(folder, "pins", 8 << 20),
+            other: Rotated::new(folder, "cluster", 256 << 10),
+        }
     }
 
     pub(crate) fn record_pin(&self, by: &Caller, action: &str, pin: &Pin) {

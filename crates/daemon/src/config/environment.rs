@@ -22,6 +22,12 @@ impl Environment {
         Self(pairs.into_iter().map(|(k, v)| (k.into(), v.into())).collect())
     }
 
+    /// Adds those of `pairs` whose names are not set.
+    #[must_use]
+    pub fn or<'a>(self, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        Self(Self::of(pairs).0.into_iter().chain(self.0).collect())
+    }
+
     /// Returns the value of the variable `name`, even if it is empty.
     pub fn get(&self, name: &str) -> Option<&OsStr> {
         self.0.get(OsStr::new(name)).map(OsString::as_os_str)

@@ -1,6 +1,6 @@
 //! Checks of the machine: file modes, disks, the limit of open files, and ports.
 
-use super::Report;
+use super::{Report, read_of};
 use crate::{Config, Identity, visiting::host_and_port};
 use indicatif::BinaryBytes;
 use rustix::process::{Pid, Resource, getrlimit};
@@ -99,7 +99,7 @@ impl Report {
 }
 
 fn open_files_of(process: Pid) -> Option<u64> {
-    let limits = fs::read_to_string(format!("/proc/{}/limits", process.as_raw_nonzero())).ok()?;
+    let limits = read_of(Some(process), "limits");
     limits
         .lines()
         .find_map(|line| line.strip_prefix("Max open files"))?

@@ -20,7 +20,13 @@ const VISITS_AT_ONCE: usize = 16;
 const CLOCKS_APART: Duration = Duration::from_secs(5);
 
 impl Report {
-    pub(super) async fn check_peers(&mut self, base: &Path, config: &Config, own: PeerId) {
+    pub(super) async fn check_peers(
+        &mut self,
+        base: &Path,
+        config: &Config,
+        own: PeerId,
+        command_line: &str,
+    ) {
         let ask = async |(peer, addresses): (PeerId, Vec<Multiaddr>)| {
             let answer = async {
                 let (calls, _) = visit(config.cluster.secret.as_ref(), peer, &addresses).await?;
@@ -33,7 +39,7 @@ impl Report {
             };
             (peer, answer.await)
         };
-        let mut known = known_peers(base, config);
+        let mut known = known_peers(base, config, command_line);
         known.remove(&own);
         let (ours, mut silent) = (shared(config), 0);
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
@@ -117,10 +123,14 @@ impl Report {
     }
 }
 
-fn known_peers(base: &Path, config: &Config) -> BTreeMap<PeerId, Vec<Multiaddr>> {
+/// `command_line` is that of the running peer. A peer of `--bootstrap` gets into the peerstore only once it has answered.
+fn known_peers(base: &Path, config: &Config, command_line: &str) -> BTreeMap<PeerId, Vec<Multiaddr>> {
     let files = [base.join(&config.cluster.peerstore_file), base.join(join::FILE)];
     let text = files.map(|path| fs::read_to_string(path).unwrap_or_default()).join("\n");
-    let stored = text.lines().filter_map(|line| line.trim().parse::<Multiaddr>().ok());
+    let stored = text
+        .lines()
+        .chain(command_line.split(['\0', ',', '=']))
+        .filter_map(|line| line.trim().parse::<Multiaddr>().ok());
     let mut known = BTreeMap::<_, Vec<_>>::new();
     for mut address in stored.chain(config.cluster.peer_addresses.iter().cloned()) {
         if let Some(Protocol::P2p(peer)) = address.pop() {

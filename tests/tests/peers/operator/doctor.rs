@@ -64,6 +64,12 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
     for peer in [&first, &second] {
         assert_eq!(findings(peer, r#""$@""#), "");
     }
+    // This one gets its wrong secret and its only address from the command that starts it.
+    let mut stranger = ContentPeer::start(Node, &[]).unwrap();
+    stranger.peer.stop().unwrap();
+    stranger.peer.join(&[first.peer.swarm_address()]);
+    stranger.peer.start().unwrap();
+    assert_eq!(findings(&stranger, r#""$@""#), "secret");
     first.peer.stop().unwrap();
     let secret = format!("CLUSTER_SECRET={}", "1".repeat(64));
     let old = format!("CLUSTER_IPFSHTTP_NODEMULTIADDRESS={}", old_kubo());

@@ -11,8 +11,9 @@ pub(crate) fn redirect(uri: &Uri) -> Option<Reply> {
     if let Some(clean) = cleaned(path) {
         return Some(to(StatusCode::MOVED_PERMANENTLY, &clean, uri.query()));
     }
-    // `/` is not redirected. (Go IPFS Cluster redirects it to itself, forever.)
-    let shorter = path.strip_suffix('/').filter(|shorter| !shorter.is_empty())?;
+    // `/` is not redirected. (Go IPFS Cluster redirects it to itself, forever.) The web page needs its slash, because its
+    // links are relative.
+    let shorter = path.strip_suffix('/').filter(|shorter| !matches!(*shorter, "" | "/ui"))?;
     Some(to(StatusCode::TEMPORARY_REDIRECT, shorter, uri.query()))
 }
 
