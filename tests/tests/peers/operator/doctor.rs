@@ -105,7 +105,8 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
     kubo.ipfs(&["config", "Datastore.StorageMax", "1kB"]).unwrap();
     second.peer.stop().unwrap();
     second.peer.join(&[]);
-    second.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &second.peer.id().to_owned());
+    let itself = second.peer.id().to_owned();
+    second.peer.set_variable("CLUSTER_CRDT_TRUSTEDPEERS", &itself);
     assert_eq!(findings(&first, r#""$@""#), "kubo-full,unreachable");
     second.peer.start().unwrap();
     assert_eq!(findings(&first, r#""$@""#), "kubo-full,trust");
