@@ -111,8 +111,12 @@ impl Standings {
         self.0.get(peer).copied().unwrap_or(Standing::Away)
     }
 
-    pub(super) fn away(&self) -> impl Iterator<Item = &PeerId> {
-        self.0.iter().filter(|(_, standing)| **standing == Standing::Away).map(|(peer, _)| peer)
+    /// Lists the peers that are expected back. One that has just stopped still has a valid ping, but no longer `answers`.
+    pub(super) fn away(&self, answers: impl Fn(&PeerId) -> bool) -> impl Iterator<Item = &PeerId> {
+        let is_away = move |(peer, standing): &(&PeerId, &Standing)| {
+            **standing == Standing::Away || (**standing == Standing::Staying && !answers(peer))
+        };
+        self.0.iter().filter(is_away).map(|(peer, _)| peer)
     }
 }
 

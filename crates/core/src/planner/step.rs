@@ -105,7 +105,8 @@ impl Rule<'_> {
                 return Step::Widen(fresh);
             }
             // Narrowing now would leave the pin with fewer copies for good.
-            if self.heals && self.standings.away().any(|peer| !look.pin.allocations.contains(peer)) {
+            let mut away = self.standings.away(|peer| self.sites.0.contains_key(peer));
+            if self.heals && away.any(|peer| !look.pin.allocations.contains(peer)) {
                 return Step::Stuck(Obstacle::HolderAway);
             }
         }

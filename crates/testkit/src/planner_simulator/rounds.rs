@@ -180,6 +180,12 @@ impl World {
             self.widened.push(before.holders.iter().filter(|peer| self.peers[**peer].is_running).count());
         }
 
+        let could_take = |(number, peer): (usize, &super::peer::Peer)| {
+            peer.is_running && !peer.is_draining && !holders.contains(&number)
+        };
+        self.pins[pin].has_shrunk |=
+            holders.len() < self.pins[pin].factors.1 && !self.peers.iter().enumerate().any(could_take);
+
         let version = Version { number: before.number + 1, author: me, holders };
         let side = self.partition.map(|_| self.peers[me].on_small_side);
         for peer in self.peers.iter_mut().filter(|peer| !peer.is_destroyed) {

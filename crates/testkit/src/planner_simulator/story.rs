@@ -224,12 +224,13 @@ impl World {
     fn unfinished(&self) -> Option<usize> {
         let running = Vec::from_iter(self.peers.iter().filter(|peer| peer.is_running));
         (0..self.pins.len()).find(|pin| {
-            let (version, (_, max)) = (&running[0].pinset[*pin], self.pins[*pin].factors);
+            let (version, (min, max)) = (&running[0].pinset[*pin], self.pins[*pin].factors);
+            let wanted = if self.pins[*pin].has_shrunk { version.holders.len().clamp(min, max) } else { max };
             let copies = running.iter().filter(|peer| peer.copies.contains(pin)).count();
             let is_held =
                 |holder: &usize| self.peers[*holder].copies.contains(pin) && !self.peers[*holder].is_draining;
             let is_whole =
-                copies == max && version.holders.len() == max && version.holders.iter().all(is_held);
+                copies == wanted && version.holders.len() == wanted && version.holders.iter().all(is_held);
             (copies > 0 && !is_whole) || running.iter().any(|peer| peer.pinset[*pin] != *version)
         })
     }

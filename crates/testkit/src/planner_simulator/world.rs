@@ -28,6 +28,8 @@ pub(super) struct Content {
     pub(super) pin: Pin,
     pub(super) size: u64,
     pub(super) factors: (usize, usize),
+    /// Whether a drain has left the pin below its maximum, because no other peer was running. It then stays there.
+    pub(super) has_shrunk: bool,
 }
 
 pub(super) struct World {
@@ -128,7 +130,7 @@ impl World {
         for (me, peer) in self.peers.iter_mut().enumerate() {
             peer.apply(me, number, Version { number: 1, author: 0, holders: holders.clone() }, (min, max));
         }
-        self.pins.push(Content { pin, size, factors: (min, max) });
+        self.pins.push(Content { pin, size, factors: (min, max), has_shrunk: false });
         Ok(())
     }
 
