@@ -22,7 +22,7 @@ fn texts(folder: &Path, found: &mut BTreeMap<PathBuf, String>) {
         let (path, name) = (folder.join(entry.file_name()), entry.file_name());
         let name = name.to_string_lossy();
         if entry.file_type().unwrap().is_dir() {
-            if name != "target" && !name.starts_with('.') {
+            if name != "target" && name != "node_modules" && !name.starts_with('.') {
                 texts(&path, found);
             }
         } else if [".rs", ".toml", ".md", ".sh"].iter().any(|end| name.ends_with(end)) {

@@ -45,8 +45,9 @@ impl ClusterFacts {
         if self.roster.is_follower {
             return Err(ApiError::FollowerMode);
         }
+        self.roster.until_members_are_heard().await;
         if let Some(peer) = self.roster.outdated_member() {
-            let cause = format!("the member {peer} runs an older release, or has not been heard yet");
+            let cause = format!("the member {peer} runs an older release");
             return Err(ApiError::Impossible { what: "write this to Raft's log", cause });
         }
         // A write wins only over those that its author has seen.

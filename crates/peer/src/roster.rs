@@ -10,7 +10,7 @@ use cluster_core::{
 use parking_lot::Mutex;
 use std::{
     sync::{Arc, Weak},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// This peer's view of the cluster's peers, itself included.
@@ -105,6 +105,14 @@ impl Roster {
             .then(|| self.members())?
             .into_iter()
             .find(|peer| *peer != self.local && may_be_old(peer))
+    }
+
+    /// Waits until every member of Raft has been heard since this peer's start, or would have been if it ran.
+    pub(crate) async fn until_members_are_heard(&self) {
+        let is_unheard = |peer: &PeerId| *peer != self.local && self.metrics.ping_value(peer).is_none();
+        while self.has_list && Instant::now() < self.has_heard_all && self.members().iter().any(is_unheard) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     /// Returns whether every member of Raft is known to keep [`Pin::created`](cluster_core::Pin).
