@@ -78,6 +78,8 @@ impl ContentPeer {
         self.until("the new peer is seen", || {
             Ok(self.ctl(&["health", "metrics", "freespace"])?.contains(other.peer.id()))
         })?;
+        // With Raft, it has no vote until then.
+        other.until("it has joined", || Ok(other.peer.log_text().contains("joined the cluster")))?;
         Ok(other)
     }
 

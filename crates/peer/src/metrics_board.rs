@@ -129,7 +129,8 @@ impl MetricsBoard {
     /// Returns the payload of `peer`'s latest ping, even if expired; `None` if no ping was received.
     pub fn ping_value(&self, peer: &PeerId) -> Option<PingValue> {
         let text = self.state.lock().monitor.last(PING, peer)?.value.clone();
-        Some(PingValue::decode(&text))
+        // An empty one only stands in for the first real ping; see `count_as_member`.
+        (!text.is_empty()).then(|| PingValue::decode(&text))
     }
 
     /// Counts `bytes` against the space of each of `peers`, until they report it again.
@@ -239,7 +240,7 @@ mod tests {
         board.count_as_member(silent, HOUR);
         board.count_as_member(heard, HOUR);
         assert_eq!(board.members().len(), 3);
-        assert_eq!(board.ping_value(&silent), Some(PingValue::default()));
+        assert_eq!(board.ping_value(&silent), None);
         assert_eq!(board.ping_value(&heard), Some(sent));
         assert_eq!(board.ping_value(&PeerId::random()), None);
     }
