@@ -5,6 +5,7 @@ use super::{
     operation::{Answer, Operation},
     recording::Recording,
 };
+use std::collections::BTreeSet;
 
 /// The acknowledged operations of a recording, grouped by the evidence that they were synced in time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,12 +22,15 @@ pub struct SyncProof {
 /// Checks that each acknowledged operation's data was synced to disk before the program responded to the client.
 pub fn prove_syncs(recording: &Recording, operations: &[Operation]) -> SyncProof {
     let mut proof = SyncProof::default();
+    // A file that is never synced is a log, such as the audit log. It may name a value that the store never writes, because
+    // the same batch replaces it.
+    let stores: BTreeSet<Inode> = recording.events().iter().filter_map(synced_file).collect();
     for operation in operations {
         let Answer::Done(answered) = operation.answer else { continue };
         let window = window(recording.events(), operation.requested, answered);
         let mut worst = Some(true);
         for needle in &operation.needles {
-            let found = is_synced(window, |data| contains(data, needle), needle.len(), answered);
+            let found = is_synced(window, &stores, |data| contains(data, needle), needle.len(), answered);
             worst = worst.min(found);
         }
         if operation.needles.is_empty() {
@@ -34,10 +38,10 @@ pub fn prove_syncs(recording: &Recording, operations: &[Operation]) -> SyncProof
         }
         match worst {
             Some(true) => proof.proven += 1,
-            None if is_synced(window, |_| true, 0, answered) == Some(true) => proof.weak += 1,
+            None if is_synced(window, &stores, |_| true, 0, answered) == Some(true) => proof.weak += 1,
             found => {
                 let what = if found.is_none() {
-                    "its bytes were not written"
+                    "its bytes were not written to a file that is ever synced"
                 } else {
                     "its bytes were written but not synced"
                 };
@@ -51,6 +55,13 @@ pub fn prove_syncs(recording: &Recording, operations: &[Operation]) -> SyncProof
     proof
 }
 
+fn synced_file(event: &Event) -> Option<Inode> {
+    match event.kind {
+        EventKind::Sync { inode } | EventKind::Write { inode, synced: true, .. } => Some(inode),
+        _ => None,
+    }
+}
+
 /// Returns the events that started between two positions.
 fn window(events: &[Event], from: Position, to: Position) -> &[Event] {
     let first = events.partition_point(|event| event.start < from);
@@ -58,10 +69,11 @@ fn window(events: &[Event], from: Position, to: Position) -> &[Event] {
     &events[first..last]
 }
 
-/// Searches the writes in `window` for data that satisfies `matches`, and returns whether it was synced before position
+/// Searches the writes to `files` in `window` for data that satisfies `matches`, and returns whether it was synced before position
 /// `answered`. Returns `None` if there is no match. `needle` is the length of the data searched for.
 fn is_synced(
     window: &[Event],
+    files: &BTreeSet<Inode>,
     matches: impl Fn(&[u8]) -> bool,
     needle: usize,
     answered: Position,
@@ -69,6 +81,9 @@ fn is_synced(
     let mut found = None;
     for (index, event) in window.iter().enumerate() {
         let EventKind::Write { inode, offset, data, synced } = &event.kind else { continue };
+        if !files.contains(inode) {
+            continue;
+        }
         let written = if matches(data) {
             event.end
         } else {
