@@ -3,7 +3,7 @@
 use super::failed;
 use crate::failure::Failure;
 use bytes::Bytes;
-use cluster_client::{Cid, Client};
+use cluster_client::Client;
 use cluster_unixfs::{LongCid, cid_format};
 use futures_util::future::try_join_all;
 use std::collections::HashMap;
@@ -24,7 +24,7 @@ impl<'a> Blocks<'a> {
         Self { client, turns: Semaphore::new(AT_ONCE), count: Box::new(count) }
     }
 
-    pub(super) async fn get(&self, cid: Cid) -> Result<Bytes, Failure> {
+    pub(super) async fn get(&self, cid: LongCid) -> Result<Bytes, Failure> {
         if let Some(inlined) = cid_format::inlined(&cid) {
             return Ok(Bytes::copy_from_slice(inlined));
         }
@@ -40,21 +40,12 @@ impl<'a> Blocks<'a> {
         }
     }
 
-    /// Like [`Blocks::get`], for a CID that may hold a long block itself.
-    pub(super) async fn get_any(&self, cid: &LongCid) -> Result<Bytes, Failure> {
-        match (cid_format::inlined(cid), cid_format::shorten(cid)) {
-            (Some(inlined), _) => Ok(Bytes::copy_from_slice(inlined)),
-            (None, Some(cid)) => self.get(cid).await,
-            (None, None) => Err(failed(format!("the hash of {cid} is too long"))),
-        }
-    }
-
     /// Takes the block `cid` out of `fetched`. If it is not there, it is fetched together with the first of `ahead`.
     pub(super) async fn take(
         &self,
-        cid: Cid,
-        ahead: impl Iterator<Item = Cid>,
-        fetched: &mut HashMap<Cid, Bytes>,
+        cid: LongCid,
+        ahead: impl Iterator<Item = LongCid>,
+        fetched: &mut HashMap<LongCid, Bytes>,
     ) -> Result<Bytes, Failure> {
         if let Some(block) = fetched.remove(&cid) {
             return Ok(block);

@@ -10,9 +10,9 @@ use std::{
 
 pub(super) async fn write(blocks: &Blocks<'_>, root: LongCid, out: &mut dyn Write) -> Result<(), Failure> {
     out.write_all(&car::car_header(&[root]).map_err(failed)?)?;
-    let mut open = match cid_format::shorten(&root) {
-        Some(root) => vec![root],
-        None => links(&root, &blocks.get_any(&root).await?).map_err(failed)?,
+    let mut open = match cid_format::inlined(&root) {
+        None => vec![root],
+        Some(inlined) => links(&root, inlined).map_err(failed)?,
     };
     let (mut written, mut fetched) = (HashSet::new(), HashMap::new());
     while let Some(cid) = open.pop() {

@@ -10,7 +10,7 @@ use super::{
 use crate::failure::Failure;
 use bytes::Bytes;
 use cluster_unixfs::{
-    Attributes, LongCid, cid_format,
+    Attributes, LongCid,
     read::{Content, FileReader, FolderReader, Inspected, Step, inspect},
 };
 use futures_util::future::try_join_all;
@@ -43,12 +43,12 @@ pub(super) async fn write_content(
     cid: LongCid,
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
-    copy_file(blocks, &cid, blocks.get_any(&cid).await?, out).await
+    copy_file(blocks, &cid, blocks.get(cid).await?, out).await
 }
 
 /// Writes one entry. Returns what is in it, if it is a folder.
 async fn write_entry(blocks: &Blocks<'_>, (cid, path): &Entry) -> Result<Vec<Entry>, Failure> {
-    let block = blocks.get_any(cid).await?;
+    let block = blocks.get(*cid).await?;
     let Inspected { content, attributes } =
         inspect(cid, &block).map_err(|error| failed(format!("{error}. --car takes any content")))?;
     match content {
@@ -94,7 +94,7 @@ async fn copy_file(
     root: Bytes,
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
-    let mut fetched = HashMap::from_iter(cid_format::shorten(cid).map(|cid| (cid, root)));
+    let mut fetched = HashMap::from([(*cid, root)]);
     let mut reader = FileReader::new(cid, ..);
     loop {
         match reader.step().map_err(failed)? {

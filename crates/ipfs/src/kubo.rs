@@ -32,6 +32,7 @@ use cluster_core::{
         },
     },
 };
+use cluster_unixfs::LongCid;
 use libp2p_identity::PeerId;
 use multiaddr::Multiaddr;
 use serde::de::DeserializeOwned;
@@ -145,11 +146,11 @@ impl Kubo {
 }
 
 impl ContentBlocks for Kubo {
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(self.holds_block(cid))
     }
 
-    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
         Box::pin(self.read_block(cid))
     }
 

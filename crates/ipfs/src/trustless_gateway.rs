@@ -6,7 +6,6 @@ mod url;
 pub use url::{BadGatewayUrl, GatewayUrl};
 
 use bytes::{Bytes, BytesMut};
-use cid::Cid;
 use cluster_core::{
     ErrorChain,
     ports::{
@@ -14,6 +13,7 @@ use cluster_core::{
         content::{ContentBlock, MAX_BLOCK, SourceError},
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::car::CarReader;
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
 use http::{
@@ -83,7 +83,7 @@ impl TrustlessGateway {
     }
 
     /// Sends a request, unless the gateway has asked for a pause that is not over.
-    async fn get(&self, cid: &Cid, format: &str, accept: &str) -> Result<Response, SourceError> {
+    async fn get(&self, cid: &LongCid, format: &str, accept: &str) -> Result<Response, SourceError> {
         if self.pause.left().is_none() {
             let request = self.client.get(format!("{}/ipfs/{cid}?format={format}", self.url));
             let response = request.header(ACCEPT, accept).send().await.map_err(failed)?;
@@ -103,7 +103,7 @@ impl TrustlessGateway {
         Err(SourceError(format!("it has too many requests, and gets no more for {seconds}s")))
     }
 
-    async fn block(&self, cid: &Cid) -> Result<Option<Bytes>, SourceError> {
+    async fn block(&self, cid: &LongCid) -> Result<Option<Bytes>, SourceError> {
         let mut response = self.get(cid, "raw", "application/vnd.ipld.raw").await?;
         match response.status() {
             StatusCode::OK => {}
@@ -121,7 +121,7 @@ impl TrustlessGateway {
     }
 
     /// Returns the response that has the CAR file; `None` if the gateway sends none.
-    async fn car(self, root: Cid) -> Result<Option<Response>, SourceError> {
+    async fn car(self, root: LongCid) -> Result<Option<Response>, SourceError> {
         for _ in 0..CAR_ATTEMPTS {
             // One request later is cheaper for both sides than one for each block.
             if let Some(left) = self.pause.left().filter(|left| *left <= CAR_SILENCE) {
@@ -191,7 +191,7 @@ impl fmt::Display for TrustlessGateway {
 }
 
 impl ContentSource for TrustlessGateway {
-    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         let requests = cids.iter().take(AT_ONCE).map(|cid| within(BLOCK_LIMIT, self.block(cid)));
         Box::pin(async {
             // A failure after the first block only ends the answer: the next request begins there.
@@ -201,7 +201,7 @@ impl ContentSource for TrustlessGateway {
         })
     }
 
-    fn fetch_dag(&self, root: Cid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
+    fn fetch_dag(&self, root: LongCid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
         let response = stream::once(self.clone().car(root)).try_filter_map(|response| async { Ok(response) });
         Some(response.map_ok(blocks_of).try_flatten().boxed())
     }

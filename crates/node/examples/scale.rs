@@ -9,6 +9,7 @@ use cluster_core::{
 use cluster_datastore::{DEFAULT_MEMORY_BUDGET, FjallStore, OpenError};
 use cluster_node::{Node, NodeConfig};
 use cluster_testkit::content::FileBlocks;
+use cluster_unixfs::cid_format::lengthen;
 use fjall::{Database, KeyspaceCreateOptions, KvSeparationOptions, PersistMode};
 use futures_util::TryStreamExt;
 use std::{
@@ -73,7 +74,7 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
         drop(node);
         let began = Instant::now();
         node = open(folder)?;
-        ensure!(node.has_block(roots[0]).await?, "a root is lost");
+        ensure!(node.has_block(lengthen(&roots[0])).await?, "a root is lost");
         println!("opened {how}, and looked up a block, in {:.2?}", began.elapsed());
         node.close()?;
     }

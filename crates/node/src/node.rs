@@ -20,6 +20,7 @@ use cluster_core::{
         kept_blocks::KeptStream,
     },
 };
+use cluster_unixfs::LongCid;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use std::sync::Arc;
 use tokio::sync::{Mutex, OwnedMutexGuard, RwLock, Semaphore, mpsc};
@@ -157,11 +158,11 @@ impl Node {
 }
 
 impl ContentBlocks for Node {
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool>> {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool>> {
         Box::pin(self.read(move |store| store.has(&cid)))
     }
 
-    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>>> {
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>>> {
         Box::pin(self.read(move |store| store.get(&cid)))
     }
 
@@ -180,7 +181,7 @@ impl KeptBlocks for Node {
         Box::pin(self.write(move |store| store.release(id.map_err(failed)?)))
     }
 
-    fn release_newest(&self, last: Cid) -> BoxFuture<'_, Result<()>> {
+    fn release_newest(&self, last: LongCid) -> BoxFuture<'_, Result<()>> {
         Box::pin(self.write(move |store| store.release_newest(&last)))
     }
 }

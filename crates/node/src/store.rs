@@ -38,7 +38,6 @@ pub(crate) use uploads::Upload;
 
 use crate::NodeConfig;
 use bytes::Bytes;
-use cid::Cid;
 use cluster_core::{
     ErrorChain,
     ports::{
@@ -47,6 +46,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format;
 use collect::Collection;
 use packs::Packs;
@@ -85,11 +85,11 @@ impl BlockStore {
         self.index.close().map_err(index_failed)
     }
 
-    pub(crate) fn has(&self, cid: &Cid) -> Result<bool> {
+    pub(crate) fn has(&self, cid: &LongCid) -> Result<bool> {
         Ok(cid_format::inlined(cid).is_some() || self.locate(&rows::key_of(cid))?.is_some())
     }
 
-    pub(crate) fn get(&self, cid: &Cid) -> Result<Option<Bytes>> {
+    pub(crate) fn get(&self, cid: &LongCid) -> Result<Option<Bytes>> {
         if let Some(inlined) = cid_format::inlined(cid) {
             return Ok(Some(Bytes::copy_from_slice(inlined)));
         }

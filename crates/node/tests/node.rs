@@ -22,6 +22,7 @@ use cluster_testkit::{
     small_disk::SmallDisk,
     waiting::holds_within,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
 use std::{
     fs,
@@ -240,7 +241,7 @@ async fn nothing_is_collected_while_the_links_of_a_pinned_block_are_unknown() {
     let (node, file) = (open(folder.path()), file(1, 5));
     file.add(&node).await.unwrap();
     damage(folder.path(), &file.blocks[5].data, 3);
-    assert_eq!(node.get_block(file.root).await.unwrap(), None);
+    assert_eq!(node.get_block(lengthen(&file.root)).await.unwrap(), None);
     let refused = collect(&node).await.unwrap_err().to_string();
     assert!(
         refused.contains("no garbage was collected") && refused.contains(&file.root.to_string()),

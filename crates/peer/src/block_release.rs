@@ -8,6 +8,7 @@ use cluster_core::{
     ports::{Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
 };
 use cluster_runtime::{now, pause_after, round};
+use cluster_unixfs::cid_format::{lengthen, shorten};
 use read::TrackedCursor;
 use std::{
     collections::BTreeSet,
@@ -99,7 +100,7 @@ impl BlockRelease {
             for pin in page.into_iter().filter_map(|tracked| tracked.pin) {
                 late.retain(|stream| root_of(stream) != Some(pin.cid));
                 if late.iter().any(|stream| may_need(&pin, stream.ended))
-                    && self.ipfs.has_block(pin.cid).await?
+                    && self.ipfs.has_block(lengthen(&pin.cid)).await?
                 {
                     late.retain(|stream| !may_need(&pin, stream.ended));
                 }
@@ -111,9 +112,9 @@ impl BlockRelease {
 
 /// Returns the root that the last block of `stream` is or names.
 fn root_of(stream: &KeptStream) -> Option<Cid> {
-    stream.last.map(|last| match UploadNotice::of(&last) {
-        Some(UploadNotice::PieceOf(root)) => root,
-        _ => last,
+    stream.last.and_then(|last| match UploadNotice::of(&last) {
+        Some(UploadNotice::PieceOf(root)) => Some(root),
+        _ => shorten(&last),
     })
 }
 

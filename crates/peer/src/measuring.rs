@@ -8,6 +8,7 @@ use cluster_core::{
     ports::{Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
 };
 use cluster_runtime::{pause_after, round};
+use cluster_unixfs::cid_format::lengthen;
 use cluster_unixfs::links::stated_size;
 use futures_util::future::join_all;
 use std::{
@@ -22,6 +23,7 @@ const PAGE: usize = 256;
 
 /// Returns the size that the root block of a pin states. It is never 0, which stands for "not measured".
 pub(crate) async fn measure(ipfs: &dyn IpfsConnector, cid: Cid, depth: PinDepth) -> Result<u64, IpfsError> {
+    let cid = lengthen(&cid);
     let root = match ipfs.get_block(cid).await {
         Err(error @ (IpfsError::Unreachable { .. } | IpfsError::Timeout { .. })) => return Err(error),
         root => root.ok().flatten().unwrap_or_default(),

@@ -9,7 +9,7 @@ pub use questions::{PeerSettings, Question};
 use crate::{ClusterFacts, Pinning, pages, pinset_reader::PinsetReader, roster::Roster};
 use bytes::Bytes;
 use cluster_core::{
-    Cid, ClusterSecret, Multiaddr, Pin, PinKey,
+    ClusterSecret, Multiaddr, Pin, PinKey,
     access::{Caller, Grant, Scopes},
     pinset::removed::{self, Removed},
     ports::{
@@ -20,6 +20,7 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_runtime::now;
+use cluster_unixfs::LongCid;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use zeroize::Zeroizing;
 
@@ -95,7 +96,7 @@ impl OperatorApi for Operator {
         Box::pin(self.pinning.restore(key, by))
     }
 
-    fn block(&self, cid: Cid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
+    fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
         Box::pin(async move {
             // Kubo does not check what it reads, and another peer may have the block intact.
             let own = self.ipfs.get_block(cid).await;

@@ -4,6 +4,7 @@
 
 use cid::{Cid, multihash::Multihash};
 use cluster_core::ports::ipfs_connector::ContentBlock;
+use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format;
 
 const IDENTITY: u64 = 0;
@@ -17,18 +18,18 @@ pub(crate) enum UploadNotice {
     /// The blocks of this stream come from a CAR file with this root. They may be only some of the root's blocks.
     PieceOf(Cid),
     /// No pin will follow the stream that has ended with this block.
-    Failed(Cid),
+    Failed(LongCid),
 }
 
 impl UploadNotice {
     /// Reads the notice in the CID of a block, if it is one.
-    pub(crate) fn of(cid: &Cid) -> Option<Self> {
-        let notice = match cid.codec() {
-            PIECE_OF => Self::PieceOf,
-            FAILED => Self::Failed,
-            _ => return None,
-        };
-        Cid::try_from(cid_format::inlined(cid)?).ok().map(notice)
+    pub(crate) fn of(cid: &LongCid) -> Option<Self> {
+        let named = cid_format::inlined(cid)?;
+        match cid.codec() {
+            PIECE_OF => named.try_into().ok().map(Self::PieceOf),
+            FAILED => named.try_into().ok().map(Self::Failed),
+            _ => None,
+        }
     }
 
     /// Returns the block to send; `None` if the CID in it is too long.
@@ -37,7 +38,8 @@ impl UploadNotice {
             Self::PieceOf(root) => (PIECE_OF, root.to_bytes()),
             Self::Failed(last) => (FAILED, last.to_bytes()),
         };
-        let hash = Multihash::wrap(IDENTITY, &data).ok()?;
-        Some(ContentBlock { cid: Cid::new_v1(codec, hash), data: data.into() })
+        // Older releases refuse a block whose CID holds more.
+        let hash = Multihash::<64>::wrap(IDENTITY, &data).and_then(|hash| hash.resize()).ok()?;
+        Some(ContentBlock { cid: LongCid::new_v1(codec, hash), data: data.into() })
     }
 }

@@ -11,6 +11,7 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::cid_format::RAW;
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 /// Checks blocks and pins.
@@ -28,22 +29,30 @@ pub async fn check(ipfs: &dyn IpfsConnector) -> Result<()> {
 async fn blocks(ipfs: &dyn IpfsConnector) -> Result<()> {
     let file = FileBlocks::random(1, 5, 1000)?;
     ensure!(
-        !ipfs.has_block(file.root).await? && ipfs.get_block(file.root).await?.is_none(),
+        !ipfs.has_block(lengthen(&file.root)).await? && ipfs.get_block(lengthen(&file.root)).await?.is_none(),
         "a block that nobody put"
     );
     for _ in 0..2 {
         file.put(ipfs).await?;
-        ensure!(file.count_in(ipfs).await? == 6 && ipfs.has_block(file.root).await?, "stored blocks");
+        ensure!(
+            file.count_in(ipfs).await? == 6 && ipfs.has_block(lengthen(&file.root)).await?,
+            "stored blocks"
+        );
     }
     let as_raw = Cid::new_v1(RAW, *file.root.hash());
-    ensure!(ipfs.get_block(as_raw).await? == ipfs.get_block(file.root).await?, "the codec must not matter");
+    ensure!(
+        ipfs.get_block(lengthen(&as_raw)).await? == ipfs.get_block(lengthen(&file.root)).await?,
+        "the codec must not matter"
+    );
     let inlined: Cid = "bafkqabtimvwgy3yk".parse()?;
     ensure!(
-        ipfs.has_block(inlined).await? && ipfs.get_block(inlined).await? == Some("hello\n".into()),
+        ipfs.has_block(lengthen(&inlined)).await?
+            && ipfs.get_block(lengthen(&inlined)).await? == Some("hello\n".into()),
         "an identity CID"
     );
 
-    let forged = ContentBlock { cid: FileBlocks::random(2, 1, 1000)?.root, data: "other bytes".into() };
+    let forged =
+        ContentBlock { cid: lengthen(&FileBlocks::random(2, 1, 1000)?.root), data: "other bytes".into() };
     ensure!(
         ipfs.put_blocks(stream::iter([forged.clone()]).boxed()).await.is_err(),
         "a forged block was accepted"
@@ -107,7 +116,7 @@ pub async fn check_collection(ipfs: &dyn IpfsConnector) -> Result<()> {
     let (removed, left) = collect().await?;
     ensure!(left == [4, 1, 0] && kept.ended().await?.is_empty(), "blocks left: {left:?}");
     ensure!(
-        removed.contains(&GcItem::Removed(Cid::new_v1(RAW, *garbage.root.hash()))),
+        removed.contains(&GcItem::Removed(lengthen(&Cid::new_v1(RAW, *garbage.root.hash())))),
         "a removed block is not reported"
     );
     Ok(())

@@ -2,13 +2,12 @@
 
 use crate::{CidFormat, ImportError, LongCid, cid_format};
 use bytes::Bytes;
-use cid::Cid;
 
 /// A block produced by an import, for the caller to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
     /// The CID that names the block.
-    pub cid: Cid,
+    pub cid: LongCid,
     /// The bytes of the block.
     pub data: Bytes,
 }
@@ -32,6 +31,5 @@ pub(crate) fn name_block(
 ) -> Result<(LongCid, Option<Block>), ImportError> {
     let data = data.into();
     let cid = cids.cid(codec, &data)?;
-    let stored = cid_format::inlined(&cid).is_none().then(|| cid_format::shorten(&cid)).flatten();
-    Ok((cid, stored.map(|cid| Block { cid, data })))
+    Ok((cid, cid_format::inlined(&cid).is_none().then_some(Block { cid, data })))
 }

@@ -104,41 +104,38 @@ pub fn inlined<const S: usize>(cid: &CidGeneric<S>) -> Option<&[u8]> {
     (cid.hash().code() == HashFunction::IDENTITY.code()).then(|| cid.hash().digest())
 }
 
-/// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function, or the digest is too long.
+/// Returns whether `data` matches a CID; `None` if Kubo does not accept the CID's hash function.
 pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool> {
     let hash = HashFunction::from_code(cid.hash().code()).ok()?;
     let digest = cid.hash().digest();
     if hash == HashFunction::IDENTITY {
         return Some(digest == data);
     }
-    if digest.len() > HashFunction::LONGEST {
-        return None;
-    }
     // Accept a truncated digest, unless it is so short that collisions are easy to find.
-    Some(digest.len() >= HashFunction::SHORTEST && hash.longest_digest(data).as_ref().starts_with(digest))
+    Some(digest.len() >= HashFunction::SHORTEST && hash.begins_with(data, digest))
 }
 
 /// Returns for each block whether its data [`matches`] its CID. Faster than checking them one by one.
-pub fn match_each<'a>(blocks: impl IntoIterator<Item = (&'a Cid, &'a [u8])>) -> Vec<bool> {
+pub fn match_each<'a>(blocks: impl IntoIterator<Item = (&'a LongCid, &'a [u8])>) -> Vec<bool> {
     let blocks: Vec<_> = blocks.into_iter().collect();
     let hash = HashFunction::SHA2_256;
-    let is_usual = |cid: &Cid| cid.hash().code() == hash.code() && cid.hash().size() == 32;
+    let is_usual = |cid: &LongCid| cid.hash().code() == hash.code() && cid.hash().size() == 32;
     let usual: Vec<&[u8]> = blocks.iter().filter(|(cid, _)| is_usual(cid)).map(|(_, data)| *data).collect();
     let mut digests = hash.digests(&usual).into_iter();
-    let check = |(cid, data): (&Cid, &[u8])| match is_usual(cid) {
+    let check = |(cid, data): (&LongCid, &[u8])| match is_usual(cid) {
         true => digests.next().is_some_and(|digest| digest.as_ref() == cid.hash().digest()),
         false => matches(cid, data) == Some(true),
     };
     blocks.into_iter().map(check).collect()
 }
 
-/// Converts to [`Cid`]. Returns `None` if the inlined data does not fit in that type.
+/// Converts to [`Cid`], the type of a pin's root. Returns `None` if the digest does not fit in that type.
 pub fn shorten(cid: &LongCid) -> Option<Cid> {
     let hash = cid.hash().resize().ok()?;
     Cid::new(cid.version(), cid.codec(), hash).ok()
 }
 
-/// Converts to [`LongCid`], the wider type used for CIDs that may inline a block.
+/// Converts to [`LongCid`], the wider type that names blocks.
 pub fn lengthen<const S: usize>(cid: &CidGeneric<S>) -> LongCid {
     // `resize` cannot fail, because no CID of ours has a larger multihash capacity than a `LongCid`.
     let hash = cid.hash().resize().unwrap_or_default();
@@ -155,9 +152,8 @@ mod tests {
         blake3::Hasher::new().update(b"data").finalize_xof().fill(&mut digest);
         let check =
             |digest: &[u8]| matches(&LongCid::new_v1(RAW, Multihash::wrap(0x1e, digest).unwrap()), b"data");
-        assert_eq!([20, 32, 33, 64].map(|length| check(&digest[..length])), [Some(true); 4]);
-        assert_eq!(check(&digest), None);
-        digest[63] ^= 1;
-        assert_eq!(check(&digest[..64]), Some(false));
+        assert_eq!([20, 32, 33, 64, 65, 128].map(|length| check(&digest[..length])), [Some(true); 6]);
+        digest[127] ^= 1;
+        assert_eq!(check(&digest), Some(false));
     }
 }

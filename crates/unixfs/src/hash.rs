@@ -48,8 +48,6 @@ impl HashFunction {
     pub(crate) const IDENTITY: Self = Self(0x00);
     /// The shortest digest that counts as secure, in bytes.
     pub const SHORTEST: usize = 20;
-    /// The longest digest that the CID of a stored block has room for, in bytes.
-    pub(crate) const LONGEST: usize = 64;
     /// The default, and the only hash function that CIDv0 allows.
     pub const SHA2_256: Self = Self(0x12);
 
@@ -109,14 +107,14 @@ impl HashFunction {
         digests.into_iter().map(Digest::new).collect()
     }
 
-    /// Hashes `data` for a comparison with a digest of any length: the output of BLAKE3 goes on beyond the usual 32 bytes.
-    pub(crate) fn longest_digest(self, data: &[u8]) -> Digest {
+    /// Returns whether the hash of `data` begins with `digest`. The output of BLAKE3 goes on beyond the usual 32 bytes.
+    pub(crate) fn begins_with(self, data: &[u8], digest: &[u8]) -> bool {
         if self.0 != 0x1e {
-            return self.digest(data);
+            return self.digest(data).as_ref().starts_with(digest);
         }
-        let mut bytes = [0; Self::LONGEST];
-        blake3::Hasher::new().update(data).finalize_xof().fill(&mut bytes);
-        Digest::new(bytes)
+        let mut output = vec![0; digest.len()];
+        blake3::Hasher::new().update(data).finalize_xof().fill(&mut output);
+        output == digest
     }
 
     /// Hashes `data`. For the identity hash this returns an empty digest; callers must use `data` itself instead.

@@ -50,9 +50,7 @@ pub struct Leaf {
 impl Leaf {
     /// Returns the block to store, or `None` if it is inlined in its CID.
     pub fn block(&self) -> Option<Block> {
-        let cid =
-            cid_format::inlined(&self.cid).is_none().then(|| cid_format::shorten(&self.cid)).flatten()?;
-        Some(Block { cid, data: self.data.clone() })
+        cid_format::inlined(&self.cid).is_none().then(|| Block { cid: self.cid, data: self.data.clone() })
     }
 }
 

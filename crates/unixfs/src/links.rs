@@ -7,13 +7,12 @@ use crate::{
     node::{DagNode, read_cid},
     read::ReadError,
 };
-use cid::{Cid, CidGeneric};
 
 const OTHER_CODEC: Malformed =
     Malformed("its codec is not one of dag-pb, dag-cbor, dag-json, dag-jose, cbor, json and raw");
 
 /// Returns whether blocks with the codec of `cid` may have links, and so must be read to walk a DAG.
-pub fn may_link(cid: &Cid) -> bool {
+pub fn may_link(cid: &LongCid) -> bool {
     !matches!(cid.codec(), RAW | CBOR | JSON)
 }
 
@@ -22,14 +21,14 @@ pub fn may_link(cid: &Cid) -> bool {
 ///
 /// # Errors
 /// If the block is not valid in its codec, or the codec is unknown.
-pub fn links<const S: usize>(cid: &CidGeneric<S>, block: &[u8]) -> Result<Vec<Cid>, ReadError> {
+pub fn links(cid: &LongCid, block: &[u8]) -> Result<Vec<LongCid>, ReadError> {
     let mut found = Vec::new();
-    add_links(&cid_format::lengthen(cid), block, &mut found)?;
+    add_links(cid, block, &mut found)?;
     Ok(found)
 }
 
 /// Returns the size of the DAG below `block`, as far as the block says. Only dag-pb states the sizes of its links.
-pub fn stated_size(cid: &Cid, block: &[u8]) -> u64 {
+pub fn stated_size(cid: &LongCid, block: &[u8]) -> u64 {
     let node = (cid.codec() == DAG_PB).then(|| DagNode::read(block).ok()).flatten().unwrap_or_default();
     node.links.iter().fold(block.len() as u64, |size, link| size.saturating_add(link.cumulative_size))
 }
@@ -39,7 +38,7 @@ pub fn is_dag_pb_leaf(block: &[u8]) -> bool {
     DagNode::read(block).is_ok_and(|node| node.links.is_empty())
 }
 
-fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<Cid>) -> Result<(), ReadError> {
+fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<LongCid>) -> Result<(), ReadError> {
     let direct = match cid.codec() {
         RAW | CBOR | JSON => return Ok(()),
         DAG_PB => {
@@ -51,7 +50,7 @@ fn add_links(cid: &LongCid, block: &[u8], found: &mut Vec<Cid>) -> Result<(), Re
         match cid_format::inlined(&link) {
             // The recursion ends soon, because an inlined block is shorter than its link.
             Some(inlined) => add_links(&link, inlined, found)?,
-            None => found.push(cid_format::shorten(&link).ok_or_else(|| ReadError::Format(Box::new(link)))?),
+            None => found.push(link),
         }
     }
     Ok(())
@@ -66,15 +65,15 @@ mod tests {
     };
     use multihash::Multihash;
 
-    fn cid(codec: u64, number: u8) -> Cid {
-        Cid::new_v1(codec, Multihash::wrap(0x12, &[number; 32]).unwrap())
+    fn cid(codec: u64, number: u8) -> LongCid {
+        LongCid::new_v1(codec, Multihash::wrap(0x12, &[number; 32]).unwrap())
     }
 
     #[test]
     fn links_are_found_in_order_also_inside_inlined_blocks() {
         let [a, b, c] = [1, 2, 3].map(|number| cid(RAW, number));
         let inlined = Multihash::wrap(0, &serde_ipld_dagcbor::to_vec(&[b]).unwrap()).unwrap();
-        let inlined = Cid::new_v1(DAG_CBOR, inlined);
+        let inlined = LongCid::new_v1(DAG_CBOR, inlined);
         let cbor = serde_ipld_dagcbor::to_vec(&("text", 1.5, [a, inlined], u64::MAX, [[c]])).unwrap();
         assert_eq!(links(&cid(DAG_CBOR, 0), &cbor).unwrap(), [a, b, c]);
         let json = format!(
@@ -85,12 +84,12 @@ mod tests {
     }
 
     /// Follows `path` through one block, and returns the last CID that it yields.
-    fn resolve(codec: u64, block: &[u8], path: &str) -> Result<Option<Cid>, ReadError> {
-        let (mut resolver, mut last) = (Resolver::new(&cid_format::lengthen(&cid(codec, 0)), path), None);
+    fn resolve(codec: u64, block: &[u8], path: &str) -> Result<Option<LongCid>, ReadError> {
+        let (mut resolver, mut last) = (Resolver::new(&cid(codec, 0), path), None);
         loop {
             match resolver.step()? {
                 Step::Need(_) => resolver.supply(block.to_vec().into())?,
-                Step::Ready(next) => last = cid_format::shorten(&next),
+                Step::Ready(next) => last = Some(next),
                 Step::End => return Ok(last),
             }
         }

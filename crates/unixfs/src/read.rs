@@ -41,13 +41,12 @@ use crate::{
     cid_format::{self, DAG_PB, RAW},
 };
 use bytes::Bytes;
-use cid::Cid;
 
 /// The result of a reader's `step` method.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<T> {
     /// The reader needs this block, and keeps asking for it until it is passed to `supply`.
-    Need(Cid),
+    Need(LongCid),
     /// The reader produced an item.
     Ready(T),
     /// The reader has finished.
@@ -101,7 +100,7 @@ enum Place {
     /// The data is inlined in an identity CID.
     InCid(Bytes),
     /// The block must be fetched by this CID.
-    Stored(Cid),
+    Stored(LongCid),
 }
 
 fn locate(cid: &LongCid) -> Result<Place, ReadError> {
@@ -110,10 +109,7 @@ fn locate(cid: &LongCid) -> Result<Place, ReadError> {
     }
     match cid_format::inlined(cid) {
         Some(content) => Ok(Place::InCid(Bytes::copy_from_slice(content))),
-        None => {
-            let short = cid_format::shorten(cid).ok_or_else(|| ReadError::Format(Box::new(*cid)))?;
-            Ok(Place::Stored(short))
-        }
+        None => Ok(Place::Stored(*cid)),
     }
 }
 

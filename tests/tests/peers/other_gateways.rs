@@ -194,7 +194,7 @@ fn what_a_car_file_lacks_or_forges_comes_block_by_block_and_what_it_adds_is_not_
 fn what_kubo_stores_is_fetched_through_its_redirect_from_localhost() {
     let origin = Origin::start();
     let node = node_with(&format!("http://localhost:{}", origin.port));
-    let long_hash = origin.put("block put --mhtype=blake3 --mhlen=64", "a long hash");
+    let long_hash = origin.put("block put --mhtype=blake3 --mhlen=128", "a long hash");
     let deep = format!(r#"{}{{"/":"{long_hash}"}}{}"#, "[".repeat(500), "]".repeat(500));
     let signed: cluster_client::Cid = origin.put("block put --cid-codec=dag-json", deep).parse().unwrap();
     let cid = signed.to_bytes();
@@ -204,4 +204,17 @@ fn what_kubo_stores_is_fetched_through_its_redirect_from_localhost() {
     node.ctl(&["pin", "add", "--no-status", &jose]).unwrap();
     node.until_pinned(&jose).unwrap();
     assert_eq!(node.get(&format!("/ipfs/{long_hash}"), &[]).unwrap().body, b"a long hash");
+
+    // From there to another node, to a Kubo, and out as a CAR file that is taken in again.
+    for holder in [Holder::Node, Holder::Kubo] {
+        let other = node.add_peer(holder, &[]).unwrap();
+        other.until_pinned(&jose).unwrap();
+        let only_own = [("Cache-Control", "only-if-cached")];
+        assert_eq!(other.get(&format!("/ipfs/{long_hash}"), &only_own).unwrap().body, b"a long hash");
+    }
+    let (car, alone) =
+        (node.path("car").display().to_string(), ContentPeer::start(Holder::Node, &[]).unwrap());
+    node.ctl(&["get", "--car", "-o", &car, &jose]).unwrap();
+    alone.ctl(&["add", "--format", "car", &car]).unwrap();
+    alone.until_pinned(&jose).unwrap();
 }

@@ -6,7 +6,7 @@ use cluster_core::ports::{cluster_api::RepoGc as CoreRepoGc, ipfs_connector::GcI
 impl From<&GcItem> for IpfsRepoGc {
     fn from(item: &GcItem) -> Self {
         match item {
-            GcItem::Removed(cid) => Self { key: CidText::from(cid), error: String::new() },
+            GcItem::Removed(cid) => Self { key: CidText::from(cid.to_string()), error: String::new() },
             GcItem::Error(error) => Self { key: CidText::default(), error: error.clone() },
         }
     }

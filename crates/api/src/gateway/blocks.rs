@@ -2,9 +2,8 @@
 
 use super::error::GatewayError;
 use bytes::Bytes;
-use cid::Cid;
 use cluster_core::ports::{ContentBlocks, ContentSource};
-use cluster_unixfs::{LongCid, cid_format, read::ReadError};
+use cluster_unixfs::{LongCid, cid_format};
 use std::sync::Arc;
 
 #[derive(Clone)]
@@ -12,7 +11,7 @@ pub(super) struct Blocks {
     local: Arc<dyn ContentBlocks>,
     others: Option<Arc<dyn ContentSource>>,
     /// The block that was read last. A file's root is read to choose the response, and again to send it.
-    last: Option<(Cid, Bytes)>,
+    last: Option<(LongCid, Bytes)>,
 }
 
 impl Blocks {
@@ -20,7 +19,7 @@ impl Blocks {
         Self { local, others, last: None }
     }
 
-    pub(super) async fn get(&mut self, cid: Cid) -> Result<Bytes, GatewayError> {
+    pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, GatewayError> {
         if let Some((_, block)) = self.last.as_ref().filter(|(last, _)| *last == cid) {
             return Ok(block.clone());
         }
@@ -41,7 +40,7 @@ impl Blocks {
     pub(super) async fn get_any(&mut self, cid: &LongCid) -> Result<Bytes, GatewayError> {
         match cid_format::inlined(cid) {
             Some(inlined) => Ok(Bytes::copy_from_slice(inlined)),
-            None => self.get(cid_format::shorten(cid).ok_or_else(|| ReadError::Format((*cid).into()))?).await,
+            None => self.get(*cid).await,
         }
     }
 }

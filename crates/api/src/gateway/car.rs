@@ -10,8 +10,8 @@ use super::{
 use crate::server::reply::Reply;
 use axum::body::Body;
 use bytes::Bytes;
-use cid::Cid;
 use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_unixfs::LongCid;
 use cluster_unixfs::{
     Block, car, cid_format,
     links::links,
@@ -66,7 +66,7 @@ pub(super) fn answer(
 struct Walk {
     blocks: Blocks,
     /// The blocks of the path and its target, the next one last.
-    path: Vec<Cid>,
+    path: Vec<LongCid>,
     below: Remaining,
     /// `None` if blocks are repeated.
     sent: Option<Sent>,
@@ -77,7 +77,7 @@ struct Walk {
 /// The blocks below the target that are still to be sent.
 enum Remaining {
     /// These with all that they link to, the next one last.
-    All(Vec<Cid>),
+    All(Vec<LongCid>),
     File(Box<FileReader>),
     Folder(FolderReader),
 }
@@ -90,7 +90,7 @@ struct Sent {
 }
 
 impl Sent {
-    fn is_new(&mut self, cid: &Cid) -> bool {
+    fn is_new(&mut self, cid: &LongCid) -> bool {
         let hash = self.keys.each_ref().map(|key| key.hash_one(cid));
         if self.hashes.len() < MAX_REMEMBERED_CIDS {
             self.hashes.insert(hash)
@@ -103,7 +103,6 @@ impl Sent {
 impl Walk {
     fn new(target: Target, options: CarOptions, blocks: Blocks) -> Result<Self, GatewayError> {
         let Target { cid, block, proof: mut path, .. } = target;
-        let short = cid_format::shorten(&cid);
         let content = inspect(&cid, &block).map(|inspected| inspected.content);
         let mut below = match (options.scope, content) {
             (Scope::All, _) => Remaining::All(links(&cid, &block)?.into_iter().rev().collect()),
@@ -113,8 +112,8 @@ impl Walk {
             (Scope::Entity, Ok(Content::Folder)) => Remaining::Folder(FolderReader::new(&cid)),
             _ => Remaining::All(Vec::new()),
         };
-        if let Some(stored) = short.filter(|cid| cid_format::inlined(cid).is_none()) {
-            path.extend((path.last() != Some(&stored)).then_some(stored));
+        if cid_format::inlined(&cid).is_none() {
+            path.extend((path.last() != Some(&cid)).then_some(cid));
             match &mut below {
                 Remaining::All(_) => {}
                 Remaining::File(reader) => reader.supply(block)?,

@@ -2,7 +2,8 @@
 
 use super::headers::set;
 use crate::server::reply::Reply;
-use cluster_core::{Cid, ports::ipfs_connector::IpfsError};
+use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_unixfs::LongCid;
 use cluster_unixfs::read::ReadError;
 use http::{StatusCode, header};
 
@@ -21,13 +22,13 @@ pub(super) enum GatewayError {
     #[error("the block has another codec than the one asked for: ask for ?format=raw, and convert it")]
     OtherCodec,
     #[error("no connected peer of this cluster has the block {0}")]
-    NotHeld(Box<Cid>),
+    NotHeld(Box<LongCid>),
     #[error("a peer that may have the block {0} has failed to answer: try again later")]
-    PeerFailed(Box<Cid>),
+    PeerFailed(Box<LongCid>),
     #[error("the content repeats its blocks too often: ask for dag-scope=all")]
     Repeats,
     #[error("this peer does not have the block {0}")]
-    NotCached(Box<Cid>),
+    NotCached(Box<LongCid>),
     #[error("the range is outside of the {size} bytes of the content")]
     Range { size: u64 },
     #[error("too many requests at once: try again in a moment")]

@@ -2,7 +2,6 @@
 
 use super::{blocks::Blocks, error::GatewayError};
 use bytes::Bytes;
-use cid::Cid;
 use cluster_unixfs::{
     LongCid,
     read::{ReadError, Resolver, Step},
@@ -13,7 +12,7 @@ pub(super) struct Target {
     pub(super) cid: LongCid,
     pub(super) block: Bytes,
     /// The blocks that were read on the way. A client needs them to verify the path.
-    pub(super) proof: Vec<Cid>,
+    pub(super) proof: Vec<LongCid>,
     /// The root, and the block that each name led to.
     pub(super) roots: Vec<LongCid>,
     pub(super) ends_inside: bool,

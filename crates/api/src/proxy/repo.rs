@@ -66,7 +66,7 @@ pub(super) async fn collect_garbage(cluster: Arc<dyn ClusterApi>, head: &Parts) 
             for item in outcome.keys {
                 match item {
                     GcItem::Removed(cid) => {
-                        let key = Some(Link { cid: CidText::from(&cid) });
+                        let key = Some(Link { cid: CidText::from(cid.to_string()) });
                         lines.extend_from_slice(&line(&Garbage { key, error: String::new() }));
                     }
                     GcItem::Error(text) => errors.push(text),

@@ -106,7 +106,7 @@ pub(crate) async fn restore_pin(State(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn get_block(State(api): Cluster, head: Parts) -> Answer {
-    let mut reply = Reply::new(api.operator()?.block(path::cid(&head.uri)?).await?.into());
+    let mut reply = Reply::new(api.operator()?.block(path::block_cid(&head.uri)?).await?.into());
     // A block may be a web page. No browser may show it, because it would run with the origin of this API.
     for (name, value) in [
         (header::CONTENT_TYPE, "application/vnd.ipld.raw"),

@@ -5,6 +5,7 @@ use crate::{Cid, ClientError, Lines, lines::read_whole};
 use bytes::Bytes;
 use cluster_api_types::{AuditTrail, Invitation, Pin, RemovedPin, Session, Token, TokenInfo};
 use http::Method;
+use std::fmt::Display;
 
 /// Which entries of the audit log to return. An empty text selects all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -97,11 +98,12 @@ impl Client {
         self.object(Call::new(Method::POST, &format!("/removed/{cid}/restore"))).await
     }
 
-    /// Reads a block from the cluster (`GET /blocks/{hash}`). The caller must check it against its CID.
+    /// Reads a block from the cluster (`GET /blocks/{hash}`). Its CID may be longer than a [`Cid`].
+    /// The caller must check it against its CID.
     ///
     /// # Errors
     /// [`ClientError`]; code 404 if no running peer has it.
-    pub async fn block(&self, cid: &Cid) -> Result<Bytes, ClientError> {
+    pub async fn block(&self, cid: &(impl Display + Sync)) -> Result<Bytes, ClientError> {
         let Answer { host, request, body, .. } =
             self.send(Call::new(Method::GET, &format!("/blocks/{cid}"))).await?;
         read_whole(body, &host, &request).await

@@ -3,18 +3,20 @@
 
 use super::{BoxFuture, BoxStream, ipfs_error::IpfsError};
 use bytes::Bytes;
-use cid::Cid;
 use libp2p_identity::PeerId;
 use std::fmt::Display;
 
 /// The largest block that peers store or send, in bytes.
 pub const MAX_BLOCK: usize = 4 << 20;
 
+/// The CID of a block, whose digest may have 128 bytes, as in Kubo. That of a pin's root, a [`Cid`](cid::Cid), has at most 64.
+pub type LongCid = cid::CidGeneric<128>;
+
 /// A block of content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContentBlock {
     /// CID of the block.
-    pub cid: Cid,
+    pub cid: LongCid,
     /// Bytes of the block.
     pub data: Bytes,
 }
@@ -28,10 +30,10 @@ pub struct ContentBlock {
 /// * **Cancel safety.** Dropping the future of `put_blocks` may leave some of the blocks stored.
 pub trait ContentBlocks: Send + Sync + 'static {
     /// Returns whether a block is stored.
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>>;
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>>;
 
     /// Reads a block; `None` if it is not stored.
-    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
 
     /// Verifies blocks against their CIDs and stores them. When this succeeds, all are on disk. They are protected from
     /// garbage collection until they are [released](super::KeptBlocks). An empty stream is an error.
@@ -47,11 +49,11 @@ pub trait ContentBlocks: Send + Sync + 'static {
 pub trait ContentSource: Display + Send + Sync + 'static {
     /// Asks for blocks, and answers for the first few, in order: `None` if the source lacks that block. It answers for
     /// at least one, and stops once the blocks fill about [`MAX_BLOCK`] bytes. The blocks are not verified.
-    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>>;
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>>;
 
     /// Asks for `root` and all blocks below it at once, parents first. Each block matches its CID, but the source may
     /// leave blocks out or send others. Nothing happens until the stream is read. `None` if the source has no such request.
-    fn fetch_dag(&self, _root: Cid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
+    fn fetch_dag(&self, _root: LongCid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
         None
     }
 }

@@ -5,6 +5,7 @@ pub use super::{
     ipfs_error::{IpfsError, says_no_room, says_not_fetched},
 };
 
+use super::content::LongCid;
 use super::{BoxFuture, BoxStream, ContentBlocks, kept_blocks::KeptBlocks};
 use crate::{PinDepth, UnixMillis};
 use cid::Cid;
@@ -102,7 +103,7 @@ pub struct PinRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GcItem {
     /// The block was removed.
-    Removed(Cid),
+    Removed(LongCid),
     /// A block could not be removed.
     Error(String),
 }

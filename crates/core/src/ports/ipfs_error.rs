@@ -1,7 +1,7 @@
 //! Errors of calls to the IPFS daemon.
 
+use super::content::LongCid;
 use crate::ErrorKind;
-use cid::Cid;
 use std::time::Duration;
 
 /// A failed call to the IPFS daemon. The messages appear in pin statuses, and some match Go IPFS Cluster's.
@@ -81,18 +81,18 @@ pub enum IpfsError {
     },
     /// The embedded node needs a block that it does not store.
     #[error("the block {0} is not stored on this peer")]
-    MissingBlock(Box<Cid>),
+    MissingBlock(Box<LongCid>),
     /// Nobody sent a block that a pin or path needs.
     #[error(
         "no peer of the cluster has the block {0}, and no gateway in ipfs_connector.embedded.gateways sent it; add \
          the content, or name a gateway that has it"
     )]
-    NobodyHas(Box<Cid>),
+    NobodyHas(Box<LongCid>),
     /// A block of a pin cannot be read from the daemon, or does not match its CID.
     #[error("this copy is damaged at the block {cid}: {remedy}")]
     Damaged {
         /// The block.
-        cid: Box<Cid>,
+        cid: Box<LongCid>,
         /// What is done about it, or what is in the way.
         remedy: &'static str,
     },

@@ -1,9 +1,9 @@
 //! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
+use super::content::LongCid;
 use super::{BoxFuture, ipfs_error::IpfsError};
 use crate::UnixMillis;
-use cid::Cid;
 
 /// A finished `put_blocks` upload, whose blocks are protected from garbage collection until it is released.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct KeptStream {
     /// When the upload ended.
     pub ended: UnixMillis,
     /// The last block uploaded, which is usually the content's root. `None` if the upload was interrupted.
-    pub last: Option<Cid>,
+    pub last: Option<LongCid>,
 }
 
 /// Manages uploaded blocks that are protected from garbage collection while awaiting their pin.
@@ -25,7 +25,7 @@ pub trait KeptBlocks: Send + Sync + 'static {
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
 
     /// Releases the newest finished upload whose last block is `last`, if there is one.
-    fn release_newest(&self, last: Cid) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn release_newest(&self, last: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
             let ended = self.ended().await?.into_iter().filter(|stream| stream.last == Some(last));
             match ended.max_by_key(|stream| stream.ended) {

@@ -1,8 +1,9 @@
 //! API operations for those who run a cluster: tokens, invitations, the audit log, and getting pins and content back.
 
+use super::content::LongCid;
 use super::{BoxFuture, BoxStream, api_error::ApiError};
 use crate::{
-    Cid, Multiaddr, PeerId, Pin, PinKey,
+    Multiaddr, PeerId, Pin, PinKey,
     access::{Caller, Grant, Scopes},
     pinset::removed::Removed,
 };
@@ -110,7 +111,7 @@ pub trait OperatorApi: Send + Sync + 'static {
     fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;
 
     /// Reads a block from this peer, or else from another.
-    fn block(&self, cid: Cid) -> BoxFuture<'_, Result<Bytes, ApiError>>;
+    fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>>;
 
     /// Returns where the gateway of this peer, or that of its Kubo, listens.
     fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>>;

@@ -17,6 +17,7 @@ use cluster_core::{
 };
 use cluster_node::{Node, UnknownPins};
 use cluster_peer::TrackerPort;
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::future::join_all;
 use std::{
     collections::BTreeSet,
@@ -128,7 +129,7 @@ impl NodePins {
             }
             let mut found = Vec::new();
             for key in page.into_iter().map(|tracked| tracked.key) {
-                if self.node.has_block(key.cid()).await? {
+                if self.node.has_block(lengthen(&key.cid())).await? {
                     found.push(self.tracker.transition(TrackerInput::Found { key }));
                 }
             }

@@ -9,6 +9,7 @@ use crate::{
     content,
     prepared::Prepared,
 };
+use cluster_core::ports::content::LongCid;
 use cluster_core::{
     Cid, Pin,
     pinset::{TrackedState, counters::Counters, read::TrackedCursor},
@@ -56,7 +57,7 @@ pub enum MoveError {
         /// The pin.
         root: Box<Cid>,
         /// The block that it lacks.
-        block: Box<Cid>,
+        block: Box<LongCid>,
         /// What is wrong with the block.
         why: String,
     },

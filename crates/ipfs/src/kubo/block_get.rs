@@ -3,8 +3,8 @@
 use super::Kubo;
 use crate::rpc::{Deadline, MAX_BODY};
 use bytes::Bytes;
-use cid::Cid;
 use cluster_core::ports::{content::MAX_BLOCK, ipfs_connector::IpfsError};
+use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format;
 use std::time::Duration;
 
@@ -12,16 +12,21 @@ use std::time::Duration;
 const BLOCK_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Kubo {
-    pub(super) async fn holds_block(&self, cid: Cid) -> Result<bool, IpfsError> {
+    pub(super) async fn holds_block(&self, cid: LongCid) -> Result<bool, IpfsError> {
         Ok(self.call_offline("block/stat", cid, MAX_BODY).await?.is_some())
     }
 
-    pub(super) async fn read_block(&self, cid: Cid) -> Result<Option<Bytes>, IpfsError> {
+    pub(super) async fn read_block(&self, cid: LongCid) -> Result<Option<Bytes>, IpfsError> {
         self.call_offline("block/get", cid, MAX_BLOCK).await
     }
 
     /// Returns the daemon's answer of at most `limit` bytes; `None` if it lacks the block.
-    async fn call_offline(&self, command: &str, cid: Cid, limit: usize) -> Result<Option<Bytes>, IpfsError> {
+    async fn call_offline(
+        &self,
+        command: &str,
+        cid: LongCid,
+        limit: usize,
+    ) -> Result<Option<Bytes>, IpfsError> {
         if let Some(inlined) = cid_format::inlined(&cid) {
             return Ok(Some(Bytes::copy_from_slice(inlined)));
         }

@@ -10,7 +10,6 @@ pub(super) use records::Records;
 
 use super::Kubo;
 use batch::{Batch, next_batch};
-use cid::Cid;
 use cluster_core::{
     UnixMillis,
     ports::{
@@ -19,6 +18,8 @@ use cluster_core::{
     },
 };
 use cluster_runtime::now;
+use cluster_unixfs::LongCid;
+use cluster_unixfs::cid_format::shorten;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream::FuturesUnordered};
 use records::Record;
 use std::pin::{Pin, pin};
@@ -42,7 +43,7 @@ impl Kubo {
             (Some(record), Err(IpfsError::Api { .. })) => _ = record.end(UnixMillis(0), None).await,
             _ => {}
         }
-        if let Some(root) = stored? {
+        if let Some(root) = stored?.as_ref().and_then(shorten) {
             // Sending only fails if no running pin is subscribed, which is fine.
             _ = self.stored_roots.send(root);
         }
@@ -54,7 +55,7 @@ impl Kubo {
         &self,
         mut blocks: impl Stream<Item = ContentBlock> + Unpin,
         record: Option<&Record>,
-    ) -> Result<Option<Cid>, IpfsError> {
+    ) -> Result<Option<LongCid>, IpfsError> {
         let (mut last, mut imports) = (None, FuturesUnordered::new());
         loop {
             let mut next = pin!(next_batch(&mut blocks, &mut last));

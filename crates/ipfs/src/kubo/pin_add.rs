@@ -15,6 +15,7 @@ use cluster_core::{
     ports::ipfs_connector::{IpfsError, PinProgress, PinRequest, ProgressSink},
     with_cid_text,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::future::{Either, select};
 use std::time::Duration;
 use tokio::{sync::broadcast, time::Instant};
@@ -134,7 +135,7 @@ impl Kubo {
                     // If the daemon has the root block, it reports progress as soon as it starts pinning. So zero
                     // progress with the root present means the pin has not started, which only a garbage collection can
                     // cause.
-                    let waits = Box::pin(self.holds_block(*cid)).await.unwrap_or(false);
+                    let waits = Box::pin(self.holds_block(lengthen(cid))).await.unwrap_or(false);
                     if waits {
                         deadline = Deadline::progress_within(self.pin_timeout);
                     }

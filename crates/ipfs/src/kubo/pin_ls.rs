@@ -16,6 +16,7 @@ use cluster_core::{
     },
     with_cid_text,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, stream};
 use tokio::sync::SemaphorePermit;
 
@@ -64,7 +65,7 @@ impl Kubo {
     /// Returns whether the daemon says that it lacks the root block of a pin. Its list of pins is in another folder than its
     /// blocks, and outlives the loss of their disk.
     pub(super) async fn has_lost_root(&self, cid: Cid) -> bool {
-        matches!(self.holds_block(cid).await, Ok(false))
+        matches!(self.holds_block(lengthen(&cid)).await, Ok(false))
     }
 
     pub(super) async fn query_held(&self, pins: Vec<IpfsPin>) -> Result<Vec<IpfsPin>, IpfsError> {

@@ -3,6 +3,7 @@
 use super::*;
 use cluster_core::ports::ipfs_connector::GcItem;
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt};
 
 fn removed(number: u64) -> String {
@@ -20,7 +21,7 @@ async fn what_is_removed_is_streamed() {
     assert!(collect_all(&kubo).await.is_empty());
     mock.set_garbage(&(0..5_000).map(removed).collect::<String>());
     let items: Vec<GcItem> = kubo.collect_garbage().try_collect().await.unwrap();
-    assert!(items.iter().cloned().eq((0..5_000).map(|number| GcItem::Removed(cid(number)))));
+    assert!(items.iter().cloned().eq((0..5_000).map(|number| GcItem::Removed(lengthen(&cid(number))))));
     assert_eq!(mock.calls(Endpoint::RepoGc), 2);
 }
 
@@ -33,9 +34,9 @@ async fn errors_in_the_stream_are_items_but_their_summary_is_not() {
     let half = [removed(1), error, removed(2)].concat();
     mock.set_garbage(&[&*half, &*half].concat());
     let expected = [
-        GcItem::Removed(cid(1)),
+        GcItem::Removed(lengthen(&cid(1))),
         GcItem::Error("could not remove \"x\"".to_owned()),
-        GcItem::Removed(cid(2)),
+        GcItem::Removed(lengthen(&cid(2))),
     ];
     mock.script(
         Endpoint::RepoGc,

@@ -3,6 +3,8 @@
 use super::*;
 use cluster_core::ports::{ContentBlocks, KeptBlocks, ipfs_connector::ContentBlock, kept_blocks::KeptStream};
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
+use cluster_unixfs::cid_format::lengthen;
+use cluster_unixfs::cid_format::shorten;
 use futures_util::{StreamExt, stream};
 use sha2::{Digest, Sha256};
 
@@ -11,7 +13,7 @@ fn blocks(count: usize, size: usize) -> Vec<ContentBlock> {
         let mut data = vec![0; size];
         data[..8].copy_from_slice(&number.to_be_bytes());
         let hash = cid::multihash::Multihash::wrap(0x12, &Sha256::digest(&data)).unwrap();
-        ContentBlock { cid: cid::Cid::new_v1(0x70, hash), data: data.into() }
+        ContentBlock { cid: lengthen(&cid::Cid::new_v1(0x70, hash)), data: data.into() }
     };
     (0..count).map(block).collect()
 }
@@ -23,7 +25,7 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
     let kubo = start();
     let sent = blocks(20, 1 << 20);
     kubo.put_blocks(stream::iter(sent.clone()).boxed()).await.unwrap();
-    assert!(sent.iter().all(|block| mock.has_block(&block.cid)));
+    assert!(sent.iter().all(|block| mock.has_block(&shorten(&block.cid).unwrap())));
     // The 20 MiB upload is split into three `dag/import` requests, each protected by a temporary pin.
     assert_eq!((mock.calls(Endpoint::DagImport), mock.pin_count(PinnedAs::Recursive)), (3, 3));
     let [whole] = &kubo.ended().await.unwrap()[..] else { panic!() };

@@ -4,12 +4,14 @@ use super::*;
 use blake2::{Blake2b, digest::consts::U32};
 use cid::multihash::Multihash;
 use cluster_core::ports::{ContentBlocks, ipfs_connector::ContentBlock};
+use cluster_unixfs::cid_format::lengthen;
+use cluster_unixfs::cid_format::shorten;
 use futures_util::{StreamExt, stream};
 use sha2::{Digest, Sha256};
 
 fn block(data: Vec<u8>) -> ContentBlock {
     let hash = Multihash::wrap(0x12, &Sha256::digest(&data)).unwrap();
-    ContentBlock { cid: Cid::new_v1(0x55, hash), data: data.into() }
+    ContentBlock { cid: lengthen(&Cid::new_v1(0x55, hash)), data: data.into() }
 }
 
 /// Returns a raw block of `length` bytes whose content is unique to `number`.
@@ -40,7 +42,7 @@ async fn blocks_are_stored_and_not_pinned() {
     for block in [&blocks[0], &blocks[99], &blocks[100]] {
         let size = daemon.ipfs(&["block", "stat", &block.cid.to_string()]).unwrap();
         assert!(size.contains(&format!("Size: {}", block.data.len())), "{size}");
-        let status = kubo.pin_status(block.cid, PinDepth::RECURSIVE).await.unwrap();
+        let status = kubo.pin_status(shorten(&block.cid).unwrap(), PinDepth::RECURSIVE).await.unwrap();
         assert!(!status.satisfies(PinDepth::DIRECT));
     }
     // Blocks that are already stored, duplicates within a stream, and an empty block are all accepted.
@@ -55,16 +57,16 @@ async fn codecs_and_hashes_may_differ_within_a_stream() {
     let kubo = connector(&daemon, |_| ());
     // An empty folder, with a CID of version 0.
     let folder: Cid = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn".parse().unwrap();
-    let folder = ContentBlock { cid: folder, data: vec![0x0a, 2, 8, 1].into() };
+    let folder = ContentBlock { cid: lengthen(&folder), data: vec![0x0a, 2, 8, 1].into() };
     let list = Multihash::wrap(0x13, &sha2::Sha512::digest([0x80])).unwrap();
     let list = Cid::new_v1(0x71, list);
-    let empty = ContentBlock { cid: list, data: vec![0x80].into() };
+    let empty = ContentBlock { cid: lengthen(&list), data: vec![0x80].into() };
     // Also upload blocks with unusual codecs and hash functions, including a codec unknown to the daemon.
     let data = b"anything".to_vec();
     let twice = Multihash::wrap(0x56, &Sha256::digest(Sha256::digest(&data))).unwrap();
     let blake = Multihash::wrap(0xb220, &Blake2b::<U32>::digest(&data)).unwrap();
     let others = [Cid::new_v1(0x300_539, twice), Cid::new_v1(0x0129, blake)];
-    let others = others.map(|cid| ContentBlock { cid, data: data.clone().into() });
+    let others = others.map(|cid| ContentBlock { cid: lengthen(&cid), data: data.clone().into() });
     put(&kubo, [&[folder.clone(), empty], &others[..]].concat()).await.unwrap();
     for ContentBlock { cid, .. } in others {
         assert_eq!(daemon.ipfs(&["block", "get", &cid.to_string()]).unwrap(), "anything");
@@ -105,7 +107,7 @@ async fn the_guard_of_a_refused_batch_does_not_disturb_the_daemon() {
     let kubo = connector(&daemon, |_| ()).keeping_blocks(folder.path().join("kept"));
     let before = daemon.pins("recursive").unwrap().len();
     let weak = [(0xd5, 16), (0x12, 4)].map(|(code, length)| ContentBlock {
-        cid: Cid::new_v1(0x55, Multihash::wrap(code, &vec![0; length]).unwrap()),
+        cid: lengthen(&Cid::new_v1(0x55, Multihash::wrap(code, &vec![0; length]).unwrap())),
         data: vec![1].into(),
     });
     put(&kubo, [&weak[..], &[numbered(1, 100)]].concat()).await.unwrap_err();

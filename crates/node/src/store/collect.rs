@@ -16,11 +16,11 @@ use super::{
     rows::{self, Location, UPLOADED},
     space::Need,
 };
-use cid::Cid;
 use cluster_core::ports::{
     datastore::{Batch, Cursor, Durability},
     ipfs_connector::IpfsError,
 };
+use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -82,7 +82,7 @@ impl BlockStore {
     }
 
     /// Removes all blocks that are neither pinned nor being added, and passes them to `report`.
-    pub(crate) fn collect(&self, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<()> {
+    pub(crate) fn collect(&self, report: &dyn Fn(Vec<LongCid>), cancel: &Cancel) -> Result<()> {
         self.check_pins_are_known()?;
         self.restore_lost(cancel)?;
         self.remove_garbage(u64::MAX, report, cancel)?;
@@ -116,7 +116,7 @@ impl BlockStore {
     }
 
     /// Removes about `goal` bytes of garbage from the index, the oldest first. Returns whether there was any.
-    fn remove_garbage(&self, goal: u64, report: &dyn Fn(Vec<Cid>), cancel: &Cancel) -> Result<bool> {
+    fn remove_garbage(&self, goal: u64, report: &dyn Fn(Vec<LongCid>), cancel: &Cancel) -> Result<bool> {
         self.release_aborted();
         let collection = loop {
             self.update_counts(cancel)?;
@@ -159,7 +159,7 @@ impl BlockStore {
         &self,
         collection: &Collection,
         goal: u64,
-        report: &dyn Fn(Vec<Cid>),
+        report: &dyn Fn(Vec<LongCid>),
         cancel: &Cancel,
     ) -> Result<()> {
         let (oldest_of_packs, newest) = self.find_garbage(collection, goal, cancel)?;
@@ -222,7 +222,7 @@ impl BlockStore {
         Ok((oldest_of_packs, bytes_by_stamp.pop_last().map_or(0, |(stamp, _)| stamp)))
     }
 
-    fn remove(&self, collection: &Collection, blocks: &[(Vec<u8>, Location)]) -> Result<Vec<Cid>> {
+    fn remove(&self, collection: &Collection, blocks: &[(Vec<u8>, Location)]) -> Result<Vec<LongCid>> {
         let (mut packs, mut batch, mut removed) = (self.packs()?, Batch::new(), Vec::new());
         if packs.reloads() != collection.reloads {
             let cause = "a write to its index failed during the collection: try again".to_owned();

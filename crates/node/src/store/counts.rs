@@ -14,6 +14,7 @@ use super::{
 };
 use cid::Cid;
 use cluster_core::ports::datastore::{Batch, Cursor, Durability};
+use cluster_unixfs::LongCid;
 use std::sync::atomic::Ordering::SeqCst;
 
 /// Which blocks are missing from pins that were once whole.
@@ -23,7 +24,7 @@ pub(super) enum MissingBlocks {
     /// It is not known which blocks belong below `missing`.
     Links {
         root: Box<Cid>,
-        missing: Box<Cid>,
+        missing: Box<LongCid>,
     },
 }
 

@@ -14,6 +14,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinStatus, PinProgress},
     },
 };
+use cluster_unixfs::cid_format::lengthen;
 
 /// A pin reports its progress each time that it has found this many blocks.
 const REPORT_EVERY: u64 = 4096;
@@ -51,7 +52,7 @@ impl BlockStore {
         report: &dyn Fn(PinProgress),
         cancel: &Cancel,
     ) -> Result<()> {
-        let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&cid)?);
+        let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&lengthen(&cid))?);
         if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
             return Ok(());
         }

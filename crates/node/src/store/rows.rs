@@ -4,7 +4,7 @@
 //! chosen for how the engine treats it: `Elements`, `Pins` and `Tracker` have Bloom filters, and `Blocks` suits long values.
 
 use super::{Result, failed, ledger::Place};
-use cid::{Cid, multihash::Multihash};
+use cid::{Cid, CidGeneric, multihash::Multihash};
 use cluster_core::{
     PinDepth,
     pinset::{RowReader, RowWriter},
@@ -13,6 +13,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinStatus},
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format::RAW;
 
 /// Multihash → [`Location`].
@@ -60,13 +61,13 @@ pub(super) const ROUNDS: &[u8] = b"verify rounds";
 pub(super) const VERSION: u8 = 1;
 
 /// Returns the key of a block. CIDs that differ only in version or codec name the same block.
-pub(super) fn key_of(cid: &Cid) -> Vec<u8> {
+pub(super) fn key_of<const S: usize>(cid: &CidGeneric<S>) -> Vec<u8> {
     cid.hash().to_bytes()
 }
 
 /// Names a block whose codec is not known, as Kubo does.
-pub(super) fn cid_of(key: &[u8]) -> Result<Cid> {
-    Ok(Cid::new_v1(RAW, Multihash::from_bytes(key).map_err(failed)?))
+pub(super) fn cid_of(key: &[u8]) -> Result<LongCid> {
+    Ok(LongCid::new_v1(RAW, Multihash::from_bytes(key).map_err(failed)?))
 }
 
 /// Reads a value with `read`. An unreadable row is an error, because skipping it could make a collection delete content.

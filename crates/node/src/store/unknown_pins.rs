@@ -13,6 +13,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
+use cluster_unixfs::cid_format::lengthen;
 
 /// Says that the node may lack pins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,7 +83,7 @@ impl BlockStore {
             let health = if is_damaged { Health::Broken } else { Health::Unfinished };
             let pin = NodePin { health, ..NodePin::unfinished(cid, depth) };
             // Otherwise a pin without its root would keep nothing, and every collection would have to look at it.
-            if self.pin_status(&cid)? != pin.status && (is_damaged || self.has(&cid)?) {
+            if self.pin_status(&cid)? != pin.status && (is_damaged || self.has(&lengthen(&cid))?) {
                 self.add_unfinished(pin, &mut batch)?;
             }
         }

@@ -7,7 +7,6 @@ use super::{
     pages,
     rows::{self, UPLOADED, UPLOADS, UPLOADS_BY_ROOT, VERSION},
 };
-use cid::Cid;
 use cluster_core::{
     UnixMillis,
     pinset::RowWriter,
@@ -18,6 +17,7 @@ use cluster_core::{
         kept_blocks::KeptStream,
     },
 };
+use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
 use std::{
     collections::HashSet,
@@ -94,7 +94,7 @@ impl BlockStore {
     }
 
     /// Makes the upload durable, and notes its last block, which is usually the root of its content.
-    pub(crate) fn end_upload(&self, upload: &Upload, last: &Cid) -> Result<()> {
+    pub(crate) fn end_upload(&self, upload: &Upload, last: &LongCid) -> Result<()> {
         let root = rows::key_of(last);
         let mut batch = upload.own_row(&root);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
@@ -137,7 +137,7 @@ impl BlockStore {
         }
     }
 
-    pub(crate) fn release_newest(&self, last: &Cid) -> Result<()> {
+    pub(crate) fn release_newest(&self, last: &LongCid) -> Result<()> {
         self.uploads_of(last)?.into_iter().max().map_or(Ok(()), |upload| self.release(upload))
     }
 
@@ -157,7 +157,7 @@ impl BlockStore {
     }
 
     /// Returns the ended uploads whose last block is `root`.
-    pub(super) fn uploads_of(&self, root: &Cid) -> Result<Vec<u64>> {
+    pub(super) fn uploads_of(&self, root: &LongCid) -> Result<Vec<u64>> {
         let root = rows::key_of(root);
         let found = all_rows(&*self.index, Cursor::prefix(UPLOADS_BY_ROOT, &root))?;
         found.iter().map(|(key, _)| rows::number_in(&key[root.len()..])).collect()

@@ -5,8 +5,8 @@ use super::{
     marks::Marks,
     rows::{self, Location, NodePin},
 };
-use cid::Cid;
 use cluster_core::ports::ipfs_connector::{IpfsError, IpfsPinStatus};
+use cluster_unixfs::LongCid;
 use cluster_unixfs::{
     cid_format::{self, DAG_PB},
     links::{links, may_link},
@@ -18,7 +18,7 @@ pub(super) enum Visit {
     /// A block that the walk has not seen before.
     Stored(Location),
     /// The block is not stored. If it `may_link`, the walk cannot know which other blocks belong to the pin.
-    Missing { cid: Cid, may_link: bool },
+    Missing { cid: LongCid, may_link: bool },
     /// The block is not valid in its codec.
     Invalid(IpfsError),
 }
@@ -36,7 +36,7 @@ impl BlockStore {
     ) -> Result<Marks> {
         // By codec, because the same bytes have other links in another codec.
         let mut followed: HashMap<u64, Marks> = HashMap::new();
-        let (mut open, mut stored) = (vec![pin.cid], Marks::default());
+        let (mut open, mut stored) = (vec![cid_format::lengthen(&pin.cid)], Marks::default());
         while let Some(cid) = open.pop() {
             cancel.check()?;
             let may_link = pin.status == IpfsPinStatus::Recursive && may_link(&cid);

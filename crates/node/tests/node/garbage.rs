@@ -10,6 +10,7 @@ use cluster_testkit::{
     content::{FileBlocks, pin, random_bytes},
     dice::Dice,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, stream};
 use std::{collections::BTreeMap, path::Path};
 
@@ -128,7 +129,7 @@ async fn a_pin_that_fails_at_an_invalid_block_keeps_the_others() {
         0x0129,
         cid::multihash::Multihash::wrap(0x12, &<sha2::Sha256 as sha2::Digest>::digest(&list)).unwrap(),
     );
-    let top = cluster_core::ports::content::ContentBlock { cid: root, data: list.into() };
+    let top = cluster_core::ports::content::ContentBlock { cid: lengthen(&root), data: list.into() };
     node.put_blocks(stream::iter([invalid.blocks, valid.blocks, vec![top]].concat()).boxed()).await.unwrap();
     assert!(matches!(pin(&node, root, PinDepth::RECURSIVE).await, Err(IpfsError::BadContent { .. })));
     release_all(&node).await;

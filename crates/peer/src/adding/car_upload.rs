@@ -79,8 +79,8 @@ impl Upload {
     async fn take_blocks(&mut self, car: &mut Car) -> Result<(), ApiError> {
         while let Some(block) = car.reader.next_block().map_err(malformed)? {
             car.bytes += block.data.len() as u64;
-            let root = car.root()?.as_ref().and_then(cid_format::shorten);
-            if let Some(root) = root {
+            let root = car.root()?;
+            if let Some(root) = root.as_ref().and_then(cid_format::shorten) {
                 self.join_holders(&root).await?;
             }
             if root == Some(block.cid) {

@@ -6,9 +6,10 @@ use super::{
 };
 use crate::{roster::Roster, upload_notice::UploadNotice};
 use cluster_core::{
-    Cid, PeerId,
+    PeerId,
     ports::{cluster_api::ApiError, ipfs_connector::ContentBlock, rpc::CallError},
 };
+use cluster_unixfs::LongCid;
 use futures_util::{StreamExt, future::join_all, stream};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -32,7 +33,7 @@ pub(super) struct Delivery {
     /// The peers that are still accepting blocks.
     receivers: Vec<Receiver>,
     /// The last block that was sent.
-    last: Option<Cid>,
+    last: Option<LongCid>,
     /// Minimum number of peers that must receive every block for the upload to succeed.
     wanted: usize,
     began: Instant,

@@ -2,7 +2,7 @@
 
 use super::malformed::malformed;
 use cluster_core::ports::cluster_api::ApiError;
-use cluster_unixfs::{Attributes, Block, FinishedFolder, FolderOutput, Link, Options, Tree, cid_format};
+use cluster_unixfs::{Attributes, Block, FinishedFolder, FolderOutput, Link, Options, Tree};
 
 /// Builds the directory tree of one top-level item, or of the whole upload if the client asked for a wrapping
 /// directory.
@@ -64,8 +64,7 @@ impl Folders {
                         None => continue,
                     },
                     Ok(FolderOutput::Folder(folder)) if folder.path.is_empty() && !is_around_all => {
-                        let unwanted = cid_format::shorten(&folder.link.cid);
-                        Made::Block(held.take().filter(|block| Some(block.cid) != unwanted)?)
+                        Made::Block(held.take().filter(|block| block.cid != folder.link.cid)?)
                     }
                     Ok(FolderOutput::Folder(folder)) => Made::Folder(folder),
                 }));

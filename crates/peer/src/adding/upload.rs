@@ -44,7 +44,7 @@ pub(super) struct Upload {
     delivery: Option<Delivery>,
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
-    sent: [Option<Cid>; 2],
+    sent: [Option<LongCid>; 2],
     /// The roots of all top-level entries.
     pub(super) roots: Vec<LongCid>,
     /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,

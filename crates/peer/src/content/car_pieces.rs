@@ -11,7 +11,7 @@ use cluster_core::{
     },
 };
 use cluster_unixfs::{
-    cid_format,
+    LongCid, cid_format,
     links::{links, may_link},
 };
 use futures_util::StreamExt;
@@ -99,7 +99,7 @@ impl CarPieces {
     }
 
     /// Waits until the pin of a CAR file stands still, and returns a block that it lacks.
-    async fn when_lacking(&self, request: &PinRequest, progress: &impl Fn() -> u64) -> Cid {
+    async fn when_lacking(&self, request: &PinRequest, progress: &impl Fn() -> u64) -> LongCid {
         let is_impatient =
             |&(root, failures): &(Cid, u32)| root == request.cid && failures < IMPATIENT_ATTEMPTS;
         if !self.roots.lock().iter().any(is_impatient) {
@@ -120,8 +120,8 @@ impl CarPieces {
         }
     }
 
-    async fn first_missing(&self, request: &PinRequest) -> Result<Option<Cid>, IpfsError> {
-        let (mut open, mut followed) = (vec![request.cid], HashSet::new());
+    async fn first_missing(&self, request: &PinRequest) -> Result<Option<LongCid>, IpfsError> {
+        let (mut open, mut followed) = (vec![cid_format::lengthen(&request.cid)], HashSet::new());
         while let Some(cid) = open.pop() {
             if request.depth == PinDepth::DIRECT || !may_link(&cid) {
                 if !self.local.has_block(cid).await? {
@@ -153,7 +153,7 @@ async fn until_piece(arrivals: &mut broadcast::Receiver<Cid>, root: Cid) {
     }
 }
 
-fn lacks(block: Cid) -> IpfsError {
+fn lacks(block: LongCid) -> IpfsError {
     let cause = format!(
         "the CAR file is incomplete: the block {block} is missing, and nobody has sent it. Add a CAR file with the same \
          root and the missing blocks"

@@ -9,13 +9,13 @@ use cluster_core::{
         ipfs_connector::{ContentBlock, IpfsError},
     },
 };
-use cluster_unixfs::{cid_format, links::links};
+use cluster_unixfs::{LongCid, cid_format, links::links};
 use futures_util::stream;
 use std::collections::HashSet;
 
 /// A walk over the blocks of one pin.
 pub(crate) struct Walk {
-    open: Vec<Cid>,
+    open: Vec<LongCid>,
     /// The blocks whose links were added to `open`. Leaves are not remembered, so this is a small part of the DAG.
     followed: HashSet<Vec<u8>>,
     is_recursive: bool,
@@ -23,7 +23,11 @@ pub(crate) struct Walk {
 
 impl Walk {
     pub(crate) fn new(root: Cid, depth: PinDepth) -> Self {
-        Self { open: vec![root], followed: HashSet::new(), is_recursive: depth == PinDepth::RECURSIVE }
+        Self {
+            open: vec![cid_format::lengthen(&root)],
+            followed: HashSet::new(),
+            is_recursive: depth == PinDepth::RECURSIVE,
+        }
     }
 
     /// Reads the next block, and returns its length; `None` at the end.
@@ -58,6 +62,7 @@ pub(super) async fn mend(
     (root, depth): (Cid, PinDepth),
 ) -> Result<(), IpfsError> {
     let (mut walk, mut replaced) = (Walk::new(root, depth), 0);
+    let root = cid_format::lengthen(&root);
     loop {
         let cid = match walk.check_next(blocks).await {
             Ok(None) => return Ok(()),

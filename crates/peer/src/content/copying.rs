@@ -14,6 +14,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
+use cluster_unixfs::LongCid;
 use std::{fmt, sync::Arc};
 
 /// Copies the blocks of a pin that `to` lacks. Returns a block that `from` did not supply, if there is one.
@@ -44,7 +45,7 @@ impl fmt::Display for Stored {
 }
 
 impl ContentSource for Stored {
-    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         Box::pin(async move {
             let (mut answers, mut bytes) = (Vec::new(), 0);
             for cid in cids {

@@ -1,11 +1,11 @@
 //! Takes the blocks of a DAG from a gateway that sends them all in one response.
 
 use super::sources::Sources;
-use cid::Cid;
 use cluster_core::ports::{
     BoxStream, ContentBlocks, ContentSource,
     content::{ContentBlock, SourceError},
 };
+use cluster_unixfs::LongCid;
 use futures_util::StreamExt;
 use std::collections::HashMap;
 
@@ -23,7 +23,7 @@ pub(super) struct Download {
     gateway: String,
     blocks: BoxStream<'static, Result<ContentBlock, SourceError>>,
     /// The links that have not arrived, by their CIDv1: a gateway may name a block in either version.
-    wanted: HashMap<Cid, Cid>,
+    wanted: HashMap<LongCid, LongCid>,
     waste: usize,
     /// Whether any wanted block has arrived.
     pub(super) has_worked: bool,
@@ -36,7 +36,7 @@ pub(super) struct Arrived {
 }
 
 impl Download {
-    pub(super) fn new(gateway: &dyn ContentSource, root: Cid) -> Option<Self> {
+    pub(super) fn new(gateway: &dyn ContentSource, root: LongCid) -> Option<Self> {
         let blocks = gateway.fetch_dag(root)?;
         Some(Self {
             gateway: gateway.to_string(),
@@ -47,7 +47,7 @@ impl Download {
         })
     }
 
-    pub(super) fn want(&mut self, links: Vec<Cid>) {
+    pub(super) fn want(&mut self, links: Vec<LongCid>) {
         self.wanted.extend(links.into_iter().map(|cid| (version_1(cid), cid)));
     }
 
@@ -71,11 +71,11 @@ impl Download {
     }
 
     /// Returns the blocks that must be fetched in another way.
-    pub(super) fn into_rest(self) -> impl Iterator<Item = Cid> {
+    pub(super) fn into_rest(self) -> impl Iterator<Item = LongCid> {
         self.wanted.into_values()
     }
 }
 
-fn version_1(cid: Cid) -> Cid {
-    Cid::new_v1(cid.codec(), *cid.hash())
+fn version_1(cid: LongCid) -> LongCid {
+    LongCid::new_v1(cid.codec(), *cid.hash())
 }

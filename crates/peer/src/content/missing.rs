@@ -13,6 +13,7 @@ use cluster_core::{
         content::{ContentBlock, MAX_BLOCK, SourceError},
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::{
     cid_format,
     links::{links, may_link},
@@ -45,7 +46,7 @@ const MAX_VAIN_DOWNLOADS: u32 = 3;
 pub(super) struct Missing {
     search: Arc<Search>,
     /// The blocks to look at, the next one last.
-    open: Vec<Cid>,
+    open: Vec<LongCid>,
     /// The blocks whose links were added to `open`. Leaves are not remembered, so this is a small part of the DAG.
     followed: HashSet<Vec<u8>>,
     /// The downloads that have not begun. They stand for their links in `open`.
@@ -63,14 +64,14 @@ pub(super) struct Missing {
 #[derive(Debug, Clone)]
 pub struct Unavailable {
     /// CID of the block.
-    pub cid: Cid,
+    pub cid: LongCid,
     /// Why not, unless the sources simply lack it.
     pub failure: Option<SourceError>,
 }
 
 /// What all batches share.
 struct Search {
-    root: Cid,
+    root: LongCid,
     is_recursive: bool,
     local: Arc<dyn ContentBlocks>,
     sources: Arc<Sources>,
@@ -89,9 +90,9 @@ struct Looked {
     /// Whether a block was stored already, or has arrived.
     has_progress: bool,
     /// The blocks of the batch that have links, with these links.
-    links: Vec<(Cid, Vec<Cid>)>,
+    links: Vec<(LongCid, Vec<LongCid>)>,
     /// The blocks among these whose links are best downloaded, with the gateway to ask.
-    gateways: HashMap<Cid, Arc<dyn ContentSource>>,
+    gateways: HashMap<LongCid, Arc<dyn ContentSource>>,
 }
 
 impl Missing {
@@ -101,6 +102,7 @@ impl Missing {
         local: Arc<dyn ContentBlocks>,
         sources: Arc<Sources>,
     ) -> Self {
+        let root = cid_format::lengthen(&root);
         let (is_recursive, lacking) = (depth != PinDepth::DIRECT, Lacking::default());
         let search = Search { root, is_recursive, local, sources, lacking, root_data: OnceLock::new() };
         let (followed, downloads, vain_downloads, running, fetched, unavailable) = Default::default();
@@ -229,7 +231,7 @@ impl Missing {
 }
 
 impl Search {
-    async fn look(self: Arc<Self>, cids: Vec<Cid>, may_download: bool) -> Step {
+    async fn look(self: Arc<Self>, cids: Vec<LongCid>, may_download: bool) -> Step {
         let (mut links, mut missing) = (Vec::new(), Vec::new());
         let mut looks = stream::iter(cids)
             .map(|cid| self.stored_links(cid).map(move |stored| (cid, stored)))
@@ -263,9 +265,9 @@ impl Search {
     /// sent the parents, a search for one such link finds that out.
     async fn worth_a_download(
         &self,
-        parents: &[(Cid, Vec<Cid>)],
+        parents: &[(LongCid, Vec<LongCid>)],
         mut gateway: Option<Arc<dyn ContentSource>>,
-    ) -> Vec<(Cid, Arc<dyn ContentSource>)> {
+    ) -> Vec<(LongCid, Arc<dyn ContentSource>)> {
         let mut picked = Vec::new();
         for (parent, links) in parents {
             if let Some(&last) = links.last()
@@ -288,7 +290,7 @@ impl Search {
 
     /// Returns the links of a stored block; `None` if it is not stored. If the store fails, the block counts as missing, and
     /// storing it reports the failure.
-    async fn stored_links(&self, cid: Cid) -> Option<Vec<Cid>> {
+    async fn stored_links(&self, cid: LongCid) -> Option<Vec<LongCid>> {
         match cid_format::inlined(&cid) {
             Some(inlined) => Some(self.links_of(&cid, &Bytes::copy_from_slice(inlined))),
             None if cid == self.root || may_link(&cid) => {
@@ -299,7 +301,7 @@ impl Search {
     }
 
     /// A block whose links cannot be read counts as having none. Pinning it reports what is wrong.
-    fn links_of(&self, cid: &Cid, data: &Bytes) -> Vec<Cid> {
+    fn links_of(&self, cid: &LongCid, data: &Bytes) -> Vec<LongCid> {
         if *cid == self.root {
             _ = self.root_data.set(data.clone());
         }

@@ -2,7 +2,6 @@
 
 use crate::MetricsBoard;
 use bytes::Bytes;
-use cid::Cid;
 use cluster_core::{
     PeerId,
     ports::{
@@ -10,6 +9,7 @@ use cluster_core::{
         content::{ContentBlock, MAX_BLOCK, SourceError},
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format;
 use futures_util::{FutureExt, future::select_all};
 use parking_lot::Mutex;
@@ -80,9 +80,9 @@ pub(super) struct Lacking(Mutex<HashSet<String>>);
 pub(super) struct Found {
     pub(super) blocks: Vec<ContentBlock>,
     /// Not all sources were asked for these, because enough bytes had arrived or enough time had passed.
-    pub(super) postponed: Vec<Cid>,
+    pub(super) postponed: Vec<LongCid>,
     /// No source sent these.
-    pub(super) missing: Vec<Cid>,
+    pub(super) missing: Vec<LongCid>,
     /// Why a source that may have the missing blocks did not send them.
     pub(super) failure: Option<SourceError>,
     /// The last source outside that sent blocks.
@@ -97,7 +97,7 @@ struct Candidate {
 }
 
 /// The blocks that one request brought, and a CID for which it brought other data.
-type Answer = Result<(Vec<Option<Bytes>>, Option<Cid>), SourceError>;
+type Answer = Result<(Vec<Option<Bytes>>, Option<LongCid>), SourceError>;
 
 impl Sources {
     /// Looks on all `peers`, and then `outside`.
@@ -124,7 +124,7 @@ impl Sources {
             && self.peers.iter().all(|peers| peers.connected(self.only_nodes).next().is_none())
     }
 
-    pub(super) async fn search(&self, cids: Vec<Cid>, lacking: &Lacking) -> Found {
+    pub(super) async fn search(&self, cids: Vec<LongCid>, lacking: &Lacking) -> Found {
         let _turn = self.turns.acquire().await;
         let mut found = Found { missing: cids, ..Found::default() };
         let mut left = self.in_order(lacking);
@@ -223,7 +223,7 @@ impl Found {
 
 /// Asks the first of `sources`, which must not be empty. If that is a gateway, the next gateways join in one by one.
 /// Returns the first answer, and the place of its source.
-async fn first_answer(sources: &[Candidate], cids: &[Cid]) -> (usize, Answer) {
+async fn first_answer(sources: &[Candidate], cids: &[LongCid]) -> (usize, Answer) {
     let asked = sources
         .iter()
         .zip(0..)
@@ -242,7 +242,7 @@ async fn first_answer(sources: &[Candidate], cids: &[Cid]) -> (usize, Answer) {
 }
 
 /// Makes one request. Data that does not match its CID counts as not sent; one such CID is returned too.
-async fn verified(source: &dyn ContentSource, cids: &[Cid]) -> Answer {
+async fn verified(source: &dyn ContentSource, cids: &[LongCid]) -> Answer {
     let mut answers = source.fetch(cids).await?;
     answers.truncate(cids.len());
     if answers.is_empty() {
@@ -270,7 +270,7 @@ impl fmt::Display for Sources {
 
 /// All sources together are a source too. It answers for one block at a time, which it has verified.
 impl ContentSource for Sources {
-    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         Box::pin(async move {
             let mut found = self.search(cids.iter().take(1).copied().collect(), &Lacking::default()).await;
             found.failure.map_or_else(|| Ok(vec![found.blocks.pop().map(|block| block.data)]), Err)

@@ -18,6 +18,7 @@ use cluster_core::{
         },
     },
 };
+use cluster_unixfs::LongCid;
 use cluster_unixfs::{
     cid_format,
     read::{Resolver, Step},
@@ -96,7 +97,7 @@ impl Supplied {
     }
 
     /// Searches for one block again and again, until it is stored.
-    async fn await_block(&self, cid: Cid, limit: Duration) -> Result<(), IpfsError> {
+    async fn await_block(&self, cid: LongCid, limit: Duration) -> Result<(), IpfsError> {
         let began = Instant::now();
         for searches in 1.. {
             if self.inner.has_block(cid).await? {
@@ -149,7 +150,8 @@ impl Supplied {
             let has_stalled =
                 pause >= STALLS.first && std::mem::replace(&mut reports, progress.reports()) == reports;
             let has_nodes = !self.sources.is_empty();
-            let lacks_root = has_nodes && matches!(self.inner.has_block(request.cid).await, Ok(false));
+            let lacks_root = has_nodes
+                && matches!(self.inner.has_block(cid_format::lengthen(&request.cid)).await, Ok(false));
             if (lacks_root || (has_nodes && has_stalled))
                 && let Some(blocks) = Box::pin(self.missing(request).fetch()).await
             {
@@ -255,11 +257,11 @@ impl Progress {
 }
 
 impl ContentBlocks for Supplied {
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         self.inner.has_block(cid)
     }
 
-    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
         self.inner.get_block(cid)
     }
 

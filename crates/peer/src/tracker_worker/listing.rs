@@ -9,6 +9,7 @@ use cluster_core::{
     },
     tracker::TrackerEvent,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{io, path::PathBuf, sync::Arc};
 use tokio::sync::mpsc;
@@ -86,7 +87,7 @@ async fn read(ipfs: Arc<dyn IpfsConnector>, scratch: PathBuf, pages: mpsc::Sende
         while let Some(mut page) = listed.next().await {
             // Kubo still lists its pins after the loss of their blocks. These are fetched again in key order.
             if let Some(last) = page.iter().flatten().last().map(|(key, _)| key.cid())
-                && matches!(ipfs.has_block(last).await, Ok(false))
+                && matches!(ipfs.has_block(lengthen(&last)).await, Ok(false))
             {
                 page = Err(format!("it lists the pin {last}, but lacks its root block"));
             }

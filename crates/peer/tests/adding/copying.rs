@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 use cluster_core::{
-    Cid, PinDepth,
+    PinDepth,
     ports::{BoxFuture, BoxStream, ContentBlocks, content::ContentBlock, ipfs_connector::IpfsError},
 };
 use cluster_peer::copy_content;
 use cluster_testkit::content::FileBlocks;
+use cluster_unixfs::LongCid;
 use futures_util::{StreamExt, future};
 use std::sync::{Arc, Mutex};
 
@@ -15,11 +16,11 @@ use std::sync::{Arc, Mutex};
 struct Stored(Mutex<Vec<ContentBlock>>);
 
 impl ContentBlocks for Stored {
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(async move { Ok(self.get_block(cid).await?.is_some()) })
     }
 
-    fn get_block(&self, cid: Cid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
+    fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>> {
         let data =
             self.0.lock().unwrap().iter().find(|block| block.cid == cid).map(|block| block.data.clone());
         Box::pin(future::ready(match data {

@@ -23,6 +23,7 @@ use cluster_core::{
     },
 };
 use cluster_peer::TrackerPort;
+use cluster_unixfs::LongCid;
 use futures_util::StreamExt;
 use std::{
     collections::HashMap,
@@ -170,11 +171,11 @@ impl KeptBlocks for Receiver {
 }
 
 impl cluster_core::ports::ContentBlocks for Receiver {
-    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+    fn get_block(&self, _: LongCid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
         unexpected()
     }
 
-    fn has_block(&self, cid: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         Box::pin(async move { Ok(self.blocks.lock().unwrap().iter().any(|block| block.cid == cid)) })
     }
 

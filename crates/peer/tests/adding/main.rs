@@ -24,6 +24,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use cluster_peer::{Informers, IpfsWatch, MetricsBoard, Peer, PeerConfig, PeerParts, PlaceOn};
 use cluster_runtime::now;
+use cluster_unixfs::cid_format::lengthen;
 use fakes::{Behaviour, Others, Pins, Receiver, Unused};
 use futures_util::{StreamExt, stream};
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -178,7 +179,7 @@ async fn folders_are_reported_after_their_entries_and_only_the_outermost_is_pinn
     assert_eq!((pin.cid.to_string(), &pin.allocations), (entries[3].cid.clone(), &cluster.ids[..2].to_vec()));
     for receiver in &cluster.receivers[..2] {
         let blocks = receiver.blocks.lock().unwrap();
-        assert_eq!((blocks.len(), blocks[3].cid), (4, pin.cid), "the root comes last");
+        assert_eq!((blocks.len(), blocks[3].cid), (4, lengthen(&pin.cid)), "the root comes last");
     }
     assert!(cluster.receivers[2].blocks.lock().unwrap().is_empty());
 }
@@ -200,7 +201,7 @@ async fn every_top_level_entry_is_pinned_or_none() {
     assert!(pinned.iter().all(|pin| pin.options.name == "mine" && pin.allocations.is_empty()));
     // The last block must not be a root, or receivers would treat it as the stream's only root.
     let last = cluster.receivers[0].blocks.lock().unwrap().last().unwrap().cid;
-    assert!(pinned.iter().all(|pin| pin.cid != last));
+    assert!(pinned.iter().all(|pin| lengthen(&pin.cid) != last));
 
     *cluster.pins.refused.lock().unwrap() = Some(pinned[2].cid);
     let error = cluster.add(wish(), pieces()).await.unwrap_err();
@@ -310,7 +311,7 @@ async fn car_files_are_added_as_they_are() {
     let [AddedEntry { cid, size, bytes, copies, .. }] = &entries[..] else { panic!("{entries:?}") };
     assert_eq!((cid, *size, *bytes, *copies), (&root.cid.to_string(), 1 << 20, total as u64, Some(1)));
     let last = cluster.receivers[0].blocks.lock().unwrap().last().unwrap().cid;
-    assert_eq!((last, cluster.pinned()[0].cid), (blocks[0].cid, blocks[0].cid));
+    assert_eq!((last, lengthen(&cluster.pinned()[0].cid)), (blocks[0].cid, blocks[0].cid));
 
     let error = |pieces| async { cluster.add(wish(), pieces).await.unwrap_err().to_string() };
     let single = "only CAR files with a single root are supported";

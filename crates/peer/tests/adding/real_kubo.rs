@@ -7,6 +7,7 @@ use cluster_core::{
 };
 use cluster_ipfs::{Kubo, KuboConfig};
 use cluster_testkit::kubo::{Kubo as Daemon, KuboBinary};
+use cluster_unixfs::cid_format::shorten;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 pub(crate) fn daemon() -> Daemon {
@@ -60,7 +61,10 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     ipfs.pin(request, Arc::new(|_| ())).await.unwrap();
     let kept = ipfs.ended().await.unwrap();
     let [stream] = &kept[..] else { panic!("{kept:?}") };
-    assert_eq!(stream.last.map(|last| PinKey::from_cid(&last)), Some(PinKey::from_cid(&cid)));
+    assert_eq!(
+        stream.last.map(|last| PinKey::from_cid(&shorten(&last).unwrap())),
+        Some(PinKey::from_cid(&cid))
+    );
     assert!(stream.ended > UnixMillis(0) && daemon.pins("recursive").unwrap().len() > 5);
     ipfs.release(stream).await.unwrap();
     assert_eq!(ipfs.ended().await.unwrap(), []);

@@ -13,6 +13,7 @@ use cluster_core::{
 };
 use cluster_peer::BlockRelease;
 use cluster_runtime::start_pinset;
+use cluster_unixfs::cid_format::lengthen;
 
 fn cid(number: u8) -> Cid {
     Cid::try_from(&[&[1, 0x55, 0x12, 32][..], &[number; 32]].concat()[..]).unwrap()
@@ -36,7 +37,11 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     let ipfs = Arc::new(Receiver::default());
     let release = BlockRelease { store: store.clone(), ipfs: ipfs.clone() };
     let keep = |id: &str, ended: UnixMillis, last: Option<Cid>| {
-        ipfs.kept.lock().unwrap().push(KeptStream { id: id.to_owned(), ended, last });
+        ipfs.kept.lock().unwrap().push(KeptStream {
+            id: id.to_owned(),
+            ended,
+            last: last.as_ref().map(lengthen),
+        });
     };
     let left = async || {
         release.release().await.unwrap();
@@ -50,7 +55,7 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     keep("no root", now(), None);
     keep("hour ago", hour_ago, None);
     keep("long ago", UnixMillis(hour_ago.0 - hour), None);
-    ipfs.blocks.lock().unwrap().push(ContentBlock { cid: waiting.cid, data: Default::default() });
+    ipfs.blocks.lock().unwrap().push(ContentBlock { cid: lengthen(&waiting.cid), data: Default::default() });
     assert_eq!(left().await, ["root waits", "no root", "hour ago"]);
     // Once the daemon lacks a pending pin's root block, that pin no longer keeps any stream protected.
     ipfs.blocks.lock().unwrap().clear();

@@ -21,6 +21,7 @@ use cluster_peer::{
     MetricsBoard, PingValue, PinqueueInformer, TagsInformer, raise_alerts,
 };
 use cluster_runtime::{OnEnd, Tasks, now, start_pinset};
+use cluster_unixfs::LongCid;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
@@ -77,11 +78,11 @@ fn unexpected<T>() -> BoxFuture<'static, Result<T, IpfsError>> {
 }
 
 impl cluster_core::ports::ContentBlocks for Daemon {
-    fn has_block(&self, _: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, _: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         unexpected()
     }
 
-    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+    fn get_block(&self, _: LongCid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
         unexpected()
     }
 

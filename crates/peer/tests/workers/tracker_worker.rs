@@ -21,6 +21,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use cluster_peer::{Informers, TrackerParts, TrackerWorker, Witnesses};
 use cluster_runtime::{Effects, FeedSender, WorkerThread, feed, start_pinset};
+use cluster_unixfs::LongCid;
 use std::{
     convert::Infallible,
     ops::Bound,
@@ -159,11 +160,11 @@ impl Datastore for Flaky {
 struct Gate(Arc<Semaphore>);
 
 impl cluster_core::ports::ContentBlocks for Gate {
-    fn has_block(&self, _: Cid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+    fn has_block(&self, _: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
         unreachable!()
     }
 
-    fn get_block(&self, _: Cid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
+    fn get_block(&self, _: LongCid) -> BoxFuture<'_, Result<Option<bytes::Bytes>, IpfsError>> {
         unreachable!()
     }
 

@@ -3,8 +3,9 @@
 use super::{STALL_LIMIT, frame};
 use crate::{OpenError, OpenStreams, host::CONTENT_PROTOCOL, stream_io::write_all};
 use bytes::Bytes;
+use cluster_core::ports::content::LongCid;
 use cluster_core::{
-    Cid, PeerId,
+    PeerId,
     ports::{BoxFuture, ContentExchange, ContentSource, content::SourceError},
 };
 use futures_util::io::BufReader;
@@ -34,7 +35,7 @@ impl fmt::Display for OtherPeer {
 }
 
 impl ContentSource for OtherPeer {
-    fn fetch<'a>(&'a self, cids: &'a [Cid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
+    fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         Box::pin(async move {
             let cids = &cids[..cids.len().min(frame::MAX_CIDS)];
             let mut stream = match self.opener.open(self.peer, PROTOCOLS).await {

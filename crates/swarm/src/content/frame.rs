@@ -3,7 +3,8 @@
 use super::STALL_LIMIT;
 use crate::stream_io::{read_body, within};
 use bytes::Bytes;
-use cluster_core::{Cid, ports::content::MAX_BLOCK};
+use cluster_core::ports::content::LongCid;
+use cluster_core::ports::content::MAX_BLOCK;
 use futures_util::io::{AsyncRead, AsyncReadExt};
 use std::io;
 
@@ -22,12 +23,12 @@ pub(super) const END: u32 = u32::MAX - 1;
 /// A block must arrive in pieces of this size, each within the stall limit.
 const PIECE: usize = 256 * 1024;
 
-pub(super) fn request(cids: &[Cid]) -> Vec<u8> {
-    let body: Vec<u8> = cids.iter().flat_map(Cid::to_bytes).collect();
+pub(super) fn request(cids: &[LongCid]) -> Vec<u8> {
+    let body: Vec<u8> = cids.iter().flat_map(LongCid::to_bytes).collect();
     [&(body.len() as u32).to_be_bytes()[..], &body].concat()
 }
 
-pub(crate) async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<Cid>> {
+pub(crate) async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<LongCid>> {
     let length = read_number(stream).await? as usize;
     if length > MAX_REQUEST {
         return Err(invalid("the request is too long"));
@@ -35,7 +36,7 @@ pub(crate) async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> io::R
     let body = within(STALL_LIMIT, read_body(stream, length)).await?;
     let (mut rest, mut cids) = (body.as_slice(), Vec::new());
     while !rest.is_empty() && cids.len() < MAX_CIDS {
-        cids.push(Cid::read_bytes(&mut rest).map_err(|_| invalid("a CID is not valid"))?);
+        cids.push(LongCid::read_bytes(&mut rest).map_err(|_| invalid("a CID is not valid"))?);
     }
     Ok(cids)
 }
@@ -81,7 +82,7 @@ mod tests {
 
     #[tokio::test]
     async fn requests_read_back_and_replies_are_bounded() {
-        let cids: Vec<Cid> = vec![
+        let cids: Vec<LongCid> = vec![
             "bafkqaaa".parse().unwrap(),
             "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn".parse().unwrap(),
         ];

@@ -17,6 +17,7 @@ use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
     service::Service,
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::TryStreamExt;
 use libp2p::identity::Keypair;
 use multihash::Multihash;
@@ -73,7 +74,7 @@ fn local_peer(own: PeerId, go: PeerId, address: &Multiaddr, pins: &[(Cid, &str)]
     local.peers = vec![local.info.clone(), PeerInfo { id: go, ..local.info.clone() }];
     local.garbage.peer = own;
     local.garbage.peername = "ours".to_owned();
-    local.garbage.keys = vec![GcItem::Removed(cid("garbage")), GcItem::Error(STUCK.to_owned())];
+    local.garbage.keys = vec![GcItem::Removed(lengthen(&cid("garbage"))), GcItem::Error(STUCK.to_owned())];
     local.statuses = pins
         .iter()
         .zip(0..)

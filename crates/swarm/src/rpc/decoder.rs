@@ -2,6 +2,7 @@
 //! (reference/wire-protocol.md#msgpack): above all, nil stands for the zero value of every type.
 
 use cid::Cid;
+use cid::CidGeneric;
 use cluster_core::{Multiaddr, PeerId, UnixMillis};
 use serde::{
     Deserialize, Deserializer,
@@ -48,9 +49,9 @@ impl<'a> Raw<'a> {
     }
 
     /// Returns the CID; `None` if the value is empty. Bytes after the CID are an error.
-    pub(super) fn optional_cid(self) -> Result<Option<Cid>, DecodeError> {
+    pub(super) fn optional_cid<const S: usize>(self) -> Result<Option<CidGeneric<S>>, DecodeError> {
         let Some(bytes) = self.0.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
-        let cid = Cid::try_from(bytes).map_err(|error| invalid("cid", error))?;
+        let cid = CidGeneric::try_from(bytes).map_err(|error| invalid("cid", error))?;
         if cid.to_bytes() == bytes {
             Ok(Some(cid))
         } else {
@@ -58,7 +59,7 @@ impl<'a> Raw<'a> {
         }
     }
 
-    pub(super) fn cid(self) -> Result<Cid, DecodeError> {
+    pub(super) fn cid<const S: usize>(self) -> Result<CidGeneric<S>, DecodeError> {
         self.optional_cid()?.ok_or(DecodeError::Missing { what: "cid" })
     }
 

@@ -3,7 +3,7 @@
 //! rmp-serde cannot write these forms: it gives bytes the type `bin`, texts of 32 to 255 bytes `str8`, and positive
 //! numbers an unsigned type. The recorded calls and metrics of Go peers would no longer match byte for byte.
 
-use cid::Cid;
+use cid::CidGeneric;
 use cluster_core::{Multiaddr, PeerId, UnixMillis};
 use rmp::{Marker, encode};
 use std::collections::BTreeMap;
@@ -151,7 +151,7 @@ impl Fields<'_> {
         }
     }
 
-    pub(super) fn cid(&mut self, key: &str, cid: Option<&Cid>) {
+    pub(super) fn cid<const S: usize>(&mut self, key: &str, cid: Option<&CidGeneric<S>>) {
         if let Some(cid) = cid {
             self.value(key).raw(&cid.to_bytes());
         }

@@ -110,7 +110,7 @@ pub(crate) fn values(bytes: &[u8]) {
     assert_round_trip::<Vec<u8>>(value);
     assert_round_trip::<()>(value);
     let _ = decode::<Number>(value);
-    let _ = decode::<Raw<'_>>(value).map(|raw| (raw.cid(), raw.peer()));
+    let _ = decode::<Raw<'_>>(value).map(|raw| (raw.cid::<128>(), raw.peer()));
 }
 
 fn assert_round_trip<T: Wire>(value: &[u8]) {

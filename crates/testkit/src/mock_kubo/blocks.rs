@@ -1,6 +1,6 @@
 //! The blocks that were imported into the mock.
 
-use cid::Cid;
+use cid::{Cid, CidGeneric};
 use std::collections::HashMap;
 
 /// Blocks, keyed by multihash. Like Kubo, the mock ignores the CID's codec.
@@ -8,7 +8,7 @@ use std::collections::HashMap;
 pub(crate) struct Blocks(HashMap<Vec<u8>, Vec<u8>>);
 
 impl Blocks {
-    pub(crate) fn insert(&mut self, cid: &Cid, data: &[u8]) {
+    pub(crate) fn insert<const S: usize>(&mut self, cid: &CidGeneric<S>, data: &[u8]) {
         self.0.insert(cid.hash().to_bytes(), data.to_vec());
     }
 

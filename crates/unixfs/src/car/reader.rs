@@ -133,9 +133,7 @@ impl CarReader {
                 Some(false) => return Err(CarError::Content(cid.into())),
                 Some(true) => self.blocks += 1,
             }
-            if cid_format::inlined(&cid).is_none()
-                && let Some(cid) = cid_format::shorten(&cid)
-            {
+            if cid_format::inlined(&cid).is_none() {
                 return Ok(Some(Block { cid, data: part }));
             }
         }

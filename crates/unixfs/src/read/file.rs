@@ -7,7 +7,6 @@ use crate::{
     node::{Kind, read_cid},
 };
 use bytes::Bytes;
-use cid::Cid;
 use std::ops::{Bound, Range, RangeBounds};
 
 /// Maximum depth of a file's DAG. Even an exabyte-sized file needs fewer levels.
@@ -57,9 +56,9 @@ impl FileReader {
     }
 
     /// Returns the CIDs of upcoming blocks in reading order, so that the caller can prefetch them concurrently.
-    pub fn ahead(&self) -> impl Iterator<Item = Cid> + '_ {
+    pub fn ahead(&self) -> impl Iterator<Item = LongCid> + '_ {
         let cids = self.parts.iter().rev().filter_map(|part| read_cid(&part.cid));
-        cids.filter(|cid| cid_format::inlined(cid).is_none()).filter_map(|cid| cid_format::shorten(&cid))
+        cids.filter(|cid| cid_format::inlined(cid).is_none())
     }
 
     /// Returns the next bytes of the file, or asks for the block needed to continue.

@@ -64,9 +64,7 @@ impl Resolver {
             } else if let Some(inlined) = cid_format::inlined(&self.at) {
                 self.supply(Bytes::copy_from_slice(inlined))?;
             } else {
-                return cid_format::shorten(&self.at)
-                    .map(Step::Need)
-                    .ok_or(ReadError::Format(self.at.into()));
+                return Ok(Step::Need(self.at));
             }
         }
     }

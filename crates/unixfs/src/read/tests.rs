@@ -6,7 +6,7 @@ use rand::{Rng as _, RngCore as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, HashMap};
 
-type Store = HashMap<Cid, Bytes>;
+type Store = HashMap<LongCid, Bytes>;
 
 fn keep(store: &mut Store, blocks: impl IntoIterator<Item = Block>) {
     store.extend(blocks.into_iter().map(|block| (block.cid, block.data)));
@@ -34,8 +34,7 @@ fn run<R, T>(
     loop {
         match step(&mut reader)? {
             Step::Need(cid) => {
-                let block =
-                    store.get(&cid).ok_or_else(|| ReadError::Format(cid_format::lengthen(&cid).into()))?;
+                let block = store.get(&cid).ok_or_else(|| ReadError::Format(cid.into()))?;
                 supply(&mut reader, block.clone())?;
             }
             Step::Ready(item) => found.push(item),
@@ -105,9 +104,9 @@ fn a_reader_says_what_it_will_need() {
     let root = import(&mut store, &options, &content).cid;
     let mut reader = FileReader::new(&root, 25..70);
     assert_eq!((reader.size(), reader.ahead().count()), (None, 1));
-    reader.supply(store[&cid_format::shorten(&root).unwrap()].clone()).unwrap();
+    reader.supply(store[&root].clone()).unwrap();
     // The requested byte range overlaps five of the file's ten chunks.
-    let ahead: Vec<Cid> = reader.ahead().collect();
+    let ahead: Vec<LongCid> = reader.ahead().collect();
     assert_eq!((reader.size(), ahead.len()), (Some(100), 5));
     for cid in ahead {
         assert_eq!(reader.step().unwrap(), Step::Need(cid));
@@ -158,7 +157,7 @@ fn folders_are_listed_and_searched_whole_and_split() {
             assert_eq!(find(&store, &root, std::str::from_utf8(name).unwrap()).unwrap(), *cid);
         }
         let link = find(&store, &root, "/below//one/link/").unwrap();
-        let inspected = inspect(&link, &store[&cid_format::shorten(&link).unwrap()]).unwrap();
+        let inspected = inspect(&link, &store[&link]).unwrap();
         assert_eq!(inspected.content, Content::Symlink(b"target".to_vec()));
         assert_eq!(find(&store, &root, "").unwrap(), root);
         let missing = find(&store, &root, "below/none").unwrap_err().to_string();
@@ -194,7 +193,7 @@ fn invalid_nodes_are_errors() {
     ] {
         let block = decode(hex);
         let cid = crate::CidFormat::default().cid(DAG_PB, &block).unwrap();
-        let store = Store::from([(cid_format::shorten(&cid).unwrap(), block)]);
+        let store = Store::from([(cid, block)]);
         assert!(read(&store, &cid, 0..u64::MAX).is_err(), "{hex} is read as a file");
         assert!(list(&store, &cid).is_err(), "{hex} is listed");
     }
@@ -231,7 +230,7 @@ fn a_split_folder_cannot_repeat_its_parts_without_end() {
         };
         let (block, _) = node.finish(&message.into_bytes());
         below = crate::CidFormat::default().cid(DAG_PB, &block).unwrap();
-        store.insert(cid_format::shorten(&below).unwrap(), block.into());
+        store.insert(below, block.into());
     }
     assert!(matches!(list(&store, &below), Err(ReadError::Malformed { .. })));
 }
@@ -246,7 +245,7 @@ fn damaged_blocks_never_panic() {
         AddFlags { chunker: Some("size-10".into()), max_file_links: Some(3), ..AddFlags::default() }
             .options();
     let file = import(&mut whole, &options.unwrap(), &[7; 200]).cid;
-    let cids: Vec<Cid> = whole.keys().copied().collect();
+    let cids: Vec<LongCid> = whole.keys().copied().collect();
     let reads = |store: &Store, root: &LongCid| {
         let is_read = read(store, root, 0..100_000).is_ok();
         [is_read, list(store, root).is_ok(), find(store, root, "below/one/link").is_ok()]
@@ -255,11 +254,7 @@ fn damaged_blocks_never_panic() {
     for round in 0..20_000 {
         let root = [split, plain, file][round % 3];
         // Corrupt the root in every other round, since a random pick would rarely hit it.
-        let damaged = if round % 2 == 0 {
-            cid_format::shorten(&root).unwrap()
-        } else {
-            cids[random.random_range(0..cids.len())]
-        };
+        let damaged = if round % 2 == 0 { root } else { cids[random.random_range(0..cids.len())] };
         let good = whole[&damaged].clone();
         let mut bad = good.to_vec();
         for _ in 0..random.random_range(1..4) {

@@ -2,6 +2,7 @@
 
 use crate::rest::errors::{RestError, bad_request};
 use cluster_core::{Cid, PinKey};
+use cluster_unixfs::LongCid;
 use http::Uri;
 use percent_encoding::percent_decode_str;
 use std::borrow::Cow;
@@ -25,6 +26,11 @@ fn decoded(text: &str) -> Result<Cow<'_, str>, RestError> {
 /// Parses the CID in the second segment of the path.
 pub(crate) fn cid(uri: &Uri) -> Result<Cid, RestError> {
     parse_cid(&segment(uri, 1)?)
+}
+
+/// Parses the CID in the second segment of the path as that of a block.
+pub(crate) fn block_cid(uri: &Uri) -> Result<LongCid, RestError> {
+    segment(uri, 1)?.parse().map_err(|error| bad_request(format!("error decoding Cid: {error}")))
 }
 
 /// Parses the CID in the second segment of the path as the key of a pin.

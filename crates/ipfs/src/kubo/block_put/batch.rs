@@ -1,8 +1,9 @@
 //! Groups blocks into batches, each sent to the daemon in one request.
 
 use bytes::{Bytes, BytesMut};
-use cid::{Cid, multihash::Multihash};
+use cid::multihash::Multihash;
 use cluster_core::ports::ipfs_connector::{ContentBlock, IpfsError};
+use cluster_unixfs::LongCid;
 use cluster_unixfs::{Block, HashFunction, car, cid_format};
 use futures_util::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
@@ -38,7 +39,7 @@ pub(super) struct Batch {
 /// Collects the next batch, and sets `last` to the last block seen. Returns `None` if there are no more blocks.
 pub(super) async fn next_batch(
     blocks: &mut (impl Stream<Item = ContentBlock> + Unpin),
-    last: &mut Option<Cid>,
+    last: &mut Option<LongCid>,
 ) -> Option<Batch> {
     let (mut batch, began) = (Batch::default(), Instant::now());
     while (batch.bytes as usize) < BYTES
@@ -49,7 +50,7 @@ pub(super) async fn next_batch(
         *last = Some(cid);
         // An identity CID inlines its content, so there is no block to store.
         if cid_format::inlined(&cid).is_none() {
-            batch.push(Block { cid: Cid::new_v1(RAW, *cid.hash()), data });
+            batch.push(Block { cid: LongCid::new_v1(RAW, *cid.hash()), data });
         }
     }
     (!batch.blocks.is_empty()).then_some(batch)
@@ -65,17 +66,17 @@ impl Batch {
     /// collection. Guards are unique, so that each can be unpinned independently.
     pub(super) fn guard(&self) -> Result<Block, IpfsError> {
         // The daemon refuses to import a block with a weak hash, and a pinned link to one would fail every collection.
-        let is_accepted = |cid: &Cid| {
+        let is_accepted = |cid: &LongCid| {
             HashFunction::from_code(cid.hash().code()).is_ok()
                 && cid.hash().digest().len() >= HashFunction::SHORTEST
         };
-        let links: Vec<Cid> = self.blocks.iter().map(|block| block.cid).filter(is_accepted).collect();
+        let links: Vec<LongCid> = self.blocks.iter().map(|block| block.cid).filter(is_accepted).collect();
         let unique = format!("{:032x}", rand::random::<u128>());
         let data = serde_ipld_dagcbor::to_vec(&("kept until its content is pinned", unique, links));
         let data = data.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
         let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
         let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
-        Ok(Block { cid: Cid::new_v1(DAG_CBOR, hash), data: data.into() })
+        Ok(Block { cid: LongCid::new_v1(DAG_CBOR, hash), data: data.into() })
     }
 
     /// Returns the block count and total size in bytes.

@@ -8,6 +8,7 @@ use cluster_core::{
     ports::{ipfs_connector::IpfsError, kept_blocks::KeptStream},
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, sync_parent};
+use cluster_unixfs::LongCid;
 use parking_lot::Mutex;
 use std::{
     collections::BTreeSet,
@@ -88,14 +89,14 @@ pub(super) struct Record {
 
 impl Record {
     /// Appends a guard block's CID to the record file, and syncs it to disk.
-    pub(super) async fn note(&self, guard: Cid) -> Result<(), IpfsError> {
+    pub(super) async fn note(&self, guard: LongCid) -> Result<(), IpfsError> {
         self.append(format!("{guard}\n"), !self.exists.load(Ordering::Acquire)).await?;
         self.exists.store(true, Ordering::Release);
         Ok(())
     }
 
     /// Appends the end marker to the upload's record file, if the file exists. `last` is the last block uploaded.
-    pub(super) async fn end(&self, time: UnixMillis, last: Option<Cid>) -> Result<(), IpfsError> {
+    pub(super) async fn end(&self, time: UnixMillis, last: Option<LongCid>) -> Result<(), IpfsError> {
         if !self.exists.load(Ordering::Acquire) {
             return Ok(());
         }

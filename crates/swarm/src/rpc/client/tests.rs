@@ -21,6 +21,7 @@ use cluster_core::{
         rpc::CallError,
     },
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use opentelemetry::Context;
 use std::time::Duration;
@@ -428,7 +429,8 @@ async fn client_and_server_understand_each_other() {
     let mut peer = FakePeer::new();
     peer.statuses = (0..5000).map(status).collect();
     let (statuses, garbage) = (peer.statuses.clone(), peer.garbage.clone());
-    let blocks = [1, 2, 3].map(|byte| ContentBlock { cid: cid_1(), data: vec![byte; 1 << 20].into() });
+    let blocks =
+        [1, 2, 3].map(|byte| ContentBlock { cid: lengthen(&cid_1()), data: vec![byte; 1 << 20].into() });
     let calls = connected(peer, true);
     let key = PinKey::from_cid(&CID_1.parse().unwrap());
     assert_eq!(calls.id().await.unwrap().peername, "peer-a");
@@ -470,7 +472,7 @@ async fn the_text_of_a_failure_reaches_the_caller() {
     let failed = CallError::Failed { message: "IPFS is down".to_owned() };
     assert_eq!(calls.repo_stat().await, Err(failed.clone()));
     assert_eq!(calls.recover_all().next().await, Some(Err(failed.clone())));
-    let blocks = vec![ContentBlock { cid: cid_1(), data: vec![7; 1 << 20].into() }; 8];
+    let blocks = vec![ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() }; 8];
     assert_eq!(calls.put_blocks(stream::iter(blocks).boxed()).await, Err(failed));
     let mut peer = FakePeer::new();
     peer.behaviour = Behaviour::Fails(CallError::Failed { message: "é".repeat(1 << 16) });

@@ -76,12 +76,12 @@ fn times_are_accepted_as_texts_bytes_and_extensions() {
 
 #[test]
 fn a_cid_with_trailing_bytes_is_refused() {
-    assert_eq!(read("da0024<C1>").and_then(Raw::optional_cid).unwrap(), Some(cid_1()));
-    assert_eq!(read("c424<C1>").and_then(Raw::optional_cid).unwrap().unwrap().to_string(), CID_1);
-    let error = read("da0025<C1>00").and_then(Raw::optional_cid).unwrap_err().to_string();
+    assert_eq!(read("da0024<C1>").and_then(Raw::optional_cid::<64>).unwrap(), Some(cid_1()));
+    assert_eq!(read("c424<C1>").and_then(Raw::optional_cid::<64>).unwrap().unwrap().to_string(), CID_1);
+    let error = read("da0025<C1>00").and_then(Raw::optional_cid::<64>).unwrap_err().to_string();
     assert!(error.contains("trailing bytes in data buffer"), "{error}");
-    assert!(read("a20170").and_then(Raw::optional_cid).is_err());
-    assert_eq!(read("c0").and_then(Raw::optional_cid), Ok(None));
+    assert!(read("a20170").and_then(Raw::optional_cid::<64>).is_err());
+    assert_eq!(read("c0").and_then(Raw::optional_cid::<64>), Ok(None));
     assert_eq!(read("da0026<A>").and_then(Raw::optional_peer), Ok(Some(peer_a())));
     assert!(read("da0027<A>00").and_then(Raw::optional_peer).is_err());
 }

@@ -66,7 +66,7 @@ fn structs_leave_out_zero_fields_and_may_have_many() {
             fields.int("i", 0);
             fields.uint("u", 0);
             fields.flag("f", false);
-            fields.cid("c", None);
+            fields.cid::<64>("c", None);
             fields.peer("p", None);
             fields.peers("ps", &[]);
             fields.addresses("a", &[]);

@@ -19,6 +19,7 @@ use cluster_core::{
     Cid, PinKey,
     ports::{cluster_api::PeerInfo, ipfs_connector::ContentBlock},
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{FutureExt, poll};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
@@ -161,7 +162,7 @@ async fn blocks_streamed_by_go_reach_the_local_peer() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
-    let block = ContentBlock { cid: cid_1(), data: vec![7; 1 << 20].into() };
+    let block = ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() };
     let mut many = call("IPFSConnector.BlockStream", "");
     for _ in 0..20 {
         let mut value = Encoder::default();

@@ -11,6 +11,7 @@ use cluster_core::{
         ipfs_connector::{GcItem, RepoStat},
     },
 };
+use cluster_unixfs::cid_format::lengthen;
 
 fn read<T: Wire>(value: &[u8]) -> Result<T, DecodeError> {
     T::read(value)
@@ -153,7 +154,7 @@ fn repositories_and_peer_lists_match_the_reference() {
     let garbage = RepoGc {
         peer: peer_a(),
         peername: "a".to_owned(),
-        keys: vec![GcItem::Removed(cid_1()), GcItem::Error("stuck".to_owned())],
+        keys: vec![GcItem::Removed(lengthen(&cid_1())), GcItem::Error("stuck".to_owned())],
         error: "half done".to_owned(),
     };
     let value = bytes(

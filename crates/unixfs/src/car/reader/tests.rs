@@ -3,7 +3,7 @@ use crate::car::{before_block, car_header};
 
 fn block(data: &'static [u8]) -> Block {
     let cid = crate::CidFormat::default().cid(cid_format::RAW, data).unwrap();
-    Block { cid: cid_format::shorten(&cid).unwrap(), data: Bytes::from_static(data) }
+    Block { cid, data: Bytes::from_static(data) }
 }
 
 fn version_1(roots: &[LongCid], blocks: &[Block]) -> Vec<u8> {
@@ -45,7 +45,7 @@ fn read(file: &[u8], size: usize) -> Result<(Vec<LongCid>, Vec<Block>), CarError
 fn both_versions_give_roots_and_blocks_however_they_arrive() {
     let blocks = [block(b"one"), block(b"two"), block(b"")];
     let long = LongCid::new_v1(cid_format::RAW, multihash::Multihash::wrap(0, &[7; 128]).unwrap());
-    for roots in [vec![], vec![cid_format::lengthen(&blocks[1].cid), long]] {
+    for roots in [vec![], vec![blocks[1].cid, long]] {
         let inner = version_1(&roots, &blocks);
         for file in [version_2(&inner), inner] {
             for size in [1, 7, 1000] {
@@ -80,7 +80,7 @@ fn damaged_files_never_panic() {
     use rand::{Rng as _, SeedableRng as _};
     let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(4);
     let blocks = [block(b"one"), block(b"two")];
-    let inner = version_1(&[cid_format::lengthen(&blocks[0].cid)], &blocks);
+    let inner = version_1(&[blocks[0].cid], &blocks);
     for file in [version_2(&inner), inner] {
         let mut errors = 0;
         for _ in 0..20_000 {

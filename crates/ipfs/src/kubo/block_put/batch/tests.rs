@@ -4,7 +4,7 @@ use futures_util::stream;
 
 fn block(content: Vec<u8>, codec: u64) -> ContentBlock {
     let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&content)).unwrap();
-    ContentBlock { cid: Cid::new_v1(codec, hash), data: content.into() }
+    ContentBlock { cid: LongCid::new_v1(codec, hash), data: content.into() }
 }
 
 #[tokio::test]
@@ -19,7 +19,8 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
         let guard = batch.guard().unwrap();
         let mut car = CarReader::new(8 << 20);
         batch.into_car().unwrap().iter().for_each(|piece| car.push(piece));
-        let (_, _, links): (String, String, Vec<Cid>) = serde_ipld_dagcbor::from_slice(&guard.data).unwrap();
+        let (_, _, links): (String, String, Vec<LongCid>) =
+            serde_ipld_dagcbor::from_slice(&guard.data).unwrap();
         let mut linked = Vec::new();
         while let Some(Block { cid, data }) = car.next_block().unwrap() {
             linked.push(cid);
