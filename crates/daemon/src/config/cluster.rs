@@ -110,6 +110,10 @@ pub struct ClusterConfig {
     #[serde(with = "AnySize")]
     #[schemars(extend("ours" = true))]
     pub repair_max_bytes: ByteSize,
+    /// Folder of the denylists, relative to the folder of this file. Strangers do not get what its files *.deny name.
+    #[default("denylists")]
+    #[schemars(extend("ours" = true))]
+    pub denylist_folder: PathBuf,
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]
     pub follower_mode: bool,

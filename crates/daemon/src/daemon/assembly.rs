@@ -19,6 +19,7 @@ use cluster_consensus::StoredBlocks;
 use cluster_core::{
     PeerId, facts::Facts, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet,
 };
+use cluster_names::DenylistFolder;
 use cluster_node::Node;
 use cluster_peer::{ContentPeers, Informers, IpfsWatch, MetricsBoard, Peer, PeerParts, Sources};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
@@ -40,6 +41,7 @@ pub(super) struct Assembly {
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
     others: Arc<Sources>,
+    pub(super) denylists: DenylistFolder,
     pub(super) watch: IpfsWatch,
     pub(super) in_flight: InFlight,
     pub(super) board: MetricsBoard,
@@ -88,6 +90,7 @@ impl Assembly {
         }
         let trust = Arc::new(TrustSet::new(id, trust, forgotten, Box::new(forgotten_file)));
 
+        let denylists = DenylistFolder::open(prepared.base.join(&config.cluster.denylist_folder))?;
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let facts = opened.store.snapshot().and_then(|view| Facts::load(&*view));
@@ -172,6 +175,7 @@ impl Assembly {
             ipfs,
             node: content.node,
             others,
+            denylists,
             watch,
             in_flight,
             board,

@@ -41,6 +41,9 @@ pub enum DaemonError {
     /// The gateway cannot bind its port.
     #[error("starting the gateway: {0}")]
     BindGateway(BindError),
+    /// A denylist cannot be read.
+    #[error(transparent)]
+    Denylist(#[from] cluster_names::DenylistError),
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),

@@ -1,0 +1,50 @@
+//! Content that this peer does not give to strangers (reference/names.md#denylists).
+
+mod folder;
+pub(crate) mod rules;
+
+pub use folder::{DenylistError, DenylistFolder};
+
+use crate::IpnsName;
+use cid::CidGeneric;
+use parking_lot::RwLock;
+use rules::{Root, Rules};
+use std::sync::Arc;
+
+/// The rules of all denylists. Clones share them, and see them change. The default denies nothing.
+#[derive(Clone, Default)]
+pub struct Denylist(Arc<RwLock<Rules>>);
+
+impl Denylist {
+    /// Makes a denylist that never changes from the text of a file. Lines that are no rules are left out.
+    pub fn of(text: &str) -> Self {
+        let mut rules = Rules::default();
+        text.lines().for_each(|line| _ = rules.add(line));
+        Self(Arc::new(RwLock::new(rules)))
+    }
+
+    /// Returns whether a block must be neither sent nor announced. The CID's version and codec do not matter.
+    pub fn denies_block<const S: usize>(&self, cid: &CidGeneric<S>) -> bool {
+        self.denies_path(cid, b"")
+    }
+
+    /// Returns whether `/ipfs/<root>/<path>` is denied. `path` is not percent-encoded, and has no slash at its ends.
+    pub fn denies_path<const S: usize>(&self, root: &CidGeneric<S>, path: &[u8]) -> bool {
+        let rules = self.0.read();
+        !rules.is_empty() && rules.denies(&Root::Block(root.hash().to_bytes()), root.codec(), path)
+    }
+
+    /// As [`Denylist::denies_path`], for `/ipns/<name>/<path>`.
+    pub fn denies_name(&self, name: &IpnsName, path: &[u8]) -> bool {
+        self.0.read().denies(&Root::Name(name.clone()), 0, path)
+    }
+}
+
+impl std::fmt::Debug for Denylist {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Denylist").finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;
