@@ -15,7 +15,9 @@ const MAP: &[(&str, &[&str])] = &[
     ("names", &["runtime", "core"]),
     ("api-types", &["core"]),
     ("datastore", &["runtime", "core"]),
-    ("swarm", &["xsalsa20", "runtime", "core"]),
+    ("p2p", &["unixfs", "core"]),
+    ("public", &["p2p", "ipfs", "unixfs", "runtime", "core"]),
+    ("swarm", &["p2p", "xsalsa20", "runtime", "core"]),
     ("consensus", &["runtime", "core"]),
     ("ipfs", &["unixfs", "runtime", "core"]),
     ("node", &["unixfs", "runtime", "core"]),
@@ -29,6 +31,7 @@ const MAP: &[(&str, &[&str])] = &[
             "api-types",
             "datastore",
             "swarm",
+            "public",
             "consensus",
             "ipfs",
             "node",
@@ -62,7 +65,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("tests", &["testkit", "client"]),
-    ("fuzz", &["core", "unixfs", "api-types", "swarm", "consensus", "api", "daemon"]),
+    ("fuzz", &["core", "unixfs", "api-types", "swarm", "public", "consensus", "api", "daemon"]),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

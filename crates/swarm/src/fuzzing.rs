@@ -1,8 +1,8 @@
 //! Entry points for the fuzzer. Each reads bytes that another peer could send. A panic is a bug.
 
-pub(crate) mod stream;
-
-use crate::{bitswap, content::frame, host, raft, rpc};
+use crate::{content::frame, host, raft, rpc};
+use cluster_p2p::fuzzing::bitswap;
+pub(crate) use cluster_p2p::fuzzing::stream;
 
 /// A target: its name, and the function that reads the bytes.
 pub type Target = (&'static str, fn(&[u8]));
@@ -13,7 +13,7 @@ pub const TARGETS: [Target; 10] = [
     ("rpc_call", rpc::fuzzing::call),
     ("rpc_reply", rpc::fuzzing::reply),
     ("rpc_values", rpc::fuzzing::values),
-    ("bitswap", bitswap::fuzzing::messages),
+    ("bitswap", bitswap),
     ("content", content),
     ("identify", host::fuzzing::identify),
     ("mdns", host::fuzzing::mdns),

@@ -4,10 +4,7 @@ mod address_book;
 mod bandwidth;
 mod behaviour;
 mod config;
-mod counted_streams;
 mod counters;
-mod descriptors;
-mod dnsaddr;
 mod domains;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -15,16 +12,11 @@ pub(crate) mod fuzzing;
 mod gossip;
 mod handle;
 mod http_host;
-mod inbound_gate;
 mod link_error;
 mod log_pace;
 mod mdns;
-mod memory_gate;
-mod multiplexer;
 mod named_tcp;
-mod names;
 mod own_addresses;
-mod own_port;
 mod peerstore;
 #[cfg(feature = "port-mapping")]
 mod port_mapping;
@@ -34,7 +26,6 @@ mod refusal_alarm;
 mod routing;
 mod shared;
 mod start;
-mod streams;
 mod topic_alarm;
 mod transport;
 #[cfg(test)]
@@ -42,6 +33,9 @@ mod vectors;
 mod worker;
 mod wrong_secret_alarm;
 
+use cluster_p2p::{
+    counted_streams, descriptors, dnsaddr, inbound_gate, memory_gate, multiplexer, names, own_port, streams,
+};
 pub use config::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 pub use counters::SwarmCounters;
 pub use dnsaddr::{DomainError, look_up, look_up_with};

@@ -3,17 +3,13 @@
 //! Except in protocols of our own, such as Raft's, this crate exchanges the same bytes as Go IPFS Cluster peers. A
 //! citation such as `(reference/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
 
-mod bitswap;
 mod content;
-mod counter;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
 mod host;
-mod open_streams;
 mod raft;
 mod rpc;
-mod stream_io;
 mod swarm;
 mod visitor;
 
@@ -21,6 +17,7 @@ mod visitor;
 mod recording;
 
 pub use bitswap::{BITSWAP_PROTOCOLS, Bitswap, BitswapCounters};
+use cluster_p2p::{bitswap, counter, open_streams, stream_io};
 pub use counter::Counter;
 pub use host::{
     ConnectionManagerConfig, DomainError, HTTP_PROTOCOL, Host, HostParts, HttpHost, HttpHostConfig,

@@ -86,7 +86,10 @@ impl Behaviour {
         Ok(Self {
             gate: InboundGate::default(),
             limits: connection_limits::Behaviour::new(limits),
-            memory: config.resource_limits.map(MemoryGate::new).into(),
+            memory: config
+                .resource_limits
+                .map(|limits| MemoryGate::new(limits.memory_bytes, limits.store_bytes))
+                .into(),
             blocked: allow_block_list::Behaviour::default(),
             streams: Streams::new(inbound, counters),
             identify: identify::Behaviour::new(identify),

@@ -1,7 +1,9 @@
 //! Event counters of the libp2p host.
 
 use super::bandwidth::Bandwidth;
-use crate::counter::Counter;
+use cluster_p2p::{counted_streams::ByteCounter, counter::Counter, streams::StreamCounters};
+use libp2p::StreamProtocol;
+use std::sync::Arc;
 
 /// Counts of refused or dropped connections, streams and messages, and of successful hole punches, since startup.
 #[derive(Debug, Default)]
@@ -37,4 +39,18 @@ pub struct SwarmCounters {
     /// Relayed connections upgraded to direct connections by hole punching.
     pub punched_holes: Counter,
     pub(super) bandwidth: Bandwidth,
+}
+
+impl StreamCounters for SwarmCounters {
+    fn bytes_of(&self, protocol: &StreamProtocol) -> Arc<ByteCounter> {
+        self.bandwidth.counter_of(protocol)
+    }
+
+    fn on_inbound_dropped(&self) {
+        self.dropped_inbound_streams.increase();
+    }
+
+    fn on_outbound_refused(&self) {
+        self.refused_outbound_streams.increase();
+    }
 }

@@ -3,6 +3,7 @@
 
 use super::address_book::AddressBook;
 use cluster_core::{Multiaddr, Named, PeerId, text};
+pub(super) use cluster_p2p::addresses::split;
 use cluster_runtime::{READABLE, replace_file};
 use libp2p::multiaddr::Protocol;
 use std::{
@@ -13,15 +14,6 @@ use std::{
 
 /// How many bytes to read of the file; the rest is ignored.
 const MAX_FILE: u64 = 4 << 20;
-
-/// Splits an address into the peer ID of its trailing `/p2p/<id>` and the remaining address.
-pub(super) fn split(address: &Multiaddr) -> Option<(PeerId, Multiaddr)> {
-    let mut rest = address.clone();
-    match rest.pop() {
-        Some(Protocol::P2p(peer)) => Some((peer, rest)),
-        _ => None,
-    }
-}
 
 /// Parses the file: one address a line, each ending in `/p2p/<id>`. The peers of the first lines are dialled first.
 /// Lines of any other form are skipped.

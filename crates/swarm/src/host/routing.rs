@@ -1,12 +1,15 @@
-//! Builds the LAN and WAN DHTs (reference/wire-protocol.md#dht), and classifies multiaddresses.
+//! Builds the LAN and WAN DHTs (reference/wire-protocol.md#dht), and picks the addresses that the swarm can dial.
 
 use cluster_core::{Multiaddr, PeerId};
+pub(super) use cluster_p2p::addresses::{
+    ip, is_dns, is_dnsaddr, is_loopback, is_plain, is_public, is_relayed,
+};
 use libp2p::{
     StreamProtocol,
     kad::{Behaviour, Caching, Config, Mode, StoreInserts, store::MemoryStore},
     multiaddr::Protocol,
 };
-use std::{net::IpAddr, num::NonZeroUsize, time::Duration};
+use std::{num::NonZeroUsize, time::Duration};
 
 /// The Kademlia protocol of the LAN DHT.
 pub(super) const LAN_PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfs/lan/kad/1.0.0");
@@ -37,64 +40,6 @@ pub(super) fn table(own: PeerId, protocol: StreamProtocol, mode: Mode) -> Behavi
     // address, even an unreachable one.
     table.set_mode(Some(mode));
     table
-}
-
-/// Returns the IP address at the beginning of an address.
-pub(super) fn ip(address: &Multiaddr) -> Option<IpAddr> {
-    match address.iter().next()? {
-        Protocol::Ip4(ip) => Some(ip.into()),
-        Protocol::Ip6(ip) => Some(ip.into()),
-        _ => None,
-    }
-}
-
-/// Says whether an address goes through a relay.
-pub(super) fn is_relayed(address: &Multiaddr) -> bool {
-    address.iter().any(|part| part == Protocol::P2pCircuit)
-}
-
-/// Returns whether `address` starts with a loopback IP.
-pub(super) fn is_loopback(address: &Multiaddr) -> bool {
-    ip(address).is_some_and(|ip| ip.is_loopback())
-}
-
-/// Says whether an address begins with a DNS name.
-pub(super) fn is_dns(address: &Multiaddr) -> bool {
-    matches!(
-        address.iter().next(),
-        Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_) | Protocol::Dnsaddr(_))
-    )
-}
-
-/// Returns whether `address` starts with `/dnsaddr/`.
-pub(super) fn is_dnsaddr(address: &Multiaddr) -> bool {
-    matches!(address.iter().next(), Some(Protocol::Dnsaddr(_)))
-}
-
-/// Says whether an address can be reached from the internet.
-pub(super) fn is_public(address: &Multiaddr) -> bool {
-    if is_relayed(address) {
-        return false;
-    }
-    match ip(address) {
-        Some(IpAddr::V4(ip)) => {
-            let [a, b, ..] = ip.octets();
-            let carrier_grade_nat = a == 100 && b & 0b1100_0000 == 64;
-            let special =
-                ip.is_unspecified() || ip.is_multicast() || ip.is_broadcast() || ip.is_documentation();
-            !(carrier_grade_nat || special || ip.is_private() || ip.is_loopback() || ip.is_link_local())
-        }
-        Some(IpAddr::V6(ip)) => ip.segments()[0] & 0xe000 == 0x2000,
-        None => is_dns(address),
-    }
-}
-
-/// Returns whether `address` survives a round trip through text. A DNS component can contain anything, even line
-/// breaks, which would corrupt logs and the line-based peerstore file.
-pub(super) fn is_plain(address: &Multiaddr) -> bool {
-    let text = address.to_string();
-    let one_word = !text.contains(|c: char| c.is_whitespace() || c.is_control());
-    one_word && text.parse().is_ok_and(|again: Multiaddr| again == *address)
 }
 
 /// Filters a peer's advertised addresses down to those that our transports can dial. Loopback addresses are kept only

@@ -99,7 +99,7 @@ where
         .map_err(Layered::into_inner)
         .upgrade(Version::V1)
         .authenticate(security)
-        .multiplex(Multiplexer)
+        .multiplex(Multiplexer::ROOMY)
         .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,

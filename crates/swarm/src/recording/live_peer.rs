@@ -196,6 +196,10 @@ struct TapedInbound {
 }
 
 impl InboundStreams for TapedInbound {
+    fn protocols(&self) -> &'static [StreamProtocol] {
+        crate::STREAM_PROTOCOLS
+    }
+
     fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
         let stream = TapedStream::start(&self.tape, &protocol, false, stream);
         if rpc::PROTOCOLS.contains(&protocol) {

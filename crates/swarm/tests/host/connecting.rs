@@ -282,6 +282,10 @@ async fn a_taken_port_is_named() {
 struct Nobody;
 
 impl cluster_swarm::InboundStreams for Nobody {
+    fn protocols(&self) -> &'static [StreamProtocol] {
+        cluster_swarm::STREAM_PROTOCOLS
+    }
+
     fn on_stream(&self, _: PeerId, _: StreamProtocol, _: cluster_swarm::BoxedStream) {}
 }
 

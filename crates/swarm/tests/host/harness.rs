@@ -101,6 +101,10 @@ struct Streams {
 }
 
 impl InboundStreams for Streams {
+    fn protocols(&self) -> &'static [StreamProtocol] {
+        cluster_swarm::STREAM_PROTOCOLS
+    }
+
     fn on_stream(&self, _: PeerId, protocol: StreamProtocol, mut stream: BoxedStream) {
         if self.on_stream == OnStream::Hold {
             self.held.lock().push(stream);

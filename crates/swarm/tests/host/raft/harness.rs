@@ -47,6 +47,10 @@ impl BlockSource for Nothing {
 }
 
 impl InboundStreams for Nothing {
+    fn protocols(&self) -> &'static [StreamProtocol] {
+        cluster_swarm::STREAM_PROTOCOLS
+    }
+
     fn on_stream(&self, _: PeerId, _: StreamProtocol, _: BoxedStream) {}
 }
 

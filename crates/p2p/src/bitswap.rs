@@ -1,0 +1,37 @@
+//! The exchange of blocks (reference/wire-protocol.md#bitswap).
+//!
+//! A *want* is a request for a block. Two state machines, each behind its own lock, decide what to send: [`want_list`]
+//! tracks this peer's wants, and [`ledger`] tracks the wants of other peers. Tasks do the I/O: one reader per inbound
+//! stream, and two writers per connected peer (for wants and for answers), each with a long-lived stream. A writer
+//! dequeues entries only when it is ready to write. This batches concurrent wants into one message, and keeps messages
+//! from piling up for a stalled peer.
+
+mod answer_writer;
+mod answers;
+mod block_cache;
+mod counters;
+mod dag_links;
+mod dialect;
+mod exchange;
+mod fetches;
+mod frame;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
+mod inbound;
+mod ledger;
+mod message;
+mod ordered_map;
+mod out_stream;
+mod read_ahead;
+mod schema;
+mod session;
+mod shared;
+mod want_list;
+mod want_writer;
+
+pub use counters::BitswapCounters;
+pub use dialect::{IDS, PROTOCOLS as BITSWAP_PROTOCOLS};
+pub use exchange::Bitswap;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,117 @@
+//! Resolves `/dnsaddr/` addresses to peers, using DNS TXT records.
+
+use crate::{addresses, names};
+use cluster_core::{Multiaddr, PeerId};
+use hickory_resolver::{TokioResolver, proto::rr::RData};
+use libp2p::multiaddr::Protocol;
+use std::{collections::HashSet, time::Duration};
+use tokio::time::timeout;
+
+/// Timeout for resolving a `/dnsaddr/` address, including all nested DNS queries.
+const LIMIT: Duration = Duration::from_secs(5);
+
+/// Maximum number of DNS queries per lookup. Records can refer to other domains, and may form a cycle.
+const MAX_QUERIES: usize = 32;
+
+/// At most this many records are read from one answer.
+const MAX_RECORDS: usize = 64;
+
+/// One lookup returns at most this many addresses.
+const MAX_FOUND: usize = 256;
+
+/// Peers, each with one of its addresses, without `/p2p/`.
+pub type PeerAddresses = Vec<(PeerId, Multiaddr)>;
+
+/// An error resolving a `/dnsaddr/` address.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum DomainError {
+    /// The name servers gave no records.
+    #[error("cannot resolve _dnsaddr.{domain}: {cause}")]
+    Unresolved {
+        /// The domain.
+        domain: String,
+        /// The error of the lookup.
+        cause: String,
+    },
+    /// There was no answer in time.
+    #[error("the domain's name servers did not answer within {}s", LIMIT.as_secs())]
+    Late,
+    /// None of the domain's records is the address of a peer.
+    #[error(
+        "found no peer addresses in DNS: _dnsaddr.<domain> has no TXT record of the form \
+         dnsaddr=<multiaddress>/p2p/<peer ID>"
+    )]
+    NobodyNamed,
+}
+
+/// Resolves a `/dnsaddr/<domain>` address to peers and their addresses. If `address` has a suffix after the domain,
+/// such as `/p2p/<id>`, only records ending in that suffix are used.
+///
+/// # Errors
+/// When there are no such peers, or the name servers do not answer.
+pub async fn look_up(address: &Multiaddr) -> Result<Vec<(PeerId, Multiaddr)>, DomainError> {
+    let peer = |address: &Multiaddr| {
+        addresses::split(address).filter(|(_, place)| !place.is_empty() && addresses::is_plain(place))
+    };
+    look_up_with(address, peer).await
+}
+
+/// Like [`look_up`], but `take` decides which addresses count, and what is returned for each.
+///
+/// # Errors
+/// When `take` accepts no address, or the name servers do not answer.
+pub async fn look_up_with<T: PartialEq>(
+    address: &Multiaddr,
+    take: impl Fn(&Multiaddr) -> Option<T>,
+) -> Result<Vec<T>, DomainError> {
+    timeout(LIMIT, search(address, take)).await.unwrap_or(Err(DomainError::Late))
+}
+
+/// Resolves `start` recursively, following nested `/dnsaddr/` records.
+async fn search<T: PartialEq>(
+    start: &Multiaddr,
+    take: impl Fn(&Multiaddr) -> Option<T>,
+) -> Result<Vec<T>, DomainError> {
+    let resolver = names::resolver()
+        .map_err(|error| DomainError::Unresolved { domain: start.to_string(), cause: error.to_string() })?;
+    let (mut pending, mut queried) = (vec![start.clone()], HashSet::new());
+    let (mut found, mut failure) = (Vec::new(), DomainError::NobodyNamed);
+    while let Some(address) = pending.pop() {
+        let Some(Protocol::Dnsaddr(domain)) = address.iter().next() else {
+            if let Some(place) = take(&address)
+                && found.len() < MAX_FOUND
+                && !found.contains(&place)
+            {
+                found.push(place);
+            }
+            continue;
+        };
+        if queried.len() == MAX_QUERIES || !queried.insert(address.clone()) {
+            continue;
+        }
+        let suffix: Multiaddr = address.iter().skip(1).collect();
+        match query(&resolver, &domain).await {
+            Ok(named) => pending.extend(named.into_iter().filter(|named| named.ends_with(&suffix))),
+            Err(error) => failure = error,
+        }
+    }
+    if found.is_empty() { Err(failure) } else { Ok(found) }
+}
+
+/// Returns the addresses in a domain's TXT records.
+async fn query(resolver: &TokioResolver, domain: &str) -> Result<Vec<Multiaddr>, DomainError> {
+    let answer = resolver
+        .txt_lookup(format!("_dnsaddr.{domain}"))
+        .await
+        .map_err(|error| DomainError::Unresolved { domain: domain.to_owned(), cause: error.to_string() })?;
+    let texts = answer.answers().iter().take(MAX_RECORDS).filter_map(|record| match &record.data {
+        RData::TXT(text) => Some(text.txt_data.concat()),
+        _ => None,
+    });
+    Ok(texts.filter_map(|text| read(&text)).collect())
+}
+
+/// Parses a TXT record; `None` if it holds no address.
+fn read(text: &[u8]) -> Option<Multiaddr> {
+    std::str::from_utf8(text).ok()?.strip_prefix("dnsaddr=")?.trim().parse().ok()
+}

@@ -1,0 +1,53 @@
+//! The system's current settings for resolving host names.
+//!
+//! Each resolver is used once and has no cache. Otherwise a stale DNS record would be used until its TTL expired, and
+//! changes to the system's name servers would go unnoticed.
+
+use hickory_resolver::{
+    TokioResolver,
+    config::{ResolverConfig, ResolverOpts},
+    net::{NetError, runtime::TokioRuntimeProvider},
+    system_conf,
+};
+use parking_lot::Mutex;
+use std::fs;
+
+/// The file that lists the name servers. It may appear after the start, when the network comes up late, and it
+/// changes with the network.
+const RESOLV_CONF: &str = "/etc/resolv.conf";
+
+/// The cached resolver settings and the contents of [`RESOLV_CONF`] that they came from. The settings are reloaded when
+/// the file changes.
+static CACHE: Mutex<Option<(Option<Vec<u8>>, Settings)>> = Mutex::new(None);
+
+type Settings = (ResolverConfig, ResolverOpts);
+
+/// Returns the current settings. Without name servers, only `/etc/hosts` resolves names.
+pub fn settings() -> Settings {
+    let text = fs::read(RESOLV_CONF).ok();
+    let mut last = CACHE.lock();
+    if let Some((_, settings)) = last.as_ref().filter(|(known, _)| *known == text) {
+        return settings.clone();
+    }
+    let (config, mut options) = system_conf::read_system_conf().unwrap_or_else(|error| {
+        tracing::warn!(
+            target: "swarm",
+            %error,
+            "cannot resolve the host names of peers: no name servers found; add one to {RESOLV_CONF}"
+        );
+        Settings::default()
+    });
+    options.cache_size = 0;
+    let settings = (config, options);
+    *last = Some((text, settings.clone()));
+    settings
+}
+
+/// Makes a resolver with the current settings.
+///
+/// # Errors
+/// When the settings are not valid.
+pub fn resolver() -> Result<TokioResolver, NetError> {
+    let (config, options) = settings();
+    TokioResolver::builder_with_config(config, TokioRuntimeProvider::default()).with_options(options).build()
+}
