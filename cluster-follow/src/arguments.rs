@@ -3,6 +3,7 @@
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 use cluster_cli::Manuals;
+use cluster_daemon::config::IpfsKind;
 use std::path::PathBuf;
 
 /// Run follower peers of IPFS Clusters.
@@ -40,7 +41,7 @@ pub(crate) enum Verb {
 #[derive(Debug, Args)]
 pub(crate) struct InitArguments {
     #[command(flatten)]
-    pub(crate) gateway: Gateway,
+    pub(crate) choices: Choices,
     /// URL of the cluster's configuration, or a name (DNSLink, IPNS) that the IPFS gateway resolves
     #[arg(value_name = "template_URL")]
     pub(crate) url: Option<String>,
@@ -52,11 +53,17 @@ pub(crate) struct RunArguments {
     #[arg(long, value_name = "template_URL")]
     pub(crate) init: Option<String>,
     #[command(flatten)]
-    pub(crate) gateway: Gateway,
+    pub(crate) choices: Choices,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Gateway {
+pub(crate) struct Choices {
+    /// What holds the content: kubo, a daemon that you run beside the follower, or embedded, an IPFS node inside it
+    #[arg(long, value_name = "name", default_value = "kubo")]
+    pub(crate) ipfs: IpfsKind,
+    /// Let the embedded node join the public IPFS network. All its content becomes public
+    #[arg(long)]
+    pub(crate) public: bool,
     /// IPFS gateway that resolves names
     #[arg(long, value_name = "URL", hide = true)]
     pub(crate) gateway: Option<String>,

@@ -168,7 +168,7 @@ mod tests {
         assert!(none.is_none());
         assert!(matches!(parsed("f").ok().unwrap().task, Task::ListAll));
         let Some(Verb::Init(init)) = verb("f a init --gateway g u").2 else { panic!("no init") };
-        assert_eq!((init.url.as_deref(), init.gateway.gateway.as_deref()), (Some("u"), Some("g")));
+        assert_eq!((init.url.as_deref(), init.choices.gateway.as_deref()), (Some("u"), Some("g")));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Runs the commands of `cluster-follow` and prints their results.
 
 use crate::{
-    arguments::{Gateway, InitArguments, RemoveArguments, RunArguments, Verb},
+    arguments::{Choices, InitArguments, RemoveArguments, RunArguments, Verb},
     program::{GO_NAME, Parsed, Task},
     running::{Api, RunningError},
 };
@@ -49,12 +49,12 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
     let name = follower.name();
     match verb {
         Verb::Info => show_info(follower, environment)?,
-        Verb::Init(InitArguments { url, gateway }) => init(follower, url, gateway, environment)?,
-        Verb::Run(RunArguments { init: url, gateway }) => {
+        Verb::Init(InitArguments { url, choices }) => init(follower, url, choices, environment)?,
+        Verb::Run(RunArguments { init: url, choices }) => {
             if url.is_some() && follower.check_initialized().is_ok() {
                 println!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
             } else if url.is_some() {
-                init(follower, url, gateway, environment)?;
+                init(follower, url, choices, environment)?;
             }
             follow::run(follower, environment)?;
         }
@@ -76,14 +76,14 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
 fn init(
     follower: &Follower,
     url: Option<String>,
-    gateway: Gateway,
+    Choices { ipfs, public, gateway }: Choices,
     environment: &Environment,
 ) -> Result<(), FollowError> {
-    let gateway = gateway.gateway.or_else(|| environment.text("IPFS_GATEWAY").map(str::to_owned));
+    let gateway = gateway.or_else(|| environment.text("IPFS_GATEWAY").map(str::to_owned));
     // Scripts that invoke this binary as `ipfs-cluster-follow` expect a `service.json`.
     let format = if follower.program() == GO_NAME { ConfigFormat::Json } else { ConfigFormat::Toml };
     let gateway = gateway.unwrap_or_else(|| DEFAULT_GATEWAY.to_owned());
-    follow::init(follower, &InitFollower { url, gateway, format }, environment)
+    follow::init(follower, &InitFollower { url, gateway, format, ipfs, public }, environment)
 }
 
 fn list_all(program: &str, folder: &Path) -> Result<(), TaskError> {
@@ -122,7 +122,7 @@ fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskE
         }
     }
     println!("Cluster Peer online: {online}");
-    println!("IPFS peer online: {ipfs_online}");
+    println!("IPFS peer online: {}", ipfs_online.unwrap_or(online));
     if let Some(figures) = figures {
         println!("Sync: {figures}");
     }

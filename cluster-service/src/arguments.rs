@@ -79,6 +79,9 @@ pub(crate) struct InitArguments {
     /// What holds the content: kubo, a daemon that you run beside the peer, or embedded, an IPFS node inside it
     #[arg(long, value_name = "name", default_value = "kubo")]
     ipfs: IpfsKind,
+    /// Let the embedded node join the public IPFS network. All its content becomes public
+    #[arg(long)]
+    public: bool,
     /// Format of the configuration file: toml, or json, which Go IPFS Cluster can read too [default: toml; json if
     /// called ipfs-cluster-service]
     #[arg(long, value_name = "name")]
@@ -303,6 +306,7 @@ impl InitArguments {
             consensus,
             datastore,
             ipfs,
+            public,
             format,
             custom_secret,
             peers,
@@ -318,6 +322,7 @@ impl InitArguments {
             consensus,
             datastore,
             ipfs,
+            public,
             format,
             peers,
             random_ports,

@@ -6,7 +6,7 @@ use cluster_testkit::{
     kubo::Kubo,
     mock_kubo::MockKubo,
     ports::{free_ports, loopback},
-    service::Programs,
+    service::{Programs, Service},
 };
 use rustix::{
     pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt},
@@ -60,6 +60,16 @@ impl Follower<Kubo> {
     pub fn beside_kubo(kubo: Kubo) -> Result<Self> {
         let api = kubo.api().to_owned();
         Self::beside(kubo, &api)
+    }
+}
+
+impl Follower<()> {
+    /// Prepares a follower that has no IPFS daemon beside it.
+    ///
+    /// # Errors
+    /// When the programs cannot be built.
+    pub fn alone() -> Result<Self> {
+        Self::beside((), "/ip4/127.0.0.1/tcp/1")
     }
 }
 
@@ -265,12 +275,20 @@ pub fn text(bytes: &[u8]) -> String {
 /// # Errors
 /// When the peer's configuration cannot be read, or lacks the keys for the ID and the address.
 pub fn published<D>(trusted: &OnePeer<D>) -> Result<String> {
-    let file = fs::read_to_string(trusted.peer.base().join("service.toml"))?;
+    published_by(&trusted.peer)
+}
+
+/// Does the same as [`published`] for any peer.
+///
+/// # Errors
+/// As [`published`].
+pub fn published_by(trusted: &Service) -> Result<String> {
+    let file = fs::read_to_string(trusted.base().join("service.toml"))?;
     let key = |name: &str, value: &str| format!("\n{name} = [\"{value}\"] #");
-    let trusted_peers = key("trusted_peers", trusted.peer.id());
+    let trusted_peers = key("trusted_peers", trusted.id());
     ensure!(file.contains("\ntrusted_peers = "), "no trusted_peers in {file}");
     let text = file.replacen("\ntrusted_peers = ", &trusted_peers, 1);
-    let known = key("peer_addresses", trusted.peer.swarm_address());
+    let known = key("peer_addresses", trusted.swarm_address());
     if text.contains("\npeer_addresses = ") {
         return Ok(text.replacen("\npeer_addresses = ", &known, 1));
     }

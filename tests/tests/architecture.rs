@@ -16,7 +16,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("api-types", &["core"]),
     ("datastore", &["runtime", "core"]),
     ("p2p", &["unixfs", "core"]),
-    ("public", &["p2p", "ipfs", "unixfs", "runtime", "core"]),
+    ("public", &["p2p", "names", "ipfs", "unixfs", "runtime", "core"]),
     ("swarm", &["p2p", "xsalsa20", "runtime", "core"]),
     ("consensus", &["runtime", "core"]),
     ("ipfs", &["unixfs", "runtime", "core"]),

@@ -13,6 +13,7 @@
 //! | network | `daemon/settings.rs` | `SwarmConfig`, `swarm/src/host/config.rs` |
 //! | IPFS daemon | `content.rs` | `KuboConfig`, `ipfs/src/config.rs` |
 //! | embedded node | `content.rs` | `NodeConfig`, `node/src/config.rs` |
+//! | public network | `daemon/public.rs` | `PublicConfig`, `public/src/config.rs` |
 //! | peer, allocation | `daemon/settings.rs` | `PeerConfig`, `peer/src/peer.rs` |
 //! | informers | `daemon/settings.rs` | `InformersConfig`, `peer/src/informers.rs` |
 //! | tracker | `daemon/settings.rs` | `TrackerConfig`, `core/src/tracker/config.rs` |
@@ -92,6 +93,7 @@ pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, Resource
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig, TrustedPeers};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;
+pub(crate) use embedded::ALL_IS_PUBLIC;
 pub use embedded::{EmbeddedConfig, IpfsKind};
 pub use environment::{Environment, NoHome, program_folder};
 pub use error::ConfigError;
@@ -101,6 +103,7 @@ pub use gateway::GatewayConfig;
 pub use http_api::{HttpApiConfig, HttpLimits};
 pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
+pub(crate) use loading::FOLLOWER_NODE;
 pub use mistake::{Mistake, Origin, SyntaxMistake};
 pub use observations::{MetricsConfig, TracingConfig};
 pub use open_api::OpenApiError;

@@ -19,6 +19,7 @@ mod node_pins;
 mod node_upkeep;
 mod numbers;
 mod opened_content;
+mod public;
 mod raft_member;
 mod raft_numbers;
 mod running_peer;

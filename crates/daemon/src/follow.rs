@@ -27,7 +27,7 @@ pub use stop::{StopAnswer, stop};
 
 use crate::{
     Config, Environment, ExecutionLock, LockError,
-    config::{ConfigFiles, HttpApiConfig, Lookup},
+    config::{ConfigFiles, FOLLOWER_NODE, HttpApiConfig, Lookup},
     lock::LockCause,
 };
 use std::{
@@ -91,6 +91,11 @@ impl Follower {
             return Ok(());
         }
         Err(FollowError::NotInitialized { program: self.program, name: self.name.clone() })
+    }
+
+    /// Returns whether the follower has an embedded node, and so needs no IPFS daemon.
+    pub fn has_node(&self) -> bool {
+        self.base.join(FOLLOWER_NODE).exists()
     }
 
     fn load(&self, environment: &Environment, lookup: Lookup) -> Result<Config, FollowError> {

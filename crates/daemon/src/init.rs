@@ -12,8 +12,8 @@ pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
 use crate::{
     config::{
-        Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment, IpfsKind, SourceUrl,
-        TrustedPeers, source_text,
+        ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment,
+        IpfsKind, SourceUrl, TrustedPeers, source_text,
     },
     identity::Identity,
     lock::ExecutionLock,
@@ -37,6 +37,8 @@ pub struct InitOptions {
     pub datastore: Option<String>,
     /// What holds the content (`--ipfs`).
     pub ipfs: IpfsKind,
+    /// Whether the embedded node joins the public IPFS network (`--public`).
+    pub public: bool,
     /// Format of the configuration file (`--format`): `toml` or `json`.
     pub format: String,
     /// Peers to trust and to connect to, separated by commas (`--peers`).
@@ -64,6 +66,9 @@ pub fn init(
     options: &InitOptions,
     environment: &Environment,
 ) -> Result<Option<(Config, Identity, ExecutionLock)>, InitError> {
+    if options.public && options.ipfs != IpfsKind::Embedded {
+        return Err(InitError::PublicKubo);
+    }
     let invitation = options.join.as_ref().map(JoinArgument::read).transpose()?;
     let consensus = parse_consensus(&options.consensus)?;
     let format = parse_format(&options.format)?;
@@ -143,6 +148,9 @@ pub fn init(
         return Ok(None);
     }
     welcome.inspect(join::Welcome::report);
+    if config.embedded.as_ref().is_some_and(|node| node.public) {
+        eprintln!("{ALL_IS_PUBLIC}");
+    }
     if options.ipfs == IpfsKind::Kubo {
         kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);
     }
@@ -158,6 +166,9 @@ fn configure(
 ) -> Result<Config, InitError> {
     let mut config = Config::initial_with(engine, consensus, options.ipfs, &options.base, environment)
         .map_err(InitError::Environment)?;
+    if let Some(node) = &mut config.embedded {
+        node.public |= options.public;
+    }
     if options.random_ports {
         config.randomize_ports(environment).map_err(InitError::Ports)?;
     }

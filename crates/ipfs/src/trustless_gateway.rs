@@ -56,14 +56,14 @@ pub struct TrustlessGateway {
     pause: Arc<Pause>,
 }
 
-impl TrustlessGateway {
-    /// Makes a client; opens no connection yet.
+impl GatewayUrl {
+    /// Makes an HTTP client for this address; opens no connection yet.
     ///
     /// # Errors
     /// When the system has no CA certificates.
-    pub fn new(url: GatewayUrl) -> Result<Self, SourceError> {
+    pub fn client(&self) -> Result<Client, SourceError> {
         cluster_runtime::choose_tls_cryptography();
-        let own = url.clone();
+        let own = self.clone();
         let redirects = Policy::custom(move |attempt| {
             match own.may_redirect_to(attempt.url()) && attempt.previous().len() <= MAX_REDIRECTS {
                 true => attempt.follow(),
@@ -72,14 +72,29 @@ impl TrustlessGateway {
         });
         // A gateway with subdomains is another host for each block, so its idle connections would pile up.
         let mut client = Client::builder().redirect(redirects).pool_idle_timeout(Duration::from_secs(5));
-        if url.is_localhost() {
+        if self.is_localhost() {
             client = client.pool_max_idle_per_host(0);
         }
-        if url.is_plain_http() {
+        if self.is_plain_http() {
             client = client.no_proxy().tls_certs_only([]).dns_resolver(Arc::new(Loopback));
         }
         let agent = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));
-        Ok(Self { client: client.user_agent(agent).build().map_err(failed)?, url, pause: Arc::default() })
+        client.user_agent(agent).build().map_err(failed)
+    }
+}
+
+impl TrustlessGateway {
+    /// Makes a client; opens no connection yet.
+    ///
+    /// # Errors
+    /// When the system has no CA certificates.
+    pub fn new(url: GatewayUrl) -> Result<Self, SourceError> {
+        Ok(Self::with_client(url.client()?, url))
+    }
+
+    /// Makes a client whose requests go through `client`.
+    pub fn with_client(client: Client, url: GatewayUrl) -> Self {
+        Self { url, client, pause: Arc::default() }
     }
 
     /// Sends a request, unless the gateway has asked for a pause that is not over.

@@ -6,7 +6,7 @@ use std::{path::PathBuf, time::Duration};
 /// Settings of the embedded node (reference/configuration.md#ipfs_connectorembedded).
 #[derive(Debug, Clone)]
 pub struct NodeConfig {
-    /// The ID that the node reports: that of its peer. Other peers recognise an embedded node by this.
+    /// The ID that the node reports unless it is public: that of its peer. Other peers recognise an embedded node by this.
     pub id: PeerId,
     /// The folder of the node's files.
     pub folder: PathBuf,

@@ -6,8 +6,10 @@
 
 mod config;
 mod node;
+mod public_host;
 mod store;
 
 pub use config::NodeConfig;
 pub use node::Node;
+pub use public_host::PublicHost;
 pub use store::{NodeFigures, UnknownPins, back_up};

@@ -3,7 +3,7 @@
 mod upload;
 
 use crate::{
-    NodeConfig, NodeFigures, UnknownPins,
+    NodeConfig, NodeFigures, PublicHost, UnknownPins,
     store::{BlockStore, Cancel, Result, failed},
 };
 use bytes::Bytes;
@@ -22,7 +22,7 @@ use cluster_core::{
 };
 use cluster_unixfs::LongCid;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, future, stream};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::{Mutex, OwnedMutexGuard, RwLock, Semaphore, mpsc};
 
 /// How many threads may read for the node at once, and how many may write. The pinset's readers share the pool of
@@ -32,7 +32,8 @@ const THREADS: usize = 8;
 /// The embedded IPFS node. Clones are handles of the same node.
 #[derive(Clone)]
 pub struct Node {
-    store: Arc<BlockStore>,
+    pub(crate) store: Arc<BlockStore>,
+    pub(crate) public: Arc<OnceLock<Weak<dyn PublicHost>>>,
     readers: Arc<Semaphore>,
     writers: Arc<Semaphore>,
     /// Held by a collection or a round of upkeep. Only one of them runs at a time.
@@ -59,7 +60,8 @@ impl Node {
     ) -> Result<Self> {
         let store = Arc::new(BlockStore::open(config, open_index)?);
         let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
-        Ok(Self { store, readers, writers, upkeep: Arc::default(), deferral: Arc::default() })
+        let (public, upkeep, deferral) = Default::default();
+        Ok(Self { store, public, readers, writers, upkeep, deferral })
     }
 
     /// Returns how much the node stores. Does not block.
@@ -188,12 +190,18 @@ impl KeptBlocks for Node {
 
 impl IpfsConnector for Node {
     fn id(&self) -> BoxFuture<'_, Result<IpfsId>> {
-        Box::pin(future::ok(IpfsId { id: self.store.config.id, addresses: Vec::new() }))
+        let private = IpfsId { id: self.store.config.id, addresses: Vec::new() };
+        Box::pin(future::ok(self.public_host().map_or(private, |host| host.id())))
     }
 
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<()>> {
         // The tracker limits how many pins run at once.
-        Box::pin(self.run((), move |store, cancel| store.pin(request.cid, request.depth, &*progress, cancel)))
+        let public = self.public_host();
+        Box::pin(self.run((), move |store, cancel| {
+            store.pin(request.cid, request.depth, &*progress, cancel)?;
+            public.inspect(|host| host.on_pinned(&request.cid));
+            Ok(())
+        }))
     }
 
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<()>> {
@@ -229,7 +237,7 @@ impl IpfsConnector for Node {
     }
 
     fn swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>>> {
-        Box::pin(future::ok(Vec::new()))
+        Box::pin(future::ok(self.public_host().map(|host| host.peers()).unwrap_or_default()))
     }
 
     fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem>> {

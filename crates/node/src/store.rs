@@ -97,6 +97,18 @@ impl BlockStore {
         self.locate(&key)?.map_or(Ok(None), |location| self.read(&key, location))
     }
 
+    pub(crate) fn blocks_after(&self, last: Option<&cid::Cid>) -> Result<Vec<cid::Cid>> {
+        let cursor = last.into_iter().fold(Cursor::all(LOCATIONS), |all, last| all.after(rows::key_of(last)));
+        for page in pages(&*self.index, cursor, MAX_PAGE) {
+            let short = |(key, _): &Row| cid_format::shorten(&rows::cid_of(key).ok()?);
+            let cids: Vec<_> = page?.iter().filter_map(short).collect();
+            if !cids.is_empty() {
+                return Ok(cids);
+            }
+        }
+        Ok(Vec::new())
+    }
+
     fn locate(&self, key: &[u8]) -> Result<Option<Location>> {
         self.row(LOCATIONS, key)?.map(|row| Location::decode(&row)).transpose()
     }

@@ -5,9 +5,13 @@
 //! stream, and two writers per connected peer (for wants and for answers), each with a long-lived stream. A writer
 //! dequeues entries only when it is ready to write. This batches concurrent wants into one message, and keeps messages
 //! from piling up for a stalled peer.
+//!
+//! On the public network, [`strangers`] adds limits, and [`asks`] takes the place of the want list: there the caller
+//! chooses whom to ask.
 
 mod answer_writer;
 mod answers;
+mod asks;
 mod block_cache;
 mod counters;
 mod dag_links;
@@ -26,12 +30,17 @@ mod read_ahead;
 mod schema;
 mod session;
 mod shared;
+mod strangers;
 mod want_list;
 mod want_writer;
 
+pub use asks::{Answer, Answers, MAX_ASKED};
 pub use counters::BitswapCounters;
 pub use dialect::{IDS, PROTOCOLS as BITSWAP_PROTOCOLS};
 pub use exchange::Bitswap;
+pub use frame::FrameReader;
+pub use message::WantKind;
+pub use schema::fields;
 
 #[cfg(test)]
 mod tests;

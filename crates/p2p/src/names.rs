@@ -10,7 +10,7 @@ use hickory_resolver::{
     system_conf,
 };
 use parking_lot::Mutex;
-use std::fs;
+use std::{fs, net::IpAddr};
 
 /// The file that lists the name servers. It may appear after the start, when the network comes up late, and it
 /// changes with the network.
@@ -50,4 +50,10 @@ pub fn settings() -> Settings {
 pub fn resolver() -> Result<TokioResolver, NetError> {
     let (config, options) = settings();
     TokioResolver::builder_with_config(config, TokioRuntimeProvider::default()).with_options(options).build()
+}
+
+/// Returns the IP addresses of a host name; none if it cannot be resolved.
+pub async fn ips(name: &str) -> Vec<IpAddr> {
+    let Ok(resolver) = resolver() else { return Vec::new() };
+    resolver.lookup_ip(name).await.map(|found| found.iter().collect()).unwrap_or_default()
 }

@@ -4,7 +4,7 @@
 use cluster_core::{PeerId, ports::BoxFuture};
 use futures_util::io::{AsyncRead, AsyncWrite};
 use libp2p::StreamProtocol;
-use std::pin::Pin;
+use std::{pin::Pin, sync::OnceLock};
 
 /// A stream to or from a peer. It can be read and written.
 pub trait Duplex: AsyncRead + AsyncWrite + Send {}
@@ -50,4 +50,19 @@ pub trait OpenStreams: Send + Sync + 'static {
         peer: PeerId,
         protocols: &'static [StreamProtocol],
     ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>>;
+}
+
+/// Lets components that are created before the host open streams through it later. Opening a stream fails until the
+/// `OnceLock` is set.
+impl<H: OpenStreams> OpenStreams for OnceLock<H> {
+    fn open(
+        &self,
+        peer: PeerId,
+        protocols: &'static [StreamProtocol],
+    ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
+        match self.get() {
+            Some(host) => host.open(peer, protocols),
+            None => Box::pin(async { Err(OpenError::NotConnected("the swarm is starting".to_owned())) }),
+        }
+    }
 }

@@ -4,10 +4,13 @@ use futures_util::{FutureExt, future::BoxFuture};
 use libp2p::{
     Multiaddr, Transport,
     core::transport::{DialOpts, ListenerId, PortUse, TransportError, TransportEvent},
+    multiaddr::Protocol,
     tcp,
 };
+use socket2::{Domain, Socket, Type};
 use std::{
     io,
+    net::{IpAddr, SocketAddr},
     pin::Pin,
     task::{Context, Poll},
 };
@@ -66,4 +69,26 @@ impl Transport for OwnPortTcp {
     ) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
         Pin::new(&mut self.tcp).poll(context)
     }
+}
+
+/// Checks that the address is available by briefly binding to it.
+///
+/// # Errors
+/// When it is not. libp2p would not notice, because it shares a TCP port with whoever else does so.
+pub fn check_free(address: &Multiaddr) -> io::Result<()> {
+    let mut parts = address.iter();
+    let ip: IpAddr = match parts.next() {
+        Some(Protocol::Ip4(ip)) => ip.into(),
+        Some(Protocol::Ip6(ip)) => ip.into(),
+        _ => return Ok(()),
+    };
+    let Some(Protocol::Tcp(port)) = parts.next() else { return Ok(()) };
+    let address = SocketAddr::new(ip, port);
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    if ip.is_ipv6() {
+        socket.set_only_v6(true)?;
+    }
+    socket.set_reuse_address(true)?;
+    socket.bind(&address.into())?;
+    socket.listen(1)
 }

@@ -17,4 +17,4 @@ pub(crate) use checking::Walk;
 pub use copying::copy_content;
 pub use missing::Unavailable;
 pub use sources::{ContentPeers, Sources};
-pub use supplied::Supplied;
+pub use supplied::{Strangers, Supplied};

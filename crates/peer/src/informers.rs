@@ -71,6 +71,11 @@ impl Informers {
         });
     }
 
+    /// Tells the other peers that this one has an embedded node, although the IDs of the two differ.
+    pub fn report_public_node(&self) {
+        self.report(|report| report.public_node = true);
+    }
+
     pub(crate) fn own_report(&self) -> Option<PeerReport> {
         *self.report.borrow()
     }

@@ -40,7 +40,7 @@ pub use alerts::raise_alerts;
 pub use block_release::BlockRelease;
 pub use cluster_facts::ClusterFacts;
 pub use confirming::Confirming;
-pub use content::{ContentPeers, Sources, Supplied, Unavailable, copy_content};
+pub use content::{ContentPeers, Sources, Strangers, Supplied, Unavailable, copy_content};
 pub use expiry::Expiry;
 pub use go_repair::GoRepair;
 pub use informers::{

@@ -35,6 +35,9 @@ pub struct PeerReport {
     pub(crate) misfits: u64,
     /// The digest of its facts of the cluster.
     pub(crate) facts: u32,
+    /// Whether its IPFS daemon is an embedded node with an ID of its own.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) public_node: bool,
 }
 
 impl PeerReport {
@@ -79,6 +82,11 @@ impl PingValue {
                 .collect(),
             report: None,
         }
+    }
+
+    /// Returns whether `sender`, whose ping this is, has an embedded node.
+    pub(crate) fn has_node(&self, sender: &PeerId) -> bool {
+        self.ipfs_id == Some(*sender) || self.report.is_some_and(|report| report.public_node)
     }
 
     /// Serializes the ping's payload as JSON.

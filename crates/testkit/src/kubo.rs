@@ -164,6 +164,20 @@ impl Kubo {
     }
 
     /// Makes a new repository without public peers.
+    /// Starts a daemon whose configuration `edit` has changed.
+    ///
+    /// # Errors
+    /// If it does not start.
+    pub fn start_with(binary: &KuboBinary, edit: impl FnOnce(&mut serde_json::Value)) -> Result<Self> {
+        let mut kubo = Self::init(binary, &[])?;
+        let file = kubo.repo_path().join("config");
+        let mut config = serde_json::from_slice(&fs::read(&file)?)?;
+        edit(&mut config);
+        fs::write(file, config.to_string())?;
+        kubo.run()?;
+        Ok(kubo)
+    }
+
     fn init(binary: &KuboBinary, launcher: &[String]) -> Result<Self> {
         let kubo = Self {
             program: binary.0.clone(),

@@ -47,13 +47,14 @@ impl OwnNetwork {
             .args(["sh", "-c", ENTER])
             .arg(folder.path())
             .arg(env::current_exe()?)
-            .args(["--exact", test, "--nocapture"])
+            .args(["--exact", test, "--nocapture", "--include-ignored"])
             .env(FOLDER, folder.path())
             .output()
             .context("cannot run unshare")?;
         let said = [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
         ensure!(output.status.success(), "the test failed in a network of its own:\n{}", said.join("\n"));
         ensure!(said[0].contains("1 passed"), "there is no test {test}:\n{}", said[0]);
+        print!("{}", said[0]);
         Ok(None)
     }
 

@@ -115,6 +115,12 @@ pub fn matches<const S: usize>(cid: &CidGeneric<S>, data: &[u8]) -> Option<bool>
     Some(digest.len() >= HashFunction::SHORTEST && hash.begins_with(data, digest))
 }
 
+/// Hashes `data` with the function `code`, and keeps `length` bytes. `None` if [`matches`] would not accept such a hash.
+pub fn multihash(code: u64, length: usize, data: &[u8]) -> Option<Multihash<64>> {
+    let hash = HashFunction::from_code(code).ok().filter(|_| length >= HashFunction::SHORTEST)?;
+    Multihash::wrap(code, hash.output(data, length.min(64)).get(..length)?).ok()
+}
+
 /// Returns for each block whether its data [`matches`] its CID. Faster than checking them one by one.
 pub fn match_each<'a>(blocks: impl IntoIterator<Item = (&'a LongCid, &'a [u8])>) -> Vec<bool> {
     let blocks: Vec<_> = blocks.into_iter().collect();

@@ -107,14 +107,19 @@ impl HashFunction {
         digests.into_iter().map(Digest::new).collect()
     }
 
-    /// Returns whether the hash of `data` begins with `digest`. The output of BLAKE3 goes on beyond the usual 32 bytes.
+    /// Returns whether the hash of `data` begins with `digest`.
     pub(crate) fn begins_with(self, data: &[u8], digest: &[u8]) -> bool {
+        self.output(data, digest.len()).starts_with(digest)
+    }
+
+    /// Returns the hash of `data`. That of BLAKE3 goes on beyond the usual 32 bytes, and has `length` bytes.
+    pub(crate) fn output(self, data: &[u8], length: usize) -> Vec<u8> {
         if self.0 != 0x1e {
-            return self.digest(data).as_ref().starts_with(digest);
+            return self.digest(data).as_ref().to_vec();
         }
-        let mut output = vec![0; digest.len()];
+        let mut output = vec![0; length];
         blake3::Hasher::new().update(data).finalize_xof().fill(&mut output);
-        output == digest
+        output
     }
 
     /// Hashes `data`. For the identity hash this returns an empty digest; callers must use `data` itself instead.

@@ -13,6 +13,7 @@ pub fn targets() -> impl Iterator<Item = Target> {
         cluster_consensus::fuzzing::TARGETS.as_slice(),
         cluster_api::fuzzing::TARGETS.as_slice(),
         cluster_daemon::fuzzing::TARGETS.as_slice(),
+        cluster_public::fuzzing::TARGETS.as_slice(),
         cluster_swarm::fuzzing::TARGETS.as_slice(),
     ];
     all.into_iter().flatten().copied()

@@ -138,6 +138,14 @@ impl Corpus {
         let name = [&[1, b'x'][..], &service].concat();
         let answer = [&head[..], &name, &[0, 16, 0, 1, 0, 0, 0, 120], &length, &texts].concat();
         self.write("mdns", "answer", &answer)?;
+        let provider =
+            format!(r#"{{"ID":"{peer}","Addrs":["/dns4/a.example/tcp/443/https","{}"]}}"#, addresses[0]);
+        self.write("routing", "router", format!("{provider}\n{{\"Providers\":[{provider}]}}").as_bytes())?;
+        for vector in self.read("identify-ping-kad")?.iter().filter(|it| it["name"] == "/ipfs/lan/kad/1.0.0")
+        {
+            // The first byte is the length.
+            self.write("routing", "dht", &bytes(vector, "hex")?[1..])?;
+        }
         self.requests()
     }
 

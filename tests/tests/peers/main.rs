@@ -45,6 +45,7 @@ mod other_gateways;
 mod partition;
 mod pinning_service;
 mod powercut;
+mod public_network;
 mod raft;
 mod raft_peers;
 mod raft_storm;

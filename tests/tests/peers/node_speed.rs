@@ -20,13 +20,13 @@ fn start(holder: Holder) -> ContentPeer {
     patient(ContentPeer::start(holder, &[]).unwrap())
 }
 
-fn patient(mut peer: ContentPeer) -> ContentPeer {
+pub(crate) fn patient(mut peer: ContentPeer) -> ContentPeer {
     peer.limit = Duration::from_secs(3600);
     peer
 }
 
 /// Runs `round` for the node and for Kubo in turn, and prints how many times as fast the node is.
-fn compare(what: &str, mut round: impl FnMut(usize) -> Duration) {
+pub(crate) fn compare(what: &str, mut round: impl FnMut(usize) -> Duration) {
     let mut sums = [Duration::ZERO; 2];
     (0..2 * ROUNDS).for_each(|turn| sums[turn % 2] += round(turn % 2));
     println!(

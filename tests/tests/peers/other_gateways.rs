@@ -90,7 +90,19 @@ impl Origin {
     }
 }
 
-fn serve(mut stream: impl Read + Write, answer: &impl Fn(&str) -> Answer) -> io::Result<()> {
+/// Returns the settings of a server with a certificate that it has signed itself, and that certificate.
+pub(crate) fn tls_for(host: &str) -> (ServerConfig, String) {
+    let own = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
+    let key = PrivateKeyDer::try_from(own.key_pair.serialize_der()).unwrap();
+    let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(vec![own.cert.der().clone()], key);
+    (tls.unwrap(), own.cert.pem())
+}
+
+pub(crate) fn serve(mut stream: impl Read + Write, answer: &impl Fn(&str) -> Answer) -> io::Result<()> {
     let head: Vec<_> = BufReader::new(&mut stream)
         .lines()
         .map_while(Result::ok)
@@ -110,18 +122,10 @@ fn node_with(gateways: &str) -> ContentPeer {
 #[test]
 fn a_dag_comes_as_one_car_file_over_https_and_a_dead_gateway_is_left() {
     let origin = Origin::start();
-    let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_no_client_auth()
-        .with_single_cert(
-            vec![own.cert.der().clone()],
-            PrivateKeyDer::try_from(own.key_pair.serialize_der()).unwrap(),
-        );
-    let (port, asked) = origin.front(Some(tls.unwrap()), |_, body| ("200 OK", body));
+    let (tls, pem) = tls_for("127.0.0.1");
+    let (port, asked) = origin.front(Some(tls), |_, body| ("200 OK", body));
     let certificate = origin.folder.path().join("ca.pem");
-    fs::write(&certificate, own.cert.pem()).unwrap();
+    fs::write(&certificate, pem).unwrap();
     let (silent, broken) = (TcpListener::bind("127.0.0.1:0").unwrap(), FileServer::start("").unwrap());
     broken.answer("504 Gateway Timeout", &[], "");
     let gateways =

@@ -160,6 +160,17 @@ impl Document {
         self.set("api.restapi.http_listen_multiaddress", json!([format!("/unix{socket}")]), Origin::Default);
     }
 
+    /// Adds an embedded node with the settings of a file that must have no others.
+    pub(super) fn take_node_from(&mut self, entries: &[Entry]) -> Result<(), Vec<Mistake>> {
+        let Self { values, mut mistakes, .. } = Self::of_file(entries, ConfigFormat::Toml);
+        for (path, (_, origin)) in values.iter().filter(|(path, _)| !path.starts_with(NODE_SECTIONS[0])) {
+            mistakes.push(Mistake::new(path, "this file is only for the embedded node", origin.clone()));
+        }
+        self.sections.insert(NODE_SECTIONS[0].to_owned());
+        self.values.extend(values);
+        if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
+    }
+
     /// Adds the embedded node and the gateway, with their defaults.
     pub(super) fn add_node(&mut self) {
         self.sections.extend(NODE_SECTIONS.map(str::to_owned));

@@ -2,13 +2,17 @@
 
 use super::{
     byte_size::ByteSize,
-    notation::{GatewayUrls, HOUR, OptionalDuration, SpaceLimit},
+    notation::{Addresses, AnySize, AtLeast, GatewayUrls, HOUR, OptionalDuration, PeerAddresses, SpaceLimit},
 };
+use cluster_core::Multiaddr;
 use cluster_ipfs::GatewayUrl;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
 use std::{path::PathBuf, str::FromStr, time::Duration};
+
+/// What `init` prints for a public node.
+pub(crate) const ALL_IS_PUBLIC: &str = "this peer joins the public IPFS network: all its content becomes public, and anybody can find and read it";
 
 /// What holds a peer's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,4 +54,47 @@ pub struct EmbeddedConfig {
     #[default(Some(30 * 24 * HOUR))]
     #[serde(with = "OptionalDuration")]
     pub verify_interval: Option<Duration>,
+    /// Join the public IPFS network. Everybody can then find and read all content of this peer, and its pins get
+    /// content from strangers.
+    pub public: bool,
+    /// Addresses of TCP and QUIC on which a public node listens for strangers.
+    #[default(parsed(&PUBLIC_LISTEN))]
+    #[serde(with = "Addresses")]
+    pub public_listen_multiaddress: Vec<Multiaddr>,
+    /// If not empty, strangers are told exactly these addresses.
+    #[serde(with = "Addresses")]
+    pub public_announce_multiaddress: Vec<Multiaddr>,
+    /// Peers through which a public node joins the DHT.
+    #[default(parsed(&PUBLIC_BOOTSTRAP))]
+    #[serde(with = "PeerAddresses")]
+    pub public_bootstrap: Vec<Multiaddr>,
+    /// Delegated routers, which a public node asks beside the DHT. They learn which CIDs it searches for.
+    #[default(parsed(&["https://delegated-ipfs.dev"]))]
+    #[serde(with = "GatewayUrls")]
+    pub public_routers: Vec<GatewayUrl>,
+    /// With more connections to strangers, the least useful ones are closed.
+    #[default(400)]
+    #[serde(with = "AtLeast::<32>")]
+    pub public_max_connections: usize,
+    /// Content that all strangers together get per second, such as "5MB". "0B" is no limit.
+    #[default(ByteSize::mebibytes(0))]
+    #[serde(with = "AnySize")]
+    pub public_upload_max: ByteSize,
+}
+
+const PUBLIC_LISTEN: [&str; 4] = [
+    "/ip4/0.0.0.0/tcp/4001",
+    "/ip4/0.0.0.0/udp/4001/quic-v1",
+    "/ip6/::/tcp/4001",
+    "/ip6/::/udp/4001/quic-v1",
+];
+
+/// Some of Kubo's bootstrap peers: all that the domain names, and one that needs no DNS.
+const PUBLIC_BOOTSTRAP: [&str; 2] = [
+    "/dnsaddr/bootstrap.libp2p.io",
+    "/ip4/104.131.131.82/tcp/4001/p2p/QmaCpDMGvV2BGHeYERUEnRQAwe3N8SzbUtfsmvsqQLuvuJ",
+];
+
+fn parsed<T: FromStr>(texts: &[&str]) -> Vec<T> {
+    texts.iter().filter_map(|text| text.parse().ok()).collect()
 }

@@ -19,6 +19,9 @@ use std::{
 };
 use zeroize::Zeroizing;
 
+/// If a follower's folder has this file, the follower has an embedded node with the settings in it.
+pub(crate) const FOLLOWER_NODE: &str = "node.toml";
+
 /// A loaded configuration, with the warnings and other details collected while parsing it.
 pub(super) struct Loaded {
     pub(super) config: Config,
@@ -178,6 +181,14 @@ impl Config {
         let mut document = Document::of_file(entries, format);
         if let Role::Follower { socket } = role {
             document.become_follower(socket);
+            let path = base.join(FOLLOWER_NODE);
+            if path.exists() {
+                let place = path.display().to_string();
+                let entries = read_entries(&Self::read(&path)?, &place, ConfigFormat::Toml)?;
+                document
+                    .take_node_from(&entries)
+                    .map_err(|mistakes| ConfigError::Mistakes { place, mistakes })?;
+            }
         }
         document.overlay(environment);
         let refuse = |mistakes| ConfigError::Mistakes { place: place.to_owned(), mistakes };

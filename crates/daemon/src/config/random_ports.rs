@@ -19,7 +19,14 @@ impl Config {
         let mut taken = Taken::default();
 
         let proxy = self.ipfsproxy.as_mut().map(|proxy| &mut proxy.listen_multiaddress);
+        let public = self.embedded.as_mut().filter(|node| node.public);
+        let mut public = public.map(|node| &mut node.public_listen_multiaddress);
+        // The defaults name IPv6, which not every machine has.
+        if let Some(list) = public.as_mut().filter(|_| TcpListener::bind("[::]:0").is_err()) {
+            list.retain(|address| !matches!(address.iter().next(), Some(Protocol::Ip6(_))));
+        }
         let lists = [
+            ("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", public),
             ("CLUSTER_LISTENMULTIADDRESS", Some(&mut self.cluster.listen_multiaddress)),
             ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", http_list(&mut self.restapi)),
             ("CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS", http_list(&mut self.pinsvcapi)),

@@ -104,9 +104,9 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
         "metric_type" => text("reposize"),
-        "memory_budget" | "storage_max" | "repair_max_bytes" => text("64MiB"),
-        "gateways" => list("https://gateway.example"),
-        "peer_addresses" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
+        "memory_budget" | "storage_max" | "repair_max_bytes" | "public_upload_max" => text("64MiB"),
+        "gateways" | "public_routers" => list("https://gateway.example"),
+        "peer_addresses" | "public_bootstrap" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
         "jaeger_agent_endpoint" => text("/ip4/10.0.0.1/udp/1"),
         // The minimum and maximum are validated together, so `companions` sets whichever is not under test.
         "replication_factor_min" | "replication_factor_max" => ("2".to_owned(), json!(2)),

@@ -10,6 +10,7 @@ use super::{
     listen, node_pins,
     numbers::PinsetNumbers,
     opened_content::OpenedContent,
+    public::Public,
     raft_numbers::RaftNumbers,
     settings,
 };
@@ -40,6 +41,7 @@ pub(super) struct Assembly {
     pub(super) swarm: Swarm,
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
+    pub(super) public: Option<Public>,
     others: Arc<Sources>,
     pub(super) denylists: DenylistFolder,
     pub(super) watch: IpfsWatch,
@@ -122,7 +124,10 @@ impl Assembly {
         };
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
         let numbers = Registry::new();
-        let content = OpenedContent::open(prepared, &numbers)?;
+        let content = OpenedContent::open(prepared, denylists.denylist(), &numbers).await?;
+        if content.public.is_some() {
+            informers.report_public_node();
+        }
         if let Some(node) = &content.node {
             node_pins::await_next_second(node).await;
         }
@@ -133,7 +138,7 @@ impl Assembly {
         let swarm = Swarm::start(settings::swarm(prepared), parts).await?;
         let content_peers =
             ContentPeers { network: swarm.network(), exchange: swarm.content(), metrics: board.clone() };
-        let ipfs = content.connect(prepared, &swarm, content_peers.clone(), trusted);
+        let ipfs = content.connect(prepared, &swarm, content_peers.clone(), opened.store.clone(), trusted);
 
         let connected = opened_consensus.connect(&opened.store, &swarm, (&trust, &board)).await;
         let (consensus, writer, tracker_feed) = match connected {
@@ -174,6 +179,7 @@ impl Assembly {
             swarm,
             ipfs,
             node: content.node,
+            public: content.public,
             others,
             denylists,
             watch,

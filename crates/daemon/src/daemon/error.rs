@@ -44,6 +44,12 @@ pub enum DaemonError {
     /// A denylist cannot be read.
     #[error(transparent)]
     Denylist(#[from] cluster_names::DenylistError),
+    /// The host on the public IPFS network cannot start.
+    #[error("joining the public IPFS network (ipfs_connector.embedded.public_listen_multiaddress): {0}")]
+    Public(#[from] cluster_public::PublicError),
+    /// The store of the keys to announce cannot be opened.
+    #[error("opening the folder `announced`, which may be deleted: {0}")]
+    AnnouncedKeys(cluster_core::ports::datastore::StoreError),
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),

@@ -1,11 +1,12 @@
 //! A running peer's Kubo or embedded node, and its ties to the other peers.
 
-use super::{DaemonError, node_numbers};
+use super::{DaemonError, node_numbers, public::Public};
 use crate::{content, prepared::Prepared};
-use cluster_core::ports::{ContentSource, IpfsConnector};
+use cluster_core::ports::{ContentSource, Datastore, IpfsConnector};
 use cluster_ipfs::{KuboMetrics, TrustlessGateway};
+use cluster_names::Denylist;
 use cluster_node::Node;
-use cluster_peer::{ContentPeers, Supplied};
+use cluster_peer::{ContentPeers, Strangers, Supplied};
 use cluster_swarm::{Swarm, Trusted};
 use prometheus::Registry;
 use std::{io::ErrorKind, path::Path, sync::Arc};
@@ -13,14 +14,19 @@ use std::{io::ErrorKind, path::Path, sync::Arc};
 pub(super) struct OpenedContent {
     own: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
+    pub(super) public: Option<Public>,
     gateways: Vec<Arc<dyn ContentSource>>,
 }
 
 impl OpenedContent {
-    pub(super) fn open(prepared: &Prepared, numbers: &Registry) -> Result<Self, DaemonError> {
+    pub(super) async fn open(
+        prepared: &Prepared,
+        denylist: Denylist,
+        numbers: &Registry,
+    ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
             let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(numbers)?);
-            return Ok(Self { own: Arc::new(kubo), node: None, gateways: Vec::new() });
+            return Ok(Self { own: Arc::new(kubo), node: None, public: None, gateways: Vec::new() });
         };
         let mut gateways: Vec<Arc<dyn ContentSource>> = Vec::new();
         for url in &embedded.gateways {
@@ -35,7 +41,11 @@ impl OpenedContent {
             }
         })?;
         node_numbers::register(numbers, &node)?;
-        Ok(Self { own: Arc::new(node.clone()), node: Some(node), gateways })
+        let public = match embedded.public {
+            true => Some(Public::start(prepared, embedded, &node, denylist, numbers).await?),
+            false => None,
+        };
+        Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, gateways })
     }
 
     /// Serves the content to other peers, and returns a connector whose pins get content from them.
@@ -44,18 +54,28 @@ impl OpenedContent {
         prepared: &Prepared,
         swarm: &Swarm,
         peers: ContentPeers,
+        store: Arc<dyn Datastore>,
         trusted: Trusted,
     ) -> Arc<dyn IpfsConnector> {
         // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
         let has_secret = prepared.config.cluster.secret.is_some();
         swarm.serve_content(self.own.clone(), Arc::new(move |peer| has_secret || trusted(peer)));
+        let strangers = self.public.as_ref().map(|public| {
+            let network = public.network().clone();
+            Strangers {
+                session: Box::new(move |origins| network.session(origins)),
+                peers: peers.clone(),
+                store,
+            }
+        });
         Arc::new(match self.node {
             Some(_) => Supplied::node(
                 self.own.clone(),
                 peers,
                 self.gateways.clone(),
                 prepared.config.ipfshttp.pin_timeout,
-            ),
+            )
+            .with_strangers(strangers),
             None => Supplied::kubo(self.own.clone(), peers),
         })
     }

@@ -118,7 +118,7 @@ impl RunningPeer {
     /// # Errors
     /// The store fails, or a part did not stop in time.
     pub async fn stop(self) -> Result<Membership, DaemonError> {
-        let Self { assembly, tasks, serving, threads, traces } = self;
+        let Self { mut assembly, tasks, serving, threads, traces } = self;
         let raft = assembly.consensus.raft.clone();
         let mut orderly = serving.stop(STOP_LIMIT).await;
         let membership = match &raft {
@@ -130,6 +130,9 @@ impl RunningPeer {
             orderly &= tokio::time::timeout(STOP_LIMIT, raft.stop()).await.is_ok();
         }
         orderly &= tokio::time::timeout(STOP_LIMIT, assembly.swarm.stop()).await.is_ok();
+        if let Some(public) = assembly.public.take() {
+            orderly &= tokio::time::timeout(STOP_LIMIT, public.stop()).await.unwrap_or(false);
+        }
         assembly.drops.log_all();
         let (store, node) = (assembly.opened.store.clone(), assembly.node.clone());
         // The writer's thread ends when the last handle to the writer is dropped. Drop them all before waiting for it.

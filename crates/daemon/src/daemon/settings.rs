@@ -139,6 +139,9 @@ pub(super) fn informers(config: &Config) -> InformersConfig {
     }
 }
 
+/// What the libp2p hosts call themselves.
+pub(super) const AGENT: &str = concat!("cluster-service/", env!("CARGO_PKG_VERSION"));
+
 pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
     let cluster = &prepared.config.cluster;
     let limits = &cluster.resource_manager;
@@ -178,7 +181,7 @@ pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
             // the warning about mismatched cluster names.
             ConsensusConfig::Raft(_) => "(raft)".to_owned(),
         },
-        agent_version: concat!("cluster-service/", env!("CARGO_PKG_VERSION")).to_owned(),
+        agent_version: AGENT.to_owned(),
         follower: cluster.follower_mode,
     }
 }

@@ -14,6 +14,9 @@ use std::{io, path::PathBuf, time::Duration};
 /// Why a `cluster-follow` command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
+    /// `--public` was given for a follower with Kubo.
+    #[error("--public needs --ipfs embedded; Kubo has its own settings")]
+    PublicKubo,
     /// The name of the cluster is empty, begins with a dot, or contains `/` or a zero byte.
     #[error("{name:?} is not a valid cluster name: use a name that has no / and does not start with a dot")]
     Name {

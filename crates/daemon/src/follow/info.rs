@@ -18,8 +18,8 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 pub struct Info {
     /// Where the follower's configuration comes from, and whether it can be fetched.
     pub source: SourceState,
-    /// Whether the follower's IPFS daemon is reachable.
-    pub ipfs_online: bool,
+    /// Whether the follower's IPFS daemon is reachable; `None` for an embedded node, which runs when the follower does.
+    pub ipfs_online: Option<bool>,
 }
 
 /// Where the configuration of a follower comes from, and whether it can be fetched.
@@ -64,9 +64,12 @@ pub fn info(follower: &Follower, environment: &Environment) -> Result<Info, Foll
         }
         Err(error) => return Err(error),
     };
+    if follower.has_node() {
+        return Ok(Info { source, ipfs_online: None });
+    }
     let ipfs = Kubo::new(crate::content::kubo_config(&config))?;
     let runtime = daemon::runtime().map_err(FollowError::Runtime)?;
     let id = async { tokio::time::timeout(ANSWER_LIMIT, ipfs.id()).await };
-    let ipfs_online = matches!(runtime.block_on(id), Ok(Ok(_)));
+    let ipfs_online = Some(matches!(runtime.block_on(id), Ok(Ok(_))));
     Ok(Info { source, ipfs_online })
 }

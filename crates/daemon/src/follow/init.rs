@@ -3,7 +3,7 @@
 use super::{FollowError, Follower, gateway};
 use crate::{
     Environment, Identity,
-    config::{ConfigFormat, source_text},
+    config::{ALL_IS_PUBLIC, ConfigFormat, FOLLOWER_NODE, IpfsKind, source_text},
 };
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file, sync_parent};
 use std::{
@@ -22,6 +22,10 @@ pub struct InitFollower {
     pub gateway: String,
     /// Format of the configuration file to write.
     pub format: ConfigFormat,
+    /// What holds the content (`--ipfs`).
+    pub ipfs: IpfsKind,
+    /// Whether the embedded node joins the public IPFS network (`--public`).
+    pub public: bool,
 }
 
 /// Atomically creates a follower's folder, and prints the result to standard output. Does not fetch the configuration
@@ -34,6 +38,9 @@ pub fn init(
     options: &InitFollower,
     environment: &Environment,
 ) -> Result<(), FollowError> {
+    if options.public && options.ipfs != IpfsKind::Embedded {
+        return Err(FollowError::PublicKubo);
+    }
     let place = gateway::resolve(options.url.as_deref().unwrap_or_default(), &options.gateway)?;
     let base = follower.base();
     if fs::symlink_metadata(base).is_ok() {
@@ -41,7 +48,11 @@ pub fn init(
     }
     let identity = Identity::for_new_peer(environment)?;
     let file = options.format.file_name();
-    make(base, &identity, file, source_text(&place.url, options.format).as_bytes())?;
+    let mut files = vec![(file, source_text(&place.url, options.format).to_string())];
+    if options.ipfs == IpfsKind::Embedded {
+        files.push((FOLLOWER_NODE, format!("[ipfs_connector.embedded]\npublic = {}\n", options.public)));
+    }
+    make(base, &identity, &files)?;
     if place.by_gateway {
         println!("This is not an HTTP URL, so it is taken for a name in IPFS:");
         println!("The settings of this peer will be fetched from");
@@ -54,13 +65,19 @@ pub fn init(
     println!("Cluster \"{name}\" follower peer initialized.");
     println!();
     println!("Start it with: {program} \"{name}\" run");
-    println!("An IPFS daemon must run on this machine for that.");
+    match (options.ipfs, options.public) {
+        (IpfsKind::Kubo, _) => println!("An IPFS daemon must run on this machine for that."),
+        (IpfsKind::Embedded, true) => println!("Note: {ALL_IS_PUBLIC}."),
+        (IpfsKind::Embedded, false) => {
+            println!("Without --public, it gets content only from ipfs-cluster-rs peers.")
+        }
+    }
     Ok(())
 }
 
 /// Creates the follower's folder atomically: writes the identity and configuration to a temporary folder, then renames
 /// that folder to `base`.
-fn make(base: &Path, identity: &Identity, file: &str, text: &[u8]) -> Result<(), FollowError> {
+fn make(base: &Path, identity: &Identity, files: &[(&str, String)]) -> Result<(), FollowError> {
     let failed = |source: io::Error| FollowError::Folder { path: base.to_owned(), source };
     let parent = base.parent().unwrap_or(Path::new("/"));
     make_private_folder(parent).map_err(failed)?;
@@ -68,7 +85,9 @@ fn make(base: &Path, identity: &Identity, file: &str, text: &[u8]) -> Result<(),
     let new = tempfile::Builder::new().prefix(".new-").permissions(private).tempdir_in(parent);
     let new = new.map_err(failed)?;
     identity.save(new.path())?;
-    replace_file(&new.path().join(file), PRIVATE, text).map_err(failed)?;
+    for (file, text) in files {
+        replace_file(&new.path().join(file), PRIVATE, text.as_bytes()).map_err(failed)?;
+    }
     fs::rename(new.path(), base).map_err(failed)?;
     // Dropping `new` would try to remove the folder under its temporary name, which no longer exists.
     let _ = new.keep();

@@ -22,10 +22,14 @@ pub fn remove(follower: &Follower, force: bool) -> Result<RemoveAnswer, FollowEr
     let base = follower.base();
     let _lock = follower.lock()?;
     let question = format!(
-        "The follower peer for \"{}\" will be removed with its identity: everything in {}. What it pinned in IPFS stays \
-         pinned. Continue? [y/n]:",
+        "The follower peer for \"{}\" will be removed with its identity: everything in {}. {} Continue? [y/n]:",
         follower.name(),
-        base.display()
+        base.display(),
+        if follower.has_node() {
+            "That includes the content there."
+        } else {
+            "What it pinned in IPFS stays pinned."
+        }
     );
     if !force && !confirm_on_terminal(&question)? {
         return Ok(RemoveAnswer::Kept);

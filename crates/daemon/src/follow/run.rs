@@ -66,9 +66,11 @@ async fn follow(
     let mut signals = StopSignal::listen().map_err(FollowError::Runtime)?;
     println!("Starting the IPFS Cluster follower peer for \"{}\".", follower.name());
     println!("CTRL-C to stop it.");
-    println!("Checking if IPFS is online (will wait for 2 minutes)...");
     let ready = async {
-        wait_for_ipfs(&follower.defaults(environment)?).await?;
+        if !follower.has_node() {
+            println!("Checking if IPFS is online (will wait for 2 minutes)...");
+            wait_for_ipfs(&follower.defaults(environment)?).await?;
+        }
         load(follower.clone(), environment.clone()).await
     };
     let config = tokio::select! {

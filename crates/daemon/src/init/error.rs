@@ -18,6 +18,9 @@ pub enum InitError {
     /// The value of `--datastore` is not recognised.
     #[error("choosing datastore: {0}")]
     Datastore(UnknownChoice),
+    /// `--public` was given for a peer with Kubo.
+    #[error("choosing the network: --public needs --ipfs embedded; Kubo has its own settings")]
+    PublicKubo,
     /// The value of `--format` is not recognised.
     #[error("choosing format: {0}")]
     Format(UnknownChoice),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The components (`tracing` targets) affected by a bare level, as in `--loglevel debug`.
-const COMPONENTS: [&str; 30] = [
+const COMPONENTS: [&str; 31] = [
     "cluster",
     "restapi",
     "restapilog",
@@ -34,6 +34,7 @@ const COMPONENTS: [&str; 30] = [
     "service",
     "swarm",
     "bitswap",
+    "public",
     "informers",
 ];
 

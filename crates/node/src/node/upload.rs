@@ -6,6 +6,7 @@ use cluster_core::ports::{
     BoxStream,
     ipfs_connector::{ContentBlock, IpfsError},
 };
+use cluster_unixfs::cid_format::shorten;
 use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
 use std::{sync::Arc, time::Duration};
 
@@ -55,8 +56,15 @@ impl Node {
     /// Stores a batch, and collects garbage if it needs the space.
     async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
         loop {
-            let (upload, batch) = (upload.clone(), batch.clone());
-            let Some(need) = self.write(move |store| store.put(&upload, &batch)).await? else {
+            let (upload, batch, public) = (upload.clone(), batch.clone(), self.public_host());
+            let put = self.write(move |store| {
+                let need = store.put(&upload, &batch)?;
+                if let Some(host) = public.filter(|_| need.is_none()) {
+                    host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
+                }
+                Ok(need)
+            });
+            let Some(need) = put.await? else {
                 return Ok(());
             };
             let turn = self.turn_to_collect().await;

@@ -42,11 +42,18 @@ pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
 /// Sends the pending offer, or else one batch of responses to the peer's wants. Returns `false` if sending failed.
 async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut OutStream) -> bool {
     let Some(dialect) = open(shared, session, stream).await else { return false };
+    let _turn = match &shared.strangers {
+        Some(strangers) => Some(strangers.turns.acquire().await),
+        None => None,
+    };
     let frames = match shared.with_ledger(session, |ledger| ledger.take_offer(&session.peer)) {
         Some(offer) => vec![offer],
         None => read_answers(shared, session, dialect).await,
     };
     for frame in frames {
+        if let Some(strangers) = &shared.strangers {
+            strangers.pace(frame.len()).await;
+        }
         let mut written = stream.write(&frame).await;
         // An idle stream may have broken unnoticed, so retry once on a new stream.
         if written == Err(WriteError::Broken) && open(shared, session, stream).await == Some(dialect) {

@@ -95,6 +95,7 @@ fn answer(shared: &Shared, session: &Session, dialect: Dialect, cid: Cid, due: D
     let links = if session.is_rust_peer() { dag_links(&data) } else { Vec::new() };
     answers.put_block(cid, data);
     shared.counters.blocks_sent.increase();
+    *session.last_block.lock() = Some(tokio::time::Instant::now());
     if session.is_rust_peer() {
         send_ahead(shared, session, cid, links, answers);
     }

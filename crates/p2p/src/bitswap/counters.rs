@@ -13,7 +13,7 @@ pub struct BitswapCounters {
     pub blocks_kept_used: Counter,
     /// Blocks dropped because they were not requested, or no longer wanted.
     pub blocks_unwanted: Counter,
-    /// Blocks dropped because their CID type is not the one used by the pinset's DAG.
+    /// Blocks dropped without being hashed, such as those whose kind of CID the pinset's DAG does not use.
     pub blocks_foreign: Counter,
     /// Blocks sent because they were requested.
     pub blocks_sent: Counter,

@@ -2,14 +2,16 @@
 
 use super::{
     answer_writer::write_answers,
+    asks::Answers,
     counters::BitswapCounters,
     dialect::Dialect,
     fetches::Started,
     inbound::read_stream,
     ledger::LedgerInput,
-    message::Message,
-    session::Session,
+    message::{Message, WantKind},
+    session::{MAX_STREAMS, Session},
     shared::{Shared, now},
+    strangers::{MAX_UNASKED_STREAMS, Strangers},
     want_list::WantInput,
     want_writer::write_wants,
 };
@@ -22,8 +24,8 @@ use cluster_core::{
         swarm::{FetchError, PeerEvent},
     },
 };
-use std::{future::Future, sync::Arc, time::Duration};
-use tokio::time::{sleep_until, timeout};
+use std::{future::Future, num::NonZeroU64, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// Blocks of up to this many bytes in total are sent with their announcement.
@@ -35,7 +37,8 @@ const IDLE_SLEEP: Duration = Duration::from_secs(3600);
 /// Fetches blocks from other peers and serves blocks to them (reference/wire-protocol.md#bitswap). Clones are handles
 /// of the same exchange.
 ///
-/// Only blocks of the DAG (CIDv1, dag-pb, sha2-256) can be fetched. Others are dropped when they arrive.
+/// In the private swarm, only blocks of the DAG (CIDv1, dag-pb, sha2-256) can be fetched. Others are dropped when they
+/// arrive.
 #[derive(Clone)]
 pub struct Bitswap {
     shared: Arc<Shared>,
@@ -44,9 +47,30 @@ pub struct Bitswap {
 impl Bitswap {
     /// Starts the exchange on the current Tokio runtime. It ends when `stop` is cancelled.
     pub fn new(opener: Arc<dyn OpenStreams>, source: Arc<dyn BlockSource>, stop: CancellationToken) -> Self {
-        let shared = Arc::new(Shared::new(opener, source, stop));
+        let shared = Arc::new(Shared::new(opener, source, None, stop));
         tokio::spawn(run_timer(Arc::clone(&shared)));
         Self { shared }
+    }
+
+    /// Makes an exchange for the public network, which sends at most `upload_max` bytes per second. It fetches blocks of
+    /// all kinds, but only through [`Bitswap::ask`].
+    pub fn among_strangers(
+        opener: Arc<dyn OpenStreams>,
+        source: Arc<dyn BlockSource>,
+        upload_max: Option<NonZeroU64>,
+        stop: CancellationToken,
+    ) -> Self {
+        Self { shared: Arc::new(Shared::new(opener, source, Some(Strangers::new(upload_max)), stop)) }
+    }
+
+    /// Asks a stranger for blocks, or whether it has them. `None` if it is not connected.
+    pub async fn ask(&self, peer: PeerId, cids: &[Cid], kind: WantKind) -> Option<Answers> {
+        Answers::ask(self.shared.session(&peer)?, cids, kind).await
+    }
+
+    /// Returns when a block was last exchanged with a connected stranger.
+    pub fn last_block(&self, peer: &PeerId) -> Option<Instant> {
+        *self.shared.session(peer)?.last_block.lock()
     }
 
     /// Passes the announcements that peers send with their blocks ([`Blocks::offer`]) to `listener`. Without this call,
@@ -80,7 +104,9 @@ impl Bitswap {
         let session = self.shared.session(&peer);
         let admitted = session.and_then(|session| {
             let permit = Arc::clone(&session.streams).try_acquire_owned().ok()?;
-            Some((session, permit))
+            let is_unasked = self.shared.strangers.is_some() && !session.asks.lock().is_used;
+            let open = MAX_STREAMS - session.streams.available_permits();
+            (!is_unasked || open <= MAX_UNASKED_STREAMS).then_some((session, permit))
         });
         let Some((session, permit)) = admitted else {
             self.shared.counters.streams_refused.increase();

@@ -11,7 +11,7 @@ pub(super) const FRAME_DEADLINE: Duration = Duration::from_secs(30);
 
 /// Why no message could be read.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FrameError {
+pub enum FrameError {
     /// The length is not a valid varint, or above the limit.
     #[error("the length of a message is invalid or above {MAX_MESSAGE} bytes")]
     TooLong,
@@ -25,13 +25,13 @@ pub(super) enum FrameError {
 
 /// Reads messages from a stream, one by one.
 #[derive(Debug)]
-pub(super) struct FrameReader<S> {
+pub struct FrameReader<S> {
     stream: BufReader<S>,
 }
 
 impl<S: AsyncRead + Unpin> FrameReader<S> {
     /// Wraps a stream that is at the beginning of a message.
-    pub(super) fn new(stream: S) -> Self {
+    pub fn new(stream: S) -> Self {
         Self { stream: BufReader::new(stream) }
     }
 
@@ -46,7 +46,7 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
     ///
     /// # Errors
     /// See [`FrameError`]. The stream cannot be used afterwards.
-    pub(super) async fn next<R, F>(
+    pub async fn next<R, F>(
         &mut self,
         admit: impl FnOnce(usize) -> F,
     ) -> Result<Option<(Vec<u8>, R)>, FrameError>

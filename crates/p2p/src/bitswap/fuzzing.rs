@@ -3,7 +3,7 @@
 use super::{
     dialect::Dialect,
     frame::FrameReader,
-    message::{MAX_MESSAGE, Message},
+    message::{MAX_MESSAGE, Message, any_cid},
 };
 use crate::fuzzing::stream::run;
 use futures_util::{future::ready, io::Cursor};
@@ -21,6 +21,8 @@ pub fn messages(bytes: &[u8]) {
 
 fn one(bytes: &[u8]) {
     let Ok(mut message) = Message::decode(bytes) else { return };
+    let blocks = Message::decode_with(bytes, any_cid).map(|message| message.blocks).unwrap_or_default();
+    assert!(blocks.iter().all(|(cid, data)| cluster_unixfs::cid_format::matches(cid, data) == Some(true)));
     (message.foreign, message.skipped) = (0, 0);
     let frame = message.encode(Dialect::Current);
     // Skip the varint length prefix.

@@ -3,17 +3,17 @@
 use super::{
     frame::{FrameError, FrameReader},
     ledger::LedgerInput,
-    message::{Malformed, Message},
+    message::{Malformed, Message, any_cid},
     session::Session,
     shared::Shared,
     want_list::WantInput,
 };
 use crate::open_streams::BoxedStream;
 use futures_util::io::AsyncWriteExt;
-use std::{sync::Arc, time::Duration};
+use std::{cmp::Reverse, sync::Arc, time::Duration};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout,
+    time::{Instant, timeout},
 };
 
 /// Messages of up to this many bytes are decoded and hashed by the task that reads them. Longer ones are decoded on
@@ -63,13 +63,21 @@ async fn read_messages(
     reader: &mut FrameReader<BoxedStream>,
 ) -> Result<(), InboundError> {
     while let Some((frame, _room)) = reader.next(|length| room(shared, session, length)).await? {
+        let decode: fn(&[u8]) -> _ = match shared.strangers {
+            None => Message::decode,
+            Some(_) if session.asks.lock().is_used => |frame| Message::decode_with(frame, any_cid),
+            // Blocks that nobody has asked for are not worth hashing.
+            Some(_) => |frame| Message::decode_with(frame, |_, _| None),
+        };
         let message = if frame.len() <= SMALL {
-            Message::decode(&frame)?
+            decode(&frame)?
         } else {
-            let decoded = tokio::task::spawn_blocking(move || Message::decode(&frame)).await;
+            let decoded = tokio::task::spawn_blocking(move || decode(&frame)).await;
             decoded.unwrap_or(Err(Malformed("decoding panicked")))?
         };
         on_message(shared, session, message);
+        // The stream may never run dry, and other tasks share the thread.
+        tokio::task::consume_budget().await;
     }
     Ok(())
 }
@@ -84,13 +92,21 @@ async fn room(
     let length = u32::try_from(length).ok().filter(|length| *length as usize > SMALL)?;
     let of = |semaphore: &Arc<Semaphore>| Arc::clone(semaphore).acquire_many_owned(length);
     let of_peer = of(&session.bytes).await.ok()?;
-    Some((of_peer, of(&shared.inbound_bytes).await.ok()?))
+    let all = match &shared.strangers {
+        Some(strangers) if !session.asks.lock().is_used => &strangers.unasked_bytes,
+        _ => &shared.inbound_bytes,
+    };
+    Some((of_peer, of(all).await.ok()?))
 }
 
-fn on_message(shared: &Shared, session: &Session, message: Message) {
+fn on_message(shared: &Shared, session: &Session, mut message: Message) {
     let peer = session.peer;
     shared.counters.blocks_foreign.add(message.foreign);
     shared.counters.entries_skipped.add(message.skipped);
+    if shared.strangers.is_some() {
+        message.wants.sort_by_key(|want| Reverse(want.priority));
+        on_answers_of_stranger(shared, session, &mut message);
+    }
     shared.update_want_list(session, WantInput::MessageReceived(peer));
     if !message.blocks.is_empty() {
         shared.on_blocks(session, message.blocks);
@@ -105,5 +121,22 @@ fn on_message(shared: &Shared, session: &Session, message: Message) {
     if message.full || !message.wants.is_empty() {
         let wants = LedgerInput::Wants { peer, full: message.full, wants: &message.wants };
         shared.update_ledger(session, wants);
+    }
+}
+
+/// Takes the blocks and presences out of `message`.
+fn on_answers_of_stranger(shared: &Shared, session: &Session, message: &mut Message) {
+    let mut asks = session.asks.lock();
+    for (cid, data) in message.blocks.drain(..) {
+        if asks.on_block(&cid, data.into()) {
+            shared.counters.blocks_received.increase();
+            *session.last_block.lock() = Some(Instant::now());
+        } else {
+            shared.counters.blocks_unwanted.increase();
+        }
+    }
+    message.presences.drain(..).for_each(|(cid, has)| asks.on_presence(&cid, has));
+    if !asks.outgoing.is_empty() {
+        session.wants_ready.notify_one();
     }
 }

@@ -85,12 +85,24 @@ struct Account {
 }
 
 /// The wants of all connected peers.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Ledger {
     accounts: HashMap<PeerId, Account>,
+    max_due: usize,
+}
+
+impl Default for Ledger {
+    fn default() -> Self {
+        Self::new(MAX_DUE)
+    }
 }
 
 impl Ledger {
+    /// Makes a ledger that keeps at most `max_due` unanswered wants per peer.
+    pub(super) fn new(max_due: usize) -> Self {
+        Self { accounts: HashMap::new(), max_due }
+    }
+
     /// Applies an event to the wants of the peers it concerns.
     pub(super) fn handle(&mut self, input: LedgerInput<'_>) -> LedgerOutput {
         let mut output = LedgerOutput::default();
@@ -108,7 +120,7 @@ impl Ledger {
             }
             LedgerInput::Wants { peer, full, wants } => {
                 if let Some(account) = self.accounts.get_mut(&peer) {
-                    output.dropped = account.on_wants(full, wants);
+                    output.dropped = account.on_wants(full, wants, self.max_due);
                     if !account.due.is_empty() {
                         output.ready.push(peer);
                     }
@@ -198,7 +210,7 @@ impl Ledger {
 
 impl Account {
     /// Queues `wants`, and returns how many were dropped because the queue was full.
-    fn on_wants(&mut self, full: bool, wants: &[Want]) -> usize {
+    fn on_wants(&mut self, full: bool, wants: &[Want], max_due: usize) -> usize {
         if full {
             self.due.clear();
             self.missing.clear();
@@ -213,7 +225,7 @@ impl Account {
             let mut due = Due { block: want.kind == WantKind::Block, dont_have: want.dont_have };
             if let Some(earlier) = self.due.get(&want.cid) {
                 due.block |= earlier.block;
-            } else if self.due.len() >= MAX_DUE {
+            } else if self.due.len() >= max_due {
                 dropped += 1;
                 continue;
             }

@@ -5,8 +5,13 @@ use super::{
     schema::{Block, Entry, Envelope, Presence, Wantlist, fields},
 };
 use cid::{Cid, Version};
+use cluster_unixfs::cid_format;
 use multihash::Multihash;
-use prost::{Message as _, encoding::encode_varint, length_delimiter_len};
+use prost::{
+    Message as _,
+    encoding::{decode_varint, encode_varint},
+    length_delimiter_len,
+};
 use sha2::{Digest, Sha256};
 
 /// Largest message, in bytes, read or written.
@@ -41,7 +46,7 @@ impl From<prost::DecodeError> for Malformed {
 
 /// What a want asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum WantKind {
+pub enum WantKind {
     /// The block itself.
     Block,
     /// Only whether the peer has the block.
@@ -76,19 +81,26 @@ pub(super) struct Message {
     pub(super) presences: Vec<(Cid, bool)>,
     /// New heads of the sender; empty if there are none. Only ipfs-cluster-rs peers send and read this field.
     pub(super) announcement: Vec<u8>,
-    /// Number of blocks skipped during decoding because their CID type is not the one used by the pinset's DAG. Not
-    /// sent on the wire.
+    /// Number of blocks skipped during decoding because of their kind of CID. Not sent on the wire.
     pub(super) foreign: usize,
     /// Number of entries that were left out because there were too many. Not part of the encoded message.
     pub(super) skipped: usize,
 }
 
 impl Message {
-    /// Reads a message and hashes its blocks.
+    /// Reads a message, and hashes those of its blocks that can belong to the pinset's DAG.
     ///
     /// # Errors
     /// When the bytes are not a valid message.
     pub(super) fn decode(input: &[u8]) -> Result<Self, Malformed> {
+        Self::decode_with(input, |prefix, data| (prefix == DAG_PREFIX).then(|| dag_cid(data)))
+    }
+
+    /// Reads a message. `name` makes a block's CID from its prefix and its data, or skips the block.
+    pub(super) fn decode_with(
+        input: &[u8],
+        name: fn(&[u8], &[u8]) -> Option<Cid>,
+    ) -> Result<Self, Malformed> {
         let mut message = Self::default();
         for field in fields(input) {
             let Envelope { wantlist, bare_blocks, blocks, presences, announcement } = field?;
@@ -104,12 +116,11 @@ impl Message {
             if !message.admits(bare_blocks.len() + blocks.len() + presences.len()) {
                 continue;
             }
-            message.blocks.extend(bare_blocks.into_iter().map(|data| (dag_cid(&data), data)));
-            for Block { prefix, data } in blocks {
-                if prefix == DAG_PREFIX {
-                    message.blocks.push((dag_cid(&data), data));
-                } else {
-                    message.foreign += 1;
+            let bare = bare_blocks.into_iter().map(|data| Block { prefix: DAG_PREFIX.to_vec(), data });
+            for Block { prefix, data } in bare.chain(blocks) {
+                match name(&prefix, &data) {
+                    Some(cid) => message.blocks.push((cid, data)),
+                    None => message.foreign += 1,
                 }
             }
             for Presence { cid, is_missing } in presences {
@@ -193,6 +204,13 @@ pub(super) fn parse_cid(bytes: &[u8]) -> Option<Cid> {
 pub(super) fn dag_cid(data: &[u8]) -> Cid {
     // `wrap` fails only if the digest is too long, and 32 bytes always fit.
     Cid::new_v1(DAG_PB, Multihash::wrap(SHA2_256, &Sha256::digest(data)).unwrap_or_default())
+}
+
+/// Computes the CID of a block of any version, codec and hash function.
+pub(super) fn any_cid(mut prefix: &[u8], data: &[u8]) -> Option<Cid> {
+    let [version, codec, hash, length] = [(); 4].map(|()| decode_varint(&mut prefix).ok());
+    let hash = cid_format::multihash(hash?, length?.try_into().ok()?, data)?;
+    Cid::new(version?.try_into().ok()?, codec?, hash).ok()
 }
 
 fn prefix(cid: &Cid) -> Vec<u8> {

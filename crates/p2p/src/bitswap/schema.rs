@@ -65,7 +65,7 @@ pub(super) struct Presence {
 
 /// Decodes each field of `input` as a message of its own. Decoded in one piece, 4 MiB of empty entries would take
 /// about 100 MB. The caller must stop at the first error.
-pub(super) fn fields<M: Message + Default>(mut input: &[u8]) -> impl Iterator<Item = Result<M, DecodeError>> {
+pub fn fields<M: Message + Default>(mut input: &[u8]) -> impl Iterator<Item = Result<M, DecodeError>> {
     iter::from_fn(move || {
         let start = input;
         (!input.is_empty()).then(|| {

@@ -1,11 +1,16 @@
 //! The state that the tasks for one connected peer share.
 
+use super::asks::{Asks, MAX_OPEN};
 use cluster_core::PeerId;
+use parking_lot::Mutex;
 use std::sync::{
     Arc,
     atomic::{AtomicBool, Ordering::Relaxed},
 };
-use tokio::sync::{Notify, Semaphore};
+use tokio::{
+    sync::{Notify, Semaphore},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 
 /// Maximum number of concurrent inbound streams per peer; excess streams are dropped and counted. Go peers open one
@@ -30,6 +35,12 @@ pub(super) struct Session {
     pub(super) streams: Arc<Semaphore>,
     /// Limits the memory used by the peer's large inbound messages, with one permit per byte.
     pub(super) bytes: Arc<Semaphore>,
+    /// What this peer has asked of a stranger.
+    pub(super) asks: Mutex<Asks>,
+    /// Limits these wants, with one permit for each.
+    pub(super) open_wants: Arc<Semaphore>,
+    /// When a block last went to the peer, or a wanted one came from a stranger.
+    pub(super) last_block: Mutex<Option<Instant>>,
     is_rust_peer: AtomicBool,
 }
 
@@ -42,6 +53,9 @@ impl Session {
             answers_ready: Notify::new(),
             streams: Arc::new(Semaphore::new(MAX_STREAMS)),
             bytes: Arc::new(Semaphore::new(MAX_INBOUND_BYTES)),
+            asks: Mutex::default(),
+            open_wants: Arc::new(Semaphore::new(MAX_OPEN)),
+            last_block: Mutex::default(),
             is_rust_peer: AtomicBool::new(false),
         }
     }

@@ -8,6 +8,7 @@ use super::{
     message::WantKind,
     read_ahead::ReadAhead,
     session::Session,
+    strangers::{self, Strangers},
     want_list::WantInput,
 };
 use crate::open_streams::OpenStreams;
@@ -38,6 +39,8 @@ const MAX_INBOUND_BYTES: usize = 64 * 1024 * 1024;
 pub(super) struct Shared {
     pub(super) opener: Arc<dyn OpenStreams>,
     pub(super) source: Arc<dyn BlockSource>,
+    /// `None` in the private swarm.
+    pub(super) strangers: Option<Strangers>,
     pub(super) listener: OnceLock<Arc<dyn SwarmListener>>,
     pub(super) counters: BitswapCounters,
     pub(super) reads: Semaphore,
@@ -55,17 +58,20 @@ impl Shared {
     pub(super) fn new(
         opener: Arc<dyn OpenStreams>,
         source: Arc<dyn BlockSource>,
+        strangers: Option<Strangers>,
         stop: CancellationToken,
     ) -> Self {
+        let ledger = strangers.as_ref().map_or_else(Ledger::default, |_| Ledger::new(strangers::MAX_DUE));
         Self {
             opener,
             source,
+            strangers,
             listener: OnceLock::new(),
             counters: BitswapCounters::default(),
             reads: Semaphore::new(MAX_READS),
             inbound_bytes: Arc::new(Semaphore::new(MAX_INBOUND_BYTES)),
             fetches: Mutex::default(),
-            ledger: Mutex::default(),
+            ledger: Mutex::new(ledger),
             sessions: Mutex::default(),
             timer: Notify::new(),
             stop,
@@ -84,14 +90,27 @@ impl Shared {
         self.after_wants(ready);
     }
 
+    /// Notes that wants may not have reached a peer, for the reason in `input`.
+    pub(super) fn on_wants_lost(&self, session: &Session, input: WantInput) {
+        session.asks.lock().give_up();
+        self.update_want_list(session, input);
+    }
+
     /// Says whether wants or cancels must be sent to a peer.
     pub(super) fn has_outgoing_wants(&self, session: &Session) -> bool {
-        self.fetches.lock().list.has_outgoing(&session.peer)
+        match self.strangers {
+            Some(_) => !session.asks.lock().outgoing.is_empty(),
+            None => self.fetches.lock().list.has_outgoing(&session.peer),
+        }
     }
 
     /// Dequeues up to `most` wants and cancels for the peer. Returns nothing if `session` has ended, because any queued
     /// entries then belong to the peer's new connection.
     pub(super) fn take_outgoing_wants(&self, session: &Session, most: usize) -> Vec<(Cid, WantKind)> {
+        if self.strangers.is_some() {
+            let outgoing = &mut session.asks.lock().outgoing;
+            return std::iter::from_fn(|| outgoing.pop_oldest()).take(most).collect();
+        }
         let mut fetches = self.fetches.lock();
         if session.gone.is_cancelled() { Vec::new() } else { fetches.list.take_outgoing(&session.peer, most) }
     }

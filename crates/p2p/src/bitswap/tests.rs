@@ -5,4 +5,5 @@ mod client;
 mod hostile;
 mod network;
 mod server;
+mod strangers;
 mod walk;

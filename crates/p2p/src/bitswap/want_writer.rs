@@ -19,7 +19,7 @@ pub(super) async fn write_wants(shared: Arc<Shared>, session: Arc<Session>) {
     loop {
         tokio::select! {
             () = session.wants_ready.notified() => {}
-            () = stream.lost() => shared.update_want_list(&session, WantInput::StreamLost(session.peer)),
+            () = stream.lost() => shared.on_wants_lost(&session, WantInput::StreamLost(session.peer)),
         }
         while shared.has_outgoing_wants(&session) {
             write_next(&shared, &session, &mut stream).await;
@@ -31,11 +31,11 @@ async fn write_next(shared: &Shared, session: &Session, stream: &mut OutStream) 
     let dialect = match stream.open(&*shared.opener, session.peer).await {
         Ok(dialect) => dialect,
         Err(OpenError::Unsupported(_)) => {
-            return shared.update_want_list(session, WantInput::Unsupported(session.peer));
+            return shared.on_wants_lost(session, WantInput::Unsupported(session.peer));
         }
         Err(error) => {
             tracing::debug!(target: "bitswap", peer = %session.peer, %error, "could not open a stream to request blocks from a peer");
-            return shared.update_want_list(session, WantInput::Unreachable(session.peer));
+            return shared.on_wants_lost(session, WantInput::Unreachable(session.peer));
         }
     };
     let wants = shared.take_outgoing_wants(session, MAX_ENTRIES);
@@ -49,7 +49,7 @@ async fn write_next(shared: &Shared, session: &Session, stream: &mut OutStream) 
         Ok(()) => shared.counters.want_messages_sent.increase(),
         Err(error) => {
             tracing::debug!(target: "bitswap", peer = %session.peer, %error, "could not send requests for blocks to a peer");
-            shared.update_want_list(session, WantInput::StreamLost(session.peer));
+            shared.on_wants_lost(session, WantInput::StreamLost(session.peer));
         }
     }
 }

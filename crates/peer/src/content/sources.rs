@@ -49,9 +49,8 @@ pub struct ContentPeers {
 }
 
 impl ContentPeers {
-    fn connected(&self, only_nodes: bool) -> impl Iterator<Item = PeerId> {
-        let has_node =
-            |peer: &PeerId| self.metrics.ping_value(peer).is_some_and(|ping| ping.ipfs_id == Some(*peer));
+    pub(super) fn connected(&self, only_nodes: bool) -> impl Iterator<Item = PeerId> {
+        let has_node = |peer: &PeerId| self.metrics.ping_value(peer).is_some_and(|ping| ping.has_node(peer));
         let known = self.network.known_peers().into_iter().map(|known| known.id);
         known.filter(move |peer| {
             self.network.is_rust_peer(peer) == Some(true) && (!only_nodes || has_node(peer))
@@ -113,6 +112,11 @@ impl Sources {
 
     pub(super) fn of_nodes(peers: ContentPeers) -> Self {
         Self { only_nodes: true, ..Self::new(Some(peers), Vec::new()) }
+    }
+
+    /// Returns the same sources, with one more that is asked last.
+    pub(super) fn and(&self, last: Arc<dyn ContentSource>) -> Self {
+        Self::new(self.peers.clone(), self.outside.iter().cloned().chain([last]).collect())
     }
 
     pub(super) fn has_outside(&self) -> bool {

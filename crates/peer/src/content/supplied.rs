@@ -1,5 +1,9 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
+mod strangers;
+
+pub use strangers::Strangers;
+
 use super::{
     car_pieces::CarPieces,
     checking::mend,
@@ -40,6 +44,7 @@ pub struct Supplied {
     sources: Arc<Sources>,
     kind: Kind,
     pieces: CarPieces,
+    strangers: Option<Strangers>,
 }
 
 enum Kind {
@@ -54,7 +59,7 @@ impl Supplied {
     pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
         let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()).into());
         let pieces = CarPieces::new(inner.clone());
-        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind, pieces }
+        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind, pieces, strangers: None }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
@@ -70,6 +75,7 @@ impl Supplied {
             sources: Arc::new(Sources::new(Some(peers), gateways)),
             kind: Kind::Node(pin_timeout),
             pieces,
+            strangers: None,
         }
     }
 
@@ -276,7 +282,7 @@ impl IpfsConnector for Supplied {
         Box::pin(async move {
             let attempt = || match self.kind {
                 Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
-                Kind::Node(limit) => self.pin_on_node(request.clone(), progress.clone(), limit).boxed(),
+                Kind::Node(limit) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),
             };
             self.pieces.pin(&request, || progress.reports(), attempt).await
         })
@@ -285,7 +291,9 @@ impl IpfsConnector for Supplied {
     fn resolve(&self, path: String) -> BoxFuture<'_, Result<Cid, IpfsError>> {
         match self.kind {
             Kind::Kubo(_) => Box::pin(self.resolve_on_kubo(path)),
-            Kind::Node(limit) => Box::pin(self.resolve_on_node(path, limit)),
+            Kind::Node(limit) => {
+                Box::pin(async move { self.reaching(&[], limit).resolve_on_node(path, limit).await })
+            }
         }
     }
 

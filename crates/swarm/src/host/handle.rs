@@ -16,11 +16,7 @@ use cluster_core::{
     },
 };
 use libp2p::{StreamProtocol, multiaddr::Protocol};
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
     oneshot,
@@ -242,20 +238,5 @@ impl OpenStreams for Host {
                 Err(_) => Err(OpenError::Refused(format!("no answer within {}s", OPEN_LIMIT.as_secs()))),
             }
         })
-    }
-}
-
-/// Lets components that are created before the host open streams through it later. Opening a stream fails until the
-/// `OnceLock` is set.
-impl OpenStreams for OnceLock<Host> {
-    fn open(
-        &self,
-        peer: PeerId,
-        protocols: &'static [StreamProtocol],
-    ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
-        match self.get() {
-            Some(host) => host.open(peer, protocols),
-            None => Box::pin(async { Err(OpenError::NotConnected("the swarm is starting".to_owned())) }),
-        }
     }
 }

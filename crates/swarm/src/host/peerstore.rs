@@ -5,7 +5,6 @@ use super::address_book::AddressBook;
 use cluster_core::{Multiaddr, Named, PeerId, text};
 pub(super) use cluster_p2p::addresses::split;
 use cluster_runtime::{READABLE, replace_file};
-use libp2p::multiaddr::Protocol;
 use std::{
     fs::File,
     io::{self, Read},

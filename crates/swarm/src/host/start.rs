@@ -18,15 +18,10 @@ use cluster_core::{
     Metric, Multiaddr, Named,
     ports::{BoxFuture, SwarmListener},
 };
+use cluster_p2p::own_port::check_free;
 use cluster_runtime::{OnEnd, Tasks};
 use libp2p::{gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig};
-use socket2::{Domain, Socket, Type};
-use std::{
-    io,
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-    time::Duration,
-};
+use std::{io, sync::Arc, time::Duration};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -176,25 +171,6 @@ fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, Sw
         }
     }
     Ok(usable)
-}
-
-/// Checks that the address is available by briefly binding to it.
-fn check_free(address: &Multiaddr) -> io::Result<()> {
-    let mut parts = address.iter();
-    let ip: IpAddr = match parts.next() {
-        Some(Protocol::Ip4(ip)) => ip.into(),
-        Some(Protocol::Ip6(ip)) => ip.into(),
-        _ => return Ok(()),
-    };
-    let Some(Protocol::Tcp(port)) = parts.next() else { return Ok(()) };
-    let address = SocketAddr::new(ip, port);
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
-    if ip.is_ipv6() {
-        socket.set_only_v6(true)?;
-    }
-    socket.set_reuse_address(true)?;
-    socket.bind(&address.into())?;
-    socket.listen(1)
 }
 
 /// Reads the known peers: first those of the configuration, then those of the peerstore file.

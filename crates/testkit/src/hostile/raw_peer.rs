@@ -2,11 +2,15 @@
 
 use super::{GossipRecorder, Heard, Identity, config, flood, metric_bytes, metric_of, read_metric, victim};
 use anyhow::{Context, Result};
-use cluster_core::{PeerId, metric::UnixNanos, ports::Broadcast};
+use cluster_core::{
+    PeerId,
+    metric::UnixNanos,
+    ports::{Broadcast, Network},
+};
 use cluster_runtime::{Tasks, now};
 use cluster_swarm::{
     BITSWAP_PROTOCOLS, BoxedStream, Host, HostParts, InboundStreams, OWN_RPC_PROTOCOL, OpenStreams,
-    RPC_PROTOCOL,
+    RPC_PROTOCOL, SwarmConfig,
 };
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::StreamProtocol;
@@ -82,6 +86,29 @@ impl RawPeer {
     /// As [`RawPeer::meet`].
     pub async fn meet_as(identity: Identity, secret: &str, address: &str) -> Result<Self> {
         let (victim, address) = victim(address)?;
+        let this = Self::start(config(secret, identity)?, victim).await?;
+        this.recorder.meet(&this.host, address).await?;
+        Ok(this)
+    }
+
+    /// Connects without a secret, as anybody can to the host on the public IPFS network.
+    ///
+    /// # Errors
+    /// As [`RawPeer::meet`].
+    pub async fn meet_as_stranger(address: &str) -> Result<Self> {
+        let (victim, address) = victim(address)?;
+        let this =
+            Self::start(SwarmConfig::on_loopback(Identity::random().into_keypair(), None), victim).await?;
+        this.host.connect(victim, vec![address]).await?;
+        Ok(this)
+    }
+
+    /// Returns this peer's ID.
+    pub fn id(&self) -> PeerId {
+        self.host.local_peer()
+    }
+
+    async fn start(config: SwarmConfig, victim: PeerId) -> Result<Self> {
         let tasks = Tasks::new();
         let recorder = GossipRecorder::of(victim);
         let parts = HostParts {
@@ -91,8 +118,7 @@ impl RawPeer {
             decode_metric: read_metric,
             encode_metric: metric_bytes,
         };
-        let host = Host::start(config(secret, identity)?, parts).await?;
-        recorder.meet(&host, address).await?;
+        let host = Host::start(config, parts).await?;
         Ok(Self { host, victim, recorder, _tasks: tasks })
     }
 
@@ -219,6 +245,10 @@ impl RawStream {
 struct Keeper(Mutex<Vec<BoxedStream>>);
 
 impl InboundStreams for Keeper {
+    fn protocols(&self) -> &'static [StreamProtocol] {
+        cluster_swarm::STREAM_PROTOCOLS
+    }
+
     fn on_stream(&self, _: PeerId, _: StreamProtocol, stream: BoxedStream) {
         self.0.lock().push(stream);
     }

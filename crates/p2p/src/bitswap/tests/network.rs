@@ -172,6 +172,20 @@ impl Network {
         (me, bitswap)
     }
 
+    /// Starts a peer of the public network, which sends `upload_max` bytes per second unless that is 0.
+    pub(super) fn start_public(self: &Arc<Self>, store: &Arc<Store>, upload_max: u64) -> (PeerId, Bitswap) {
+        let me = PeerId::random();
+        let opener = Arc::new(Opener { me, network: Arc::downgrade(self) });
+        let bitswap = Bitswap::among_strangers(
+            opener,
+            store.clone(),
+            upload_max.try_into().ok(),
+            CancellationToken::new(),
+        );
+        self.add(me, End::Real(bitswap.clone()));
+        (me, bitswap)
+    }
+
     /// Adds a mock peer scripted by the test.
     pub(super) fn play(self: &Arc<Self>) -> Played {
         let (sender, streams) = mpsc::unbounded_channel();

@@ -1,0 +1,148 @@
+//! What this peer has asked of one stranger, and not yet been answered.
+
+use super::{message::WantKind, ordered_map::OrderedMap, session::Session};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::ports::content::MAX_BLOCK;
+use multihash::Multihash;
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+};
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+
+/// The most blocks in one request.
+pub const MAX_ASKED: usize = 256;
+
+/// The most wants that are open at one peer. Kubo drops those beyond 1,024.
+pub(super) const MAX_OPEN: usize = 3 * MAX_ASKED;
+
+/// Once a request has brought this many bytes, its other blocks are dropped. A DAG's blocks may suddenly become large.
+const MAX_BYTES: usize = 2 * MAX_BLOCK;
+
+/// What a stranger has answered for one block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Answer {
+    /// The block. It matches its CID.
+    Block(Bytes),
+    /// It has the block. If the block itself was asked for, it did not fit into this request.
+    Has,
+    /// It lacks the block.
+    Lacks,
+}
+
+/// The answers to one request. Dropping it cancels the wants that are still open.
+#[derive(Debug)]
+pub struct Answers {
+    session: Arc<Session>,
+    cids: Vec<Cid>,
+    arrived: mpsc::Receiver<(usize, Answer)>,
+}
+
+/// One block of a request.
+#[derive(Debug)]
+struct Waiter {
+    /// Its place in the request.
+    index: usize,
+    kind: WantKind,
+    /// The channel has room for all answers.
+    answers: mpsc::Sender<(usize, Answer)>,
+    /// How many bytes the request has brought.
+    bytes: Arc<AtomicUsize>,
+    _place: Option<OwnedSemaphorePermit>,
+}
+
+/// The open wants at one peer. They go by multihash, because Bitswap 1.0 does not send a block's codec.
+#[derive(Debug, Default)]
+pub(super) struct Asks {
+    waiting: HashMap<Multihash<64>, Vec<Waiter>>,
+    /// Wants and cancels that are not written yet.
+    pub(super) outgoing: OrderedMap<Cid, WantKind>,
+    /// Whether the peer was ever asked for something.
+    pub(super) is_used: bool,
+}
+
+impl Answers {
+    /// Asks the peer of `session` for the first [`MAX_ASKED`] of `cids`, once it has room for them.
+    pub(super) async fn ask(session: Arc<Session>, cids: &[Cid], kind: WantKind) -> Option<Self> {
+        let cids = cids[..cids.len().min(MAX_ASKED)].to_vec();
+        let mut places = session.open_wants.clone().acquire_many_owned(cids.len() as u32).await.ok()?;
+        let ((answers, arrived), bytes) = (mpsc::channel(cids.len().max(1)), Arc::default());
+        let mut asks = session.asks.lock();
+        asks.is_used = true;
+        for (index, cid) in cids.iter().enumerate() {
+            let (answers, bytes) = (answers.clone(), Arc::clone(&bytes));
+            let waiters = asks.waiting.entry(*cid.hash()).or_default();
+            waiters.push(Waiter { index, kind, answers, bytes, _place: places.split(1) });
+            let wants_block = waiters.iter().any(|waiter| waiter.kind == WantKind::Block);
+            asks.outgoing.insert(*cid, if wants_block { WantKind::Block } else { kind });
+        }
+        drop(asks);
+        session.wants_ready.notify_one();
+        Some(Self { session, cids, arrived })
+    }
+
+    /// Returns the next answer, with the place of its block in the request. `None` if no more will come.
+    pub async fn next(&mut self) -> Option<(usize, Answer)> {
+        tokio::select! {
+            biased;
+            answer = self.arrived.recv() => answer,
+            () = self.session.gone.cancelled() => None,
+        }
+    }
+}
+
+impl Drop for Answers {
+    fn drop(&mut self) {
+        self.arrived.close();
+        let mut asks = self.session.asks.lock();
+        for cid in &self.cids {
+            let Some(waiters) = asks.waiting.get_mut(cid.hash()) else { continue };
+            waiters.retain(|waiter| !waiter.answers.is_closed());
+            if waiters.is_empty() {
+                asks.waiting.remove(cid.hash());
+                // A want that was never written needs no cancel, so nothing piles up for a peer that does not read.
+                if asks.outgoing.remove(cid).is_none() {
+                    asks.outgoing.insert(*cid, WantKind::Cancel);
+                    self.session.wants_ready.notify_one();
+                }
+            }
+        }
+    }
+}
+
+impl Asks {
+    /// Hands a block to those who wait for it. Returns whether anybody did.
+    pub(super) fn on_block(&mut self, cid: &Cid, data: Bytes) -> bool {
+        let Some(waiters) = self.waiting.remove(cid.hash()) else { return false };
+        for Waiter { index, answers, bytes, .. } in waiters {
+            // The first block is always kept, so that every request gets somewhere.
+            let fits = bytes.fetch_add(data.len(), Relaxed) < MAX_BYTES || index == 0;
+            _ = answers.try_send((index, if fits { Answer::Block(data.clone()) } else { Answer::Has }));
+        }
+        true
+    }
+
+    pub(super) fn on_presence(&mut self, cid: &Cid, has: bool) {
+        let Some(waiters) = self.waiting.get_mut(cid.hash()) else { return };
+        for waiter in waiters.extract_if(.., |waiter| !has || waiter.kind == WantKind::Have) {
+            _ = waiter.answers.try_send((waiter.index, if has { Answer::Has } else { Answer::Lacks }));
+        }
+        if waiters.is_empty() {
+            self.waiting.remove(cid.hash());
+            // The peer remembers wants for what it lacks, and would send the block whenever it gets it.
+            if !has {
+                self.outgoing.insert(*cid, WantKind::Cancel);
+            }
+        }
+    }
+
+    /// Ends all requests, because their wants may not have reached the peer.
+    pub(super) fn give_up(&mut self) {
+        self.waiting.clear();
+        self.outgoing.clear();
+    }
+}

@@ -1,0 +1,55 @@
+//! The limits that Bitswap has on the public network, where anybody can connect.
+
+use parking_lot::Mutex;
+use std::{num::NonZeroU64, sync::Arc, time::Duration};
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, sleep_until},
+};
+
+/// The most unanswered wants of one stranger, as in Kubo.
+pub(super) const MAX_DUE: usize = 1024;
+
+/// The most inbound streams of a stranger who was never asked for anything. Its wants need only one.
+pub(super) const MAX_UNASKED_STREAMS: usize = 4;
+
+/// Memory for the large messages of all such strangers, in bytes.
+const MAX_UNASKED_BYTES: usize = 8 << 20;
+
+/// How many strangers may have answers under way. The others wait, and take turns.
+const MAX_SERVED: usize = 64;
+
+/// What all sessions with strangers share.
+#[derive(Debug)]
+pub(super) struct Strangers {
+    /// Apart from the memory for the messages of providers, so that nobody else can hold those up.
+    pub(super) unasked_bytes: Arc<Semaphore>,
+    pub(super) turns: Semaphore,
+    /// Bytes per second.
+    upload_max: Option<NonZeroU64>,
+    /// When all that was sent so far is paid for.
+    paid_until: Mutex<Instant>,
+}
+
+impl Strangers {
+    pub(super) fn new(upload_max: Option<NonZeroU64>) -> Self {
+        Self {
+            unasked_bytes: Arc::new(Semaphore::new(MAX_UNASKED_BYTES)),
+            turns: Semaphore::new(MAX_SERVED),
+            upload_max,
+            paid_until: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Waits until `bytes` may be sent. Callers get their turns in the order of their calls.
+    pub(super) async fn pace(&self, bytes: usize) {
+        let Some(rate) = self.upload_max else { return };
+        let turn = {
+            let mut paid_until = self.paid_until.lock();
+            let turn = Instant::now().max(*paid_until);
+            *paid_until = turn + Duration::from_secs_f64(bytes as f64 / rate.get() as f64);
+            turn
+        };
+        sleep_until(turn).await;
+    }
+}

@@ -1,0 +1,22 @@
+//! The embedded node on the public IPFS network (reference/public-network.md).
+//!
+//! This crate knows neither the cluster secret nor the pinset, so it cannot give them away.
+
+mod announcer;
+mod config;
+mod dht;
+#[cfg(any(test, feature = "fuzzing"))]
+#[doc(hidden)]
+pub mod fuzzing;
+mod holdings;
+mod host;
+mod network;
+mod provider;
+mod router;
+mod routing;
+mod session;
+
+pub use announcer::{AnnouncedKeys, Backlog};
+pub use config::{PublicConfig, PublicError};
+pub use holdings::Holdings;
+pub use network::{PublicFigures, PublicNetwork, PublicParts};
