@@ -111,8 +111,8 @@ fn content_comes_from_outside_once() {
 }
 
 #[test]
-fn a_peer_without_a_public_address_is_reached_through_a_relay_and_a_punched_hole() {
-    let test = "a_peer_without_a_public_address_is_reached_through_a_relay_and_a_punched_hole";
+fn a_peer_without_a_public_address_is_reached_through_a_relay() {
+    let test = "a_peer_without_a_public_address_is_reached_through_a_relay";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
     let peer =
         network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/4001")]);

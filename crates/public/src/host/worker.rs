@@ -227,6 +227,7 @@ impl Worker {
     fn on_behaviour(&mut self, event: BehaviourEvent) {
         match event {
             BehaviourEvent::Observed(identify::Event::Received { peer_id, connection_id, info }) => {
+                self.call_back(connection_id, info.listen_addrs);
                 // Only of a peer that this host has dialled is it known that others can reach it too.
                 let dialled = self.connections.0.get(&connection_id).filter(|one| !one.is_incoming);
                 let Some(dialled) = dialled.filter(|one| is_public(&one.remote)) else { return };
@@ -280,6 +281,18 @@ impl Worker {
         if self.connections.0.len() > self.max_connections {
             self.trim();
         }
+    }
+
+    /// Dials a peer that has come through a relay, once. libp2p's hole punching over TCP fails if that peer is not behind
+    /// a NAT itself, because then both sides wait for the other to begin the handshake.
+    fn call_back(&mut self, id: ConnectionId, listening: Vec<Multiaddr>) {
+        let relayed = self.connections.0.get_mut(&id).filter(|one| one.is_relayed && one.is_incoming);
+        let Some(one) = relayed.filter(|one| one.used.is_none()) else { return };
+        one.used = Some(Instant::now());
+        let mut addresses = of_stranger(one.peer, listening.into_iter()).addresses;
+        addresses.retain(|address| matches!(address.iter().last(), Some(Protocol::Tcp(_))));
+        let options = DialOpts::peer_id(one.peer).addresses(addresses).condition(PeerCondition::Always);
+        _ = self.swarm.dial(options.allocate_new_port().build());
     }
 
     fn trim(&mut self) {
