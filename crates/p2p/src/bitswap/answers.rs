@@ -85,13 +85,14 @@ fn answer(shared: &Shared, session: &Session, dialect: Dialect, cid: Cid, due: D
         return;
     };
     answers.read += data.len();
-    shared.with_ledger(session, |ledger| ledger.on_found(&session.peer, &cid));
     if !due.block && data.len() > MAX_BLOCK_FOR_HAVE {
+        shared.with_ledger(session, |ledger| ledger.on_had(&session.peer, &cid));
         if dialect == Dialect::Current {
             answers.current().presences.push((cid, true));
         }
         return;
     }
+    shared.with_ledger(session, |ledger| ledger.on_found(&session.peer, &cid));
     let links = if session.is_rust_peer() { dag_links(&data) } else { Vec::new() };
     answers.put_block(cid, data);
     shared.counters.blocks_sent.increase();

@@ -177,11 +177,22 @@ impl Ledger {
         self.accounts.get_mut(peer)?.offer.take()
     }
 
-    /// Records that a want was answered with the block or with HAVE.
+    /// Records that a want was answered with the block.
     pub(super) fn on_found(&mut self, peer: &PeerId, cid: &Cid) {
         if let Some(account) = self.accounts.get_mut(peer) {
             account.missing.remove(cid);
             account.due.remove(cid);
+        }
+    }
+
+    /// Records that a want was answered with HAVE. A want for the block itself may have come meanwhile, and stays due:
+    /// Kubo does not repeat it.
+    pub(super) fn on_had(&mut self, peer: &PeerId, cid: &Cid) {
+        if let Some(account) = self.accounts.get_mut(peer) {
+            account.missing.remove(cid);
+            if account.due.get(cid).is_some_and(|due| !due.block) {
+                account.due.remove(cid);
+            }
         }
     }
 

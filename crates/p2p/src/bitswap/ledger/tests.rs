@@ -149,3 +149,15 @@ fn the_latest_offer_is_sent_to_each_rust_peer() {
     wants(&mut ledger, ours, &[want(1, WantKind::Block)]);
     assert!(ledger.has_due(&ours));
 }
+
+#[test]
+fn a_want_for_the_block_survives_the_answer_to_an_earlier_want_have() {
+    let (mut ledger, peer, cid) = (Ledger::default(), PeerId::random(), dag_cid(b"large"));
+    let wants = |kind| [Want { cid, kind, priority: 1, dont_have: true }];
+    ledger.handle(LedgerInput::Connected(peer));
+    ledger.handle(LedgerInput::Wants { peer, full: false, wants: &wants(WantKind::Have) });
+    assert!(ledger.next(&peer).is_some_and(|(_, due)| !due.block));
+    ledger.handle(LedgerInput::Wants { peer, full: false, wants: &wants(WantKind::Block) });
+    ledger.on_had(&peer, &cid);
+    assert!(ledger.next(&peer).is_some_and(|(_, due)| due.block));
+}
