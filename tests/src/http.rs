@@ -88,7 +88,10 @@ impl Connection {
         body: &[u8],
     ) -> Result<()> {
         let length = body.len();
-        let mut head = format!("{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: {length}\r\n");
+        let mut head = format!("{method} {path} HTTP/1.1\r\nContent-Length: {length}\r\n");
+        if headers.iter().all(|(name, _)| *name != "Host") {
+            head.push_str("Host: 127.0.0.1\r\n");
+        }
         for (name, value) in headers {
             head.push_str(&format!("{name}: {value}\r\n"));
         }

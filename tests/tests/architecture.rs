@@ -21,8 +21,8 @@ const MAP: &[(&str, &[&str])] = &[
     ("consensus", &["runtime", "core"]),
     ("ipfs", &["unixfs", "runtime", "core"]),
     ("node", &["unixfs", "runtime", "core"]),
-    ("peer", &["unixfs", "runtime", "core"]),
-    ("api", &["api-types", "unixfs", "runtime", "core"]),
+    ("peer", &["names", "unixfs", "runtime", "core"]),
+    ("api", &["names", "api-types", "unixfs", "runtime", "core"]),
     (
         "daemon",
         &[
@@ -65,7 +65,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("tests", &["testkit", "client"]),
-    ("fuzz", &["core", "unixfs", "api-types", "swarm", "public", "consensus", "api", "daemon"]),
+    ("fuzz", &["names", "core", "unixfs", "api-types", "swarm", "public", "consensus", "api", "daemon"]),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

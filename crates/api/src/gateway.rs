@@ -1,19 +1,28 @@
 //! The gateway (reference/gateway.md): serves the cluster's content to browsers and to clients that verify it.
 //!
-//! `request` reads what is asked for, and `answer` follows the path and chooses the form of the response: a `file`, a
-//! `listing` or a `car`. All get their `blocks` from this peer, or else from the other peers.
+//! `address` reads which content is asked for, and `request` in which form. `content` finds it, and `answer` chooses the
+//! response: a `file`, a `listing`, a `car` or a `tar`. All get their `blocks` from this peer, or else from others.
 
+mod address;
 mod answer;
 mod blocks;
 mod car;
+mod content;
 mod content_type;
 mod error;
 mod file;
 mod headers;
 mod listing;
+mod page;
 mod range;
+mod redirects;
 mod request;
+mod routing;
+mod subdomain;
+mod tar;
 mod target;
+#[cfg(test)]
+mod tests;
 
 use crate::server::{
     HttpServer,
@@ -23,11 +32,17 @@ use crate::server::{
     reply::{ErrorForm, Reply, empty},
     request_body::{self, BodyUse},
 };
-use axum::{body::Body, extract::State, handler::Handler, middleware::from_fn_with_state};
-use blocks::Blocks;
+use address::{Host, Route};
+use axum::{
+    body::Body,
+    extract::{Request, State},
+    handler::Handler,
+    middleware::{Next, from_fn},
+};
 use cluster_core::ports::{ContentBlocks, ContentSource};
+use cluster_names::{Denylist, NameError, PublicRouting, Resolver};
 use error::GatewayError;
-use http::{Method, StatusCode, request::Parts};
+use http::{Method, StatusCode, Version, request::Parts};
 use http_body_util::BodyExt;
 use request::GatewayRequest;
 use std::sync::Arc;
@@ -36,57 +51,119 @@ use tokio::sync::Semaphore;
 /// How many responses are sent at once. Each holds about two blocks in memory. Further requests get status 429.
 const MAX_RESPONSES: usize = 256;
 
+/// What the gateway serves, and under which hosts.
+pub struct GatewayParts {
+    /// This peer's blocks.
+    pub local: Arc<dyn ContentBlocks>,
+    /// Supplies verified blocks of the other peers.
+    pub others: Arc<dyn ContentSource>,
+    /// Supplies verified blocks from outside the cluster. Without it, no visitor's request searches the public network.
+    pub strangers: Option<Arc<dyn ContentSource>>,
+    /// The public network, if this peer is on it.
+    pub public: Option<Arc<dyn PublicRouting>>,
+    /// Resolves names.
+    pub names: Resolver,
+    /// What is not served.
+    pub denylist: Denylist,
+    /// The hosts below which each root has a subdomain.
+    pub subdomain_hosts: Vec<String>,
+    /// Whether a host with a DNSLink is served as that website.
+    pub websites: bool,
+    /// Whether `/routing/v1` is served.
+    pub routing_api: bool,
+}
+
 struct Gateway {
-    local: Arc<dyn ContentBlocks>,
-    others: Arc<dyn ContentSource>,
+    parts: Arc<GatewayParts>,
     turns: Arc<Semaphore>,
+    publishing: Arc<Semaphore>,
 }
 
 impl HttpServer {
-    /// Binds the ports and sockets of the gateway. `others` supplies verified blocks that are not among the
-    /// `local` ones.
+    /// Binds the ports and sockets of the gateway.
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
-    pub async fn bind_gateway(
-        config: ServerConfig,
-        local: Arc<dyn ContentBlocks>,
-        others: Arc<dyn ContentSource>,
-    ) -> Result<Self, BindError> {
-        let gateway = Arc::new(Gateway { local, others, turns: Arc::new(Semaphore::new(MAX_RESPONSES)) });
-        let limit = from_fn_with_state((BodyUse::Ignored, error::plain as ErrorForm), request_body::limit);
-        Self::bind(ApiName::Gateway, respond.layer(limit).with_state(gateway), config).await
+    pub async fn bind_gateway(config: ServerConfig, parts: GatewayParts) -> Result<Self, BindError> {
+        let limit = from_fn(async |request: Request, next: Next| match *request.method() {
+            // Its body is read once the request has a turn.
+            Method::PUT => next.run(request).await,
+            _ => {
+                request_body::limit(State((BodyUse::Ignored, error::plain as ErrorForm)), request, next).await
+            }
+        });
+        Self::bind(ApiName::Gateway, respond.layer(limit).with_state(Gateway::new(parts)), config).await
     }
 }
 
 impl Gateway {
-    async fn get(&self, head: &Parts) -> Result<Reply, GatewayError> {
-        let request = GatewayRequest::read(head)?;
+    fn new(mut parts: GatewayParts) -> Arc<Self> {
+        parts.names = parts.names.for_visitors(parts.denylist.clone(), parts.strangers.is_some());
+        let [turns, publishing] =
+            [MAX_RESPONSES, routing::MAX_PUBLISHING].map(|most| Arc::new(Semaphore::new(most)));
+        Arc::new(Self { parts: Arc::new(parts), turns, publishing })
+    }
+
+    async fn answer(&self, head: &Parts, body: Body) -> Result<Reply, GatewayError> {
         let turn = self.turns.clone().try_acquire_owned().map_err(|_| GatewayError::Busy)?;
-        let blocks = Blocks::new(self.local.clone(), (!request.only_if_cached).then(|| self.others.clone()));
-        let reply = Box::pin(answer::answer(&request, blocks)).await.map_err(|error| match error {
-            GatewayError::NotHeld(cid) if request.only_if_cached => GatewayError::NotCached(cid),
-            other => other,
-        })?;
+        let reply = match self.route(head).await? {
+            Route::Routing(_) if !self.parts.routing_api => return Err(GatewayError::NoEndpoint),
+            Route::Routing(names) => Box::pin(self.routing(head, &names, body)).await?,
+            _ if head.method == Method::PUT => return Err(GatewayError::Method),
+            Route::Redirect(status, location) => headers::redirect(status, &location),
+            Route::Content(address) => {
+                let request = GatewayRequest::read(head, *address)?;
+                Box::pin(self.content(&request)).await.map_err(|error| match error {
+                    GatewayError::NotHeld(cid) if request.only_if_cached => GatewayError::NotCached(cid),
+                    other => other,
+                })?
+            }
+        };
         // The body keeps the turn until it is sent.
         Ok(reply.map(|body| Body::new(body.map_frame(move |frame| (frame, &turn).0))))
     }
+
+    async fn route(&self, head: &Parts) -> Result<Route, GatewayError> {
+        let hosts = &self.parts.subdomain_hosts;
+        let route = Route::of(head, hosts);
+        let is_for_gateway = !matches!(route, Err(GatewayError::NoContentPath));
+        let is_own = |host: &Host<'_>| {
+            subdomain::split(host, hosts).is_some()
+                || (is_for_gateway && subdomain::is_listed(host.name, hosts))
+        };
+        let Some(host) = Host::of(head).filter(|host| self.parts.websites && !is_own(host)) else {
+            return route;
+        };
+        let Ok(domain) = host.name.parse() else { return route };
+        match self.parts.names.link(&domain).await {
+            Ok(_) => Ok(Route::of_website(head, &host, domain)),
+            // Without name servers, paths like `/ipfs/…` still work.
+            Err(error @ NameError::NoAnswer(_)) if !is_for_gateway => Err(error.into()),
+            Err(_) => route,
+        }
+    }
 }
 
-async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts) -> Reply {
+async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts, body: Body) -> Reply {
     let mut reply = match head.method {
-        Method::GET | Method::HEAD => gateway.get(&head).await.unwrap_or_else(|error| error.reply()),
+        Method::GET | Method::HEAD | Method::PUT => {
+            gateway.answer(&head, body).await.unwrap_or_else(|error| error.reply())
+        }
         Method::OPTIONS => empty(StatusCode::OK),
+        // A browser may use the gateway as its proxy. Whichever host it names, the tunnel leads to the gateway itself.
+        Method::CONNECT if head.version < Version::HTTP_2 => empty(StatusCode::OK),
         _ => GatewayError::Method.reply(),
     };
     if head.method == Method::HEAD {
         *reply.body_mut() = Body::empty();
     }
-    headers::allow_all_origins(reply.headers_mut());
+    let takes_records = head.uri.path().starts_with("/routing/v1/ipns/");
+    let methods = if takes_records { "GET, HEAD, OPTIONS, PUT" } else { "GET, HEAD, OPTIONS" };
+    headers::allow_all_origins(reply.headers_mut(), methods);
     reply
 }
 
-/// Reads a line as a request's target, and the rest as the value of its headers. Also reads all as a file.
+/// Reads a line as a request's target, and the rest as the value of its headers and as `_redirects`. Also reads all as a file.
 #[cfg(feature = "fuzzing")]
 pub(crate) fn fuzz_request(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
@@ -100,9 +177,15 @@ pub(crate) fn fuzz_request(bytes: &[u8]) {
                 .is_none_or(|part| part.start < part.end && part.end <= size)
         );
     }
-    let Ok(request) = http::Request::get(target).header(http::header::ACCEPT, value).body(()) else { return };
-    if let Ok(GatewayRequest { format: request::Format::Car(options), .. }) =
-        GatewayRequest::read(&request.into_parts().0)
+    if let Ok(Some((_, to))) = redirects::apply(value, &address::names_of(target)) {
+        redirects::with_query(&to, Some(target));
+    }
+    let request =
+        http::Request::get(target).header(http::header::ACCEPT, value).header(http::header::HOST, value);
+    let Ok((head, ())) = request.body(()).map(http::Request::into_parts) else { return };
+    if let Ok(Route::Content(address)) = Route::of(&head, &["localhost".to_owned()])
+        && let Ok(GatewayRequest { format: request::Format::Car(options), .. }) =
+            GatewayRequest::read(&head, *address)
     {
         let _ = options.bytes_of(10);
     }

@@ -14,6 +14,7 @@ mod proxy;
 mod rest;
 mod server;
 
+pub use gateway::GatewayParts;
 pub use proxy::{ProxyConfig, StartProxyError};
 pub use server::{
     HttpServer,

@@ -14,6 +14,7 @@ mod job_numbers;
 mod joining;
 mod listen;
 mod metrics_endpoint;
+mod names;
 mod node_numbers;
 mod node_pins;
 mod node_upkeep;

@@ -1,7 +1,7 @@
 //! Content that this peer does not give to strangers (reference/names.md#denylists).
 
 mod folder;
-pub(crate) mod rules;
+mod rules;
 
 pub use folder::{DenylistError, DenylistFolder};
 

@@ -1,11 +1,20 @@
 //! What names lead to, and what must not be served: IPNS records, DNSLink and denylists (reference/names.md).
 
 mod denylist;
+mod dnslink;
+#[cfg(feature = "fuzzing")]
+#[doc(hidden)]
+pub mod fuzzing;
 mod name;
 mod record;
+mod record_store;
+mod resolver;
 mod routing;
 
 pub use denylist::{Denylist, DenylistError, DenylistFolder};
+pub use dnslink::{BadLink, Dns, FixedLinks, TxtRecord};
 pub use name::{Domain, IpnsName, NotAName};
 pub use record::{IpnsRecord, RecordError};
+pub use record_store::{KeepError, RecordStore};
+pub use resolver::{NameError, NameSources, Resolved, Resolver};
 pub use routing::{FoundPeer, PublicRouting};

@@ -1,11 +1,14 @@
 //! What can follow `/ipns/`.
 
 use cid::{Cid, multibase::Base};
-use cluster_core::{PeerId, parse_cid};
+use cluster_core::{PeerId, parse_cid, ports::content::LongCid};
 use std::{fmt, str::FromStr};
 
 /// The codec of a CID that names a public key.
 const LIBP2P_KEY: u64 = 0x72;
+
+/// No CID or hash is written with more letters. Decoding takes quadratic time in most bases.
+pub(crate) const MAX_ROOT: usize = 300;
 
 /// A name whose content can change.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -25,11 +28,29 @@ pub struct Domain(String);
 #[error("{0:?} is neither an IPNS key nor a domain")]
 pub struct NotAName(String);
 
+/// What a path starts from.
+pub(crate) enum Start {
+    Cid(LongCid),
+    Name(IpnsName),
+}
+
+impl Start {
+    /// Reads `/ipfs/<CID>` or `/ipns/<name>`, and also returns what follows the next slash.
+    pub(crate) fn of(path: &str) -> Option<(Self, &str)> {
+        let (namespace, rest) = path.strip_prefix('/')?.split_once('/')?;
+        let (root, below) = rest.split_once('/').unwrap_or((rest, ""));
+        match namespace {
+            "ipfs" if root.len() <= MAX_ROOT => Some((Self::Cid(root.parse().ok()?), below)),
+            "ipns" => Some((Self::Name(root.parse().ok()?), below)),
+            _ => None,
+        }
+    }
+}
+
 impl IpnsName {
     /// Reads a key, given as a peer ID or as a CID with the codec `libp2p-key`.
     pub fn key(text: &str) -> Option<PeerId> {
-        // Decoding takes quadratic time in most bases.
-        let text = Some(text).filter(|text| text.len() <= 128)?;
+        let text = Some(text).filter(|text| text.len() <= MAX_ROOT)?;
         match parse_cid(text) {
             Ok(cid) if cid.codec() == LIBP2P_KEY => PeerId::from_multihash(*cid.hash()).ok(),
             _ => text.parse().ok(),

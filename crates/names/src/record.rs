@@ -83,6 +83,12 @@ fn as_bytes<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
     to.serialize_bytes(bytes)
 }
 
+/// Makes a record of version 2 around any `data`.
+pub(crate) fn signed(key: &Keypair, data: Vec<u8>) -> Vec<u8> {
+    let signature = key.sign(&[SIGNED_PREFIX, &data].concat()).unwrap_or_default();
+    Entry { public_key: key.public().encode_protobuf(), signature, data, ..Entry::default() }.encode_to_vec()
+}
+
 impl IpnsRecord {
     /// The size of the largest record.
     pub const MAX_BYTES: usize = 10 << 10;
@@ -130,10 +136,7 @@ impl IpnsRecord {
     pub fn sign(key: &Keypair, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
         let (value, validity, ttl) = (value.as_bytes(), valid_until.as_bytes(), ttl.as_nanos() as u64);
         let data = Data { ttl, value, sequence, validity, validity_type: 0 };
-        let data = serde_ipld_dagcbor::to_vec(&data).unwrap_or_default();
-        let signature = key.sign(&[SIGNED_PREFIX, &data].concat()).unwrap_or_default();
-        Entry { public_key: key.public().encode_protobuf(), signature, data, ..Entry::default() }
-            .encode_to_vec()
+        signed(key, serde_ipld_dagcbor::to_vec(&data).unwrap_or_default())
     }
 
     /// Returns whether this record replaces `other`, a record of the same name.

@@ -2,7 +2,7 @@
 
 use crate::{addresses, names};
 use cluster_core::{Multiaddr, PeerId};
-use hickory_resolver::{TokioResolver, proto::rr::RData};
+use hickory_resolver::{TokioResolver, lookup::Lookup, net::NetError, proto::rr::RData};
 use libp2p::multiaddr::Protocol;
 use std::{collections::HashSet, time::Duration};
 use tokio::time::timeout;
@@ -104,11 +104,26 @@ async fn query(resolver: &TokioResolver, domain: &str) -> Result<Vec<Multiaddr>,
         .txt_lookup(format!("_dnsaddr.{domain}"))
         .await
         .map_err(|error| DomainError::Unresolved { domain: domain.to_owned(), cause: error.to_string() })?;
-    let texts = answer.answers().iter().take(MAX_RECORDS).filter_map(|record| match &record.data {
-        RData::TXT(text) => Some(text.txt_data.concat()),
+    Ok(texts_in(&answer).filter_map(|(text, _)| read(&text)).collect())
+}
+
+/// Returns the TXT records of `name`, each with its TTL. A name that does not exist has none.
+///
+/// # Errors
+/// When the name servers fail to answer.
+pub async fn txt_records(name: String) -> Result<Vec<(Vec<u8>, Duration)>, NetError> {
+    match names::resolver()?.txt_lookup(name).await {
+        Ok(answer) => Ok(texts_in(&answer).collect()),
+        Err(error) if error.is_no_records_found() => Ok(Vec::new()),
+        Err(error) => Err(error),
+    }
+}
+
+fn texts_in(answer: &Lookup) -> impl Iterator<Item = (Vec<u8>, Duration)> {
+    answer.answers().iter().take(MAX_RECORDS).filter_map(|record| match &record.data {
+        RData::TXT(text) => Some((text.txt_data.concat(), Duration::from_secs(record.ttl.into()))),
         _ => None,
-    });
-    Ok(texts.filter_map(|text| read(&text)).collect())
+    })
 }
 
 /// Parses a TXT record; `None` if it holds no address.

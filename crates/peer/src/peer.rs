@@ -27,6 +27,7 @@ use cluster_core::{
     tracker::InFlight,
     trust::TrustSet,
 };
+use cluster_names::Resolver;
 use std::{
     path::PathBuf,
     sync::{Arc, Weak},
@@ -90,6 +91,8 @@ pub struct PeerParts {
     pub ipfs: Arc<dyn IpfsConnector>,
     /// Supplies verified blocks from the other peers.
     pub others: Arc<dyn ContentSource>,
+    /// Resolves `/ipns/` paths for an embedded node. Kubo does that itself.
+    pub names: Option<Resolver>,
     /// The daemon's last known identity.
     pub watch: IpfsWatch,
     /// Submits changes of a pin's tracking state to the pinset's writer thread.
@@ -136,6 +139,7 @@ pub struct Peer {
     health: Health,
     pinset: Arc<PinsetReader>,
     ipfs: Arc<dyn IpfsConnector>,
+    names: Option<Resolver>,
     informers: Informers,
     heads: Arc<dyn HeadsExchange>,
 }
@@ -247,7 +251,7 @@ impl Peer {
         let adding = Adding { roster: roster.clone(), pinset: pinset.clone(), pinning: pinning.clone() };
         let go_repair =
             GoRepair { roster, pinset: pinset.clone(), consensus: parts.consensus, scratch: config.scratch };
-        let PeerParts { ipfs, informers, heads, .. } = parts;
+        let PeerParts { ipfs, names, informers, heads, .. } = parts;
         Self {
             pinning,
             membership,
@@ -263,6 +267,7 @@ impl Peer {
             health,
             pinset,
             ipfs,
+            names,
             informers,
             heads,
         }

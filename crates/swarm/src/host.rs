@@ -38,7 +38,7 @@ use cluster_p2p::{
 };
 pub use config::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 pub use counters::SwarmCounters;
-pub use dnsaddr::{DomainError, look_up, look_up_with};
+pub use dnsaddr::{DomainError, look_up, look_up_with, txt_records};
 pub use error::SwarmError;
 pub use gossip::heads_topic;
 pub use handle::Host;

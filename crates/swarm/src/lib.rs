@@ -23,7 +23,7 @@ pub use host::{
     ConnectionManagerConfig, DomainError, HTTP_PROTOCOL, Host, HostParts, HttpHost, HttpHostConfig,
     InboundStreams, OWN_RPC_PROTOCOL, PubsubConfig, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL,
     RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL, ResourceLimits, STREAM_PROTOCOLS, SwarmConfig, SwarmCounters,
-    SwarmError, TakeStream, heads_topic, look_up, look_up_with,
+    SwarmError, TakeStream, heads_topic, look_up, look_up_with, txt_records,
 };
 pub use open_streams::{BoxedStream, Duplex, OpenError, OpenStreams};
 pub use swarm::{Swarm, SwarmParts, Trusted};

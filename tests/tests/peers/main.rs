@@ -64,3 +64,4 @@ mod three_peers;
 mod traces;
 mod untrusted;
 mod web_pages;
+mod websites;

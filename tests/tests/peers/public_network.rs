@@ -2,6 +2,7 @@
 //! Every test runs in a network namespace without a route out.
 
 mod closed_network;
+mod gateway;
 mod hostile;
 mod named_addresses;
 mod speed;

@@ -5,53 +5,42 @@ use super::{
     car,
     error::GatewayError,
     file,
-    headers::{is_cached, set, set_file_name, unless_cached},
-    listing,
+    headers::{is_cached, redirect, set, set_file_name, unless_cached},
+    listing, page,
     request::{DOCUMENTS, Format, GatewayRequest, RAW_TYPE},
+    tar,
     target::{Target, follow},
 };
-use crate::server::reply::{Reply, empty};
+use crate::server::reply::Reply;
 use cluster_unixfs::{
     cid_format::{CBOR, DAG_CBOR, DAG_JSON, DAG_PB, JSON, RAW},
     read::{Content, ReadError, inspect},
 };
 use http::{StatusCode, header};
 
-/// What a CID names never changes, so it may be cached for as long as caches allow.
-const IMMUTABLE: &str = "public, max-age=29030400, immutable";
-
-/// A folder's page may change with a release.
-const FOR_A_WEEK: &str = "public, max-age=604800, stale-while-revalidate=2678400";
-
-pub(super) async fn answer(request: &GatewayRequest<'_>, mut blocks: Blocks) -> Result<Reply, GatewayError> {
-    let target = follow(&mut blocks, request.root, &request.names.join(&b'/')).await?;
-    let roots: Vec<String> = target.roots.iter().map(ToString::to_string).collect();
-    let mut reply = match request.format {
-        Format::Raw => {
+pub(super) async fn answer(
+    request: &GatewayRequest<'_>,
+    target: Target,
+    blocks: Blocks,
+) -> Result<Reply, GatewayError> {
+    Ok(match request.format {
+        Format::Raw | Format::Record => {
             let name = request.file_name.clone().unwrap_or_else(|| format!("{}.bin", target.cid));
             block(request, target, ("raw", RAW_TYPE), Some(name))?
         }
         Format::Car(options) => car::answer(request, options, target, blocks)?,
-        Format::Unspecified | Format::Document(_) if target.ends_inside => {
-            return Err(GatewayError::NeedsKubo("send a part of a document"));
+        _ if target.ends_inside => return Err(GatewayError::Unsupported("send a part of a document")),
+        Format::Tar if matches!(target.cid.codec(), DAG_PB | RAW) => {
+            Box::pin(tar::answer(request, target.cid, blocks)).await?
         }
+        Format::Tar => return Err(GatewayError::OtherCodec),
         // Clients often accept JSON in general, so that does not rule out a file.
         Format::Unspecified | Format::Document(JSON | CBOR) if matches!(target.cid.codec(), DAG_PB | RAW) => {
             Box::pin(unixfs(request, target, blocks)).await?
         }
         Format::Unspecified => document(request, target.cid.codec(), target)?,
         Format::Document(codec) => document(request, codec, target)?,
-    };
-    if !reply.status().is_redirection() || reply.status() == StatusCode::NOT_MODIFIED {
-        set(&mut reply, "x-ipfs-path", request.head.uri.path());
-        set(&mut reply, "x-ipfs-roots", roots.join(","));
-        set(&mut reply, header::VARY, "Accept");
-        reply.headers_mut().entry(header::CACHE_CONTROL).or_insert(http::HeaderValue::from_static(IMMUTABLE));
-    }
-    if let Some(location) = request.url_with_format() {
-        set(&mut reply, header::CONTENT_LOCATION, location);
-    }
-    Ok(reply)
+    })
 }
 
 async fn unixfs(
@@ -63,14 +52,12 @@ async fn unixfs(
     if is_cached(&request.head.headers, &etag) {
         return unless_cached(&request.head.headers, &etag, || Ok(Reply::default()));
     }
-    let mut name = request.names.last().map(|name| String::from_utf8_lossy(name).into_owned());
+    let mut name = request.address.names.last().map(|name| String::from_utf8_lossy(name).into_owned());
     let mut content = inspect(&target.cid, &target.block)?.content;
     if content == Content::Folder && !request.head.uri.path().ends_with('/') {
         // Relative links in the folder's page need the slash.
         let query = request.head.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-        let mut reply = empty(StatusCode::MOVED_PERMANENTLY);
-        set(&mut reply, header::LOCATION, format!("{}/{query}", request.url_of(usize::MAX)));
-        return Ok(reply);
+        return Ok(redirect(StatusCode::MOVED_PERMANENTLY, &format!("{}/{query}", request.address.url())));
     }
     if content == Content::Folder {
         match follow(&mut blocks, target.cid, b"index.html").await {
@@ -92,12 +79,9 @@ async fn unixfs(
         }
         Content::Symlink(text) => file::of_bytes(request, &etag, text.into(), "inode/symlink")?,
         Content::Folder => {
-            let etag = format!("\"DirIndex-{}_CID-{}\"", listing::VERSION, target.cid);
-            let mut reply = unless_cached(&request.head.headers, &etag, || {
-                Ok::<_, GatewayError>(listing::page(request, &target.cid, blocks))
-            })?;
-            set(&mut reply, header::CACHE_CONTROL, FOR_A_WEEK);
-            return Ok(reply);
+            return own_page(request, "DirIndex", &target, || {
+                listing::page(&request.address, &target.cid, blocks)
+            });
         }
     };
     set(&mut reply, header::ETAG, etag);
@@ -107,12 +91,32 @@ async fn unixfs(
     Ok(reply)
 }
 
+/// Sends a web page that the gateway makes about the target.
+fn own_page(
+    request: &GatewayRequest<'_>,
+    kind: &str,
+    target: &Target,
+    make: impl FnOnce() -> Reply,
+) -> Result<Reply, GatewayError> {
+    let etag = format!("\"{kind}-{}_CID-{}\"", page::VERSION, target.cid);
+    let mut reply = unless_cached(&request.head.headers, &etag, || Ok::<_, GatewayError>(make()))?;
+    set(&mut reply, header::CACHE_CONTROL, page::FOR_A_WEEK);
+    Ok(reply)
+}
+
 /// Sends a block that is a document in `codec`. A dag-json block is also JSON, and a dag-cbor block also CBOR.
 fn document(request: &GatewayRequest<'_>, codec: u64, target: Target) -> Result<Reply, GatewayError> {
     let is_in_codec = codec == target.cid.codec()
         || matches!((codec, target.cid.codec()), (JSON, DAG_JSON) | (CBOR, DAG_CBOR));
     let known = DOCUMENTS.iter().find(|(known, ..)| *known == codec).filter(|_| is_in_codec);
     let (_, format, media_type) = known.ok_or(GatewayError::OtherCodec)?;
+    let is_for_person =
+        request.format == Format::Unspecified && request.header(header::ACCEPT).contains("text/html");
+    if is_for_person && !request.is_download && matches!(codec, DAG_JSON | DAG_CBOR) {
+        return own_page(request, "DagIndex", &target, || {
+            page::of_document(&request.address, &target, format)
+        });
+    }
     let is_text = matches!(codec, JSON | DAG_JSON);
     let name = request
         .file_name

@@ -55,8 +55,8 @@ pub(super) fn answer(
     set(&mut reply, header::CONTENT_TYPE, format!("{CAR_TYPE}; version=1; order=dfs; dups={dups}"));
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(&mut reply, header::ACCEPT_RANGES, "none");
-    let name = request.file_name.clone().unwrap_or_else(|| match request.names.last() {
-        Some(last) => format!("{}_{}.car", request.root, String::from_utf8_lossy(last)),
+    let name = request.file_name.clone().unwrap_or_else(|| match request.address.names.last() {
+        Some(last) => format!("{}_{}.car", request.address.root.text(), String::from_utf8_lossy(last)),
         None => format!("{cid}.car"),
     });
     set_file_name(&mut reply, true, &name);

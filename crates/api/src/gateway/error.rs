@@ -1,24 +1,50 @@
 //! Why the gateway does not send what was asked for.
 
-use super::headers::set;
-use crate::server::reply::Reply;
-use cluster_core::ports::ipfs_connector::IpfsError;
-use cluster_unixfs::LongCid;
-use cluster_unixfs::read::ReadError;
+use super::{headers::set, redirects::RedirectsError, request::RECORD_TYPE};
+use crate::server::{reply::Reply, request_body::BodyError};
+use cluster_core::ports::{content::SourceError, ipfs_connector::IpfsError};
+use cluster_names::{KeepError, NameError, RecordError};
+use cluster_unixfs::{LongCid, read::ReadError};
 use http::{StatusCode, header};
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GatewayError {
     #[error("this is the gateway of an IPFS Cluster peer: ask for /ipfs/<CID>")]
     NoContentPath,
-    #[error("the gateway only reads: use GET, HEAD or OPTIONS")]
+    #[error("this path can only be read: use GET, HEAD or OPTIONS")]
     Method,
     #[error("invalid {what}: {found:?}")]
     Invalid { what: &'static str, found: String },
     #[error("a service worker for /ipfs/<CID> would control all content: add a slash after the CID")]
     ServiceWorker,
-    #[error("this gateway cannot {0}; that needs Kubo")]
-    NeedsKubo(&'static str),
+    #[error("invalid path {path:?}: expected {expected}")]
+    Path { path: String, expected: &'static str },
+    #[error("{what} incompatible with DNS label length limit of 63: {label}")]
+    Label { what: &'static str, label: String },
+    #[error("this gateway cannot {0}")]
+    Unsupported(&'static str),
+    #[error("a denylist of this peer has this content")]
+    Denied,
+    #[error("cannot make a TAR archive: {name:?} {why}; ask for ?format=car")]
+    Tar { name: String, why: &'static str },
+    #[error(transparent)]
+    Redirects(#[from] RedirectsError),
+    #[error(transparent)]
+    Name(#[from] NameError),
+    #[error("this gateway has no such endpoint of the routing API")]
+    NoEndpoint,
+    #[error("found no valid record of this name")]
+    NoRecord,
+    #[error("send the record with Content-Type: {RECORD_TYPE}")]
+    NotARecord,
+    #[error(transparent)]
+    Body(#[from] BodyError),
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    #[error(transparent)]
+    Keep(#[from] KeepError),
+    #[error("this peer has stored the record, but the public network has not: {0}")]
+    NotPublished(SourceError),
     #[error("the block has another codec than the one asked for: ask for ?format=raw, and convert it")]
     OtherCodec,
     #[error("no connected peer of this cluster has the block {0}")]
@@ -43,23 +69,44 @@ pub(super) enum GatewayError {
 impl GatewayError {
     pub(super) fn reply(&self) -> Reply {
         let status = match self {
-            Self::Invalid { .. } | Self::ServiceWorker => StatusCode::BAD_REQUEST,
+            Self::Invalid { .. }
+            | Self::Path { .. }
+            | Self::Label { .. }
+            | Self::ServiceWorker
+            | Self::Record(_) => StatusCode::BAD_REQUEST,
             Self::NoContentPath
             | Self::NotHeld(_)
+            | Self::NoRecord
+            | Self::Name(NameError::NoLink(_))
             | Self::Read(ReadError::NoEntry { .. } | ReadError::NotAFolder(_)) => StatusCode::NOT_FOUND,
             Self::Method => StatusCode::METHOD_NOT_ALLOWED,
-            Self::OtherCodec => StatusCode::NOT_ACCEPTABLE,
+            Self::OtherCodec | Self::NotARecord => StatusCode::NOT_ACCEPTABLE,
             Self::NotCached(_) => StatusCode::PRECONDITION_FAILED,
             Self::Range { .. } => StatusCode::RANGE_NOT_SATISFIABLE,
             Self::Busy => StatusCode::TOO_MANY_REQUESTS,
-            Self::NeedsKubo(_) => StatusCode::NOT_IMPLEMENTED,
-            Self::Read(_) | Self::Repeats => StatusCode::INTERNAL_SERVER_ERROR,
-            Self::Store(_) | Self::PeerFailed(_) => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Denied | Self::Name(NameError::Denied(_)) => StatusCode::GONE,
+            Self::Keep(KeepError::Outdated) => StatusCode::CONFLICT,
+            Self::Keep(_) => StatusCode::INSUFFICIENT_STORAGE,
+            Self::Body(error) => error.status(),
+            Self::Unsupported(_) | Self::NoEndpoint => StatusCode::NOT_IMPLEMENTED,
+            Self::Store(_)
+            | Self::PeerFailed(_)
+            | Self::NotPublished(_)
+            | Self::Name(NameError::NoAnswer(_) | NameError::NoRecord(_)) => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Read(_) | Self::Repeats | Self::Tar { .. } | Self::Redirects(_) | Self::Name(_) => {
+                StatusCode::INTERNAL_SERVER_ERROR
+            }
         };
+        if let Self::Keep(KeepError::Disk(error)) = self {
+            tracing::warn!(target: "gateway", %error, "cannot store an IPNS record");
+            return plain(status, "cannot store the record; this peer's log says why");
+        }
         let mut reply = plain(status, &self.to_string());
         match self {
             Self::Method => set(&mut reply, header::ALLOW, "GET, HEAD, OPTIONS"),
             Self::Range { size } => set(&mut reply, header::CONTENT_RANGE, format!("bytes */{size}")),
+            // Caches would keep this status for good, but denylists change.
+            _ if status == StatusCode::GONE => set(&mut reply, header::CACHE_CONTROL, "no-cache"),
             Self::Busy => set(&mut reply, header::RETRY_AFTER, "1"),
             Self::Store(error) => {
                 tracing::warn!(target: "gateway", %error, "cannot read a block for a request")

@@ -61,9 +61,9 @@ pub(super) async fn of_dag(
     Ok(reply(Body::from_stream(stream::iter([Ok(first)]).chain(pieces)), part, size, &media_type))
 }
 
-type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
+pub(super) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
 
-fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
+pub(super) fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
     let pieces =
         stream::try_unfold((FileReader::new(root, bytes), blocks), async |(mut reader, mut blocks)| {
             loop {
@@ -78,7 +78,7 @@ fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
 }
 
 /// Joins the first pieces until they have at least `count` bytes, or end.
-async fn first_bytes(pieces: &mut Pieces, count: u64) -> Result<Bytes, GatewayError> {
+pub(super) async fn first_bytes(pieces: &mut Pieces, count: u64) -> Result<Bytes, GatewayError> {
     let mut first = pieces.try_next().await?.unwrap_or_default();
     while (first.len() as u64) < count
         && let Some(piece) = pieces.try_next().await?

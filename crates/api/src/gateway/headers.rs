@@ -6,9 +6,13 @@ use http::{
     header::{self, IntoHeaderName},
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_encode};
+use std::time::Duration;
 
 /// All characters but those that never have a meaning in a URL.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// Those of them that must be encoded in a path, or in HTML.
+const IN_PATH: &AsciiSet = &RESERVED.remove(b'+').remove(b'=').remove(b',').remove(b'@');
 
 /// Sets a header, unless the value has characters that a header cannot have.
 pub(super) fn set(reply: &mut Reply, name: impl IntoHeaderName, value: impl AsRef<[u8]>) {
@@ -17,14 +21,24 @@ pub(super) fn set(reply: &mut Reply, name: impl IntoHeaderName, value: impl AsRe
     }
 }
 
+pub(super) fn redirect(status: StatusCode, location: &str) -> Reply {
+    let mut reply = empty(status);
+    set(&mut reply, header::LOCATION, location);
+    reply
+}
+
+pub(super) fn cache_for(reply: &mut Reply, time: Duration) {
+    set(reply, header::CACHE_CONTROL, format!("public, max-age={}", time.as_secs()));
+}
+
 /// Lets every web page read the response. The gateway has no users, so a page learns nothing that its author could not
 /// ask for.
-pub(super) fn allow_all_origins(headers: &mut HeaderMap) {
+pub(super) fn allow_all_origins(headers: &mut HeaderMap, methods: &'static str) {
     let exposed =
         "Content-Length, Content-Range, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output";
     for (name, value) in [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, OPTIONS"),
+        (header::ACCESS_CONTROL_ALLOW_METHODS, methods),
         (header::ACCESS_CONTROL_ALLOW_HEADERS, "Content-Type, Range, User-Agent, X-Requested-With"),
         (header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed),
     ] {
@@ -65,4 +79,9 @@ pub(super) fn unless_cached<E>(
 /// Encodes a name for a URL. The result is also safe in HTML.
 pub(super) fn encoded(name: &[u8]) -> PercentEncode<'_> {
     percent_encode(name, RESERVED)
+}
+
+/// As [`encoded`], for a name in a path.
+pub(super) fn in_path(name: &[u8]) -> PercentEncode<'_> {
+    percent_encode(name, IN_PATH)
 }

@@ -1,16 +1,14 @@
-//! Reads what a request asks for: a path, and the form of the response.
+//! Reads what a request asks for: the form of the response.
 
-use super::{error::GatewayError, headers::encoded};
-use cluster_unixfs::{
-    LongCid,
-    cid_format::{CBOR, DAG_CBOR, DAG_JSON, JSON},
-};
+use super::{address::Address, error::GatewayError};
+use cluster_unixfs::cid_format::{CBOR, DAG_CBOR, DAG_JSON, JSON};
 use http::{HeaderName, header, request::Parts};
-use percent_encoding::percent_decode_str;
-use std::{collections::HashMap, fmt::Write, ops::Range};
+use std::{collections::HashMap, ops::Range};
 
 pub(super) const RAW_TYPE: &str = "application/vnd.ipld.raw";
 pub(super) const CAR_TYPE: &str = "application/vnd.ipld.car";
+pub(super) const TAR_TYPE: &str = "application/x-tar";
+pub(super) const RECORD_TYPE: &str = "application/vnd.ipfs.ipns-record";
 
 /// The codecs whose blocks are documents: the code, the name in `format=`, and the media type.
 pub(super) const DOCUMENTS: [(u64, &str, &str); 4] = [
@@ -20,14 +18,13 @@ pub(super) const DOCUMENTS: [(u64, &str, &str); 4] = [
     (CBOR, "cbor", "application/cbor"),
 ];
 
+#[derive(Clone)]
 pub(super) struct GatewayRequest<'a> {
     pub(super) head: &'a Parts,
-    pub(super) root: LongCid,
-    /// The names below the root, without `.` and `..`.
-    pub(super) names: Vec<Vec<u8>>,
+    pub(super) address: Address,
     pub(super) format: Format,
     /// The name of the format, if it was chosen by the header `Accept` rather than in the query.
-    negotiated: Option<&'static str>,
+    pub(super) negotiated: Option<&'static str>,
     pub(super) file_name: Option<String>,
     pub(super) is_download: bool,
     /// Whether only this peer's own blocks may be used.
@@ -40,6 +37,9 @@ pub(super) enum Format {
     Unspecified,
     Raw,
     Car(CarOptions),
+    Tar,
+    /// The IPNS record of a key.
+    Record,
     /// A document in this codec.
     Document(u64),
 }
@@ -65,26 +65,7 @@ pub(super) enum Scope {
 type Query = HashMap<String, String>;
 
 impl<'a> GatewayRequest<'a> {
-    pub(super) fn read(head: &'a Parts) -> Result<Self, GatewayError> {
-        let mut names = Vec::new();
-        for name in head.uri.path().split('/').map(|name| percent_decode_str(name).collect::<Vec<u8>>()) {
-            match name.as_slice() {
-                b"" | b"." => {}
-                b".." => drop(names.pop()),
-                _ => names.push(name),
-            }
-        }
-        let root = match names.as_slice() {
-            [first, root, ..] if first == b"ipfs" => String::from_utf8_lossy(root),
-            [first, _, ..] if first == b"ipns" => return Err(GatewayError::NeedsKubo("resolve IPNS names")),
-            _ => return Err(GatewayError::NoContentPath),
-        };
-        let root = root.parse().map_err(|_| invalid("CID", &root))?;
-        names.drain(..2);
-        if names.is_empty() && !head.uri.path().ends_with('/') && head.headers.contains_key("service-worker")
-        {
-            return Err(GatewayError::ServiceWorker);
-        }
+    pub(super) fn read(head: &'a Parts, address: Address) -> Result<Self, GatewayError> {
         let pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
         // Pages add parameters that are meant for other servers, such as `format=webp` for one that converts images.
         let is_ours = |(key, value): &(String, String)| {
@@ -97,7 +78,8 @@ impl<'a> GatewayRequest<'a> {
             None => Format::Unspecified,
             Some("raw") => Format::Raw,
             Some("car") => Format::Car(CarOptions::read(&query, accept)?),
-            Some("tar") => return Err(GatewayError::NeedsKubo("make TAR archives")),
+            Some("tar") => Format::Tar,
+            Some("ipns-record") => Format::Record,
             Some(other) => {
                 let document = DOCUMENTS.iter().find(|(_, name, _)| *name == other);
                 Format::Document(document.ok_or_else(|| invalid("format", other))?.0)
@@ -107,8 +89,7 @@ impl<'a> GatewayRequest<'a> {
         let only_if_cached = text(head, header::CACHE_CONTROL).contains("only-if-cached");
         Ok(Self {
             head,
-            root,
-            names,
+            address,
             format,
             negotiated,
             file_name: query.remove("filename"),
@@ -135,25 +116,16 @@ impl<'a> GatewayRequest<'a> {
         }
         Some(format!("{}?{}", uri.path(), query.append_pair("format", format).finish()))
     }
-
-    /// Returns the URL's path up to and including the first `names` names.
-    pub(super) fn url_of(&self, names: usize) -> String {
-        self.names.iter().take(names).fold(format!("/ipfs/{}", self.root), |mut url, name| {
-            // Writing to a string cannot fail.
-            _ = write!(url, "/{}", encoded(name));
-            url
-        })
-    }
 }
 
-fn text(head: &Parts, name: HeaderName) -> &str {
+pub(super) fn text(head: &Parts, name: HeaderName) -> &str {
     head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
 /// Returns the name and media type of each format that a request can ask for.
 fn formats() -> impl Iterator<Item = (&'static str, &'static str)> {
     let documents = DOCUMENTS.into_iter().map(|(_, name, media_type)| (name, media_type));
-    documents.chain([("raw", RAW_TYPE), ("car", CAR_TYPE), ("tar", "application/x-tar")])
+    documents.chain([("raw", RAW_TYPE), ("car", CAR_TYPE), ("tar", TAR_TYPE), ("ipns-record", RECORD_TYPE)])
 }
 
 /// Returns the name of the first format that `accept` lists.
@@ -168,7 +140,7 @@ fn car_parameter<'a>(accept: &'a str, name: &str) -> Option<&'a str> {
     entry.split(';').find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
 }
 
-fn invalid(what: &'static str, found: &str) -> GatewayError {
+pub(super) fn invalid(what: &'static str, found: &str) -> GatewayError {
     GatewayError::Invalid { what, found: found.to_owned() }
 }
 

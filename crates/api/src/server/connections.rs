@@ -7,13 +7,15 @@ mod watched_stream;
 
 use super::{
     activity::Activity,
-    api_name,
+    api_name::{self, ApiName},
     config::ConnectionLimits,
     listener::{Accepted, ByteStream, Listener},
     responder::Responder,
     tls::plain_http::refuse_plain_http,
 };
+use http::{Method, Request};
 use hyper::{
+    body::Incoming,
     server::conn::{http1, http2},
     service::service_fn,
 };
@@ -23,7 +25,10 @@ use std::{
     io,
     net::IpAddr,
     pin::{Pin, pin},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 use tokio::{
@@ -134,7 +139,9 @@ impl Connections {
         // `hyper_util` has one builder for both HTTP versions, but it can limit the size of request headers only by
         // keeping the whole read buffer small.
         let Some(is_http2) = stopping.run_until_cancelled(stream.is_http2()).await else { return Ok(()) };
-        let service = service_fn(|request| {
+        let asked_for_tunnel = AtomicBool::new(false);
+        let service = service_fn(|request: Request<Incoming>| {
+            asked_for_tunnel.store(request.method() == Method::CONNECT, Ordering::Relaxed);
             self.responder.clone().answer(remote, activity.clone(), stopping.clone(), request)
         });
         let max_head = self.max_header_bytes.saturating_add(HEADER_SLACK);
@@ -151,8 +158,21 @@ impl Connections {
             http1.max_header_size(max_head).max_buf_size(max_head.max(MAX_BUFFER));
             // Write header names like Go IPFS Cluster (`Content-Type`), because scripts search for that spelling.
             http1.title_case_headers(true);
-            let connection = pin!(http1.serve_connection(TokioIo::new(stream), service));
-            until_closed(connection, stopping, http1::Connection::graceful_shutdown).await
+            let mut io = TokioIo::new(stream);
+            loop {
+                let mut connection = http1.serve_connection(io, service);
+                let served =
+                    until_closed(Pin::new(&mut connection), stopping, http1::Connection::graceful_shutdown)
+                        .await;
+                // hyper stops after `CONNECT`. The gateway serves the requests in the tunnel itself.
+                let has_tunnel = asked_for_tunnel.swap(false, Ordering::Relaxed)
+                    && self.responder.name == ApiName::Gateway;
+                let rest = connection.into_parts();
+                if !has_tunnel || served.is_err() || !rest.read_buf.is_empty() || stopping.is_cancelled() {
+                    break served;
+                }
+                io = rest.io;
+            }
         };
         served.map_err(io::Error::other)
     }

@@ -102,6 +102,12 @@ pub enum IpfsError {
         /// What is wrong, and with which block.
         cause: String,
     },
+    /// The embedded node found no path for an IPNS name or a domain.
+    #[error("{cause}")]
+    Unresolved {
+        /// Which name, and why.
+        cause: String,
+    },
     /// The embedded node may not use more space.
     #[error(
         "no space for more content: {used} of {limit} bytes are used. Unpin content, \
@@ -137,7 +143,7 @@ impl IpfsError {
             Self::MissingBlock(_) | Self::NobodyHas(_) | Self::Damaged { .. } | Self::NoSpace { .. } => {
                 ErrorKind::Unavailable
             }
-            Self::Http { .. } | Self::Unreachable { .. } => ErrorKind::Unavailable,
+            Self::Http { .. } | Self::Unreachable { .. } | Self::Unresolved { .. } => ErrorKind::Unavailable,
             Self::Timeout { .. } | Self::Stalled { .. } => ErrorKind::Timeout,
             Self::NoBlocks | Self::BadContent { .. } | Self::NeedsKubo(_) => ErrorKind::Invalid,
             Self::UnpinDisabled => ErrorKind::Forbidden,

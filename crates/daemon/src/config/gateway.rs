@@ -1,6 +1,9 @@
 //! The `api.gateway` section (reference/configuration.md#apigateway).
 
-use super::{address::tcp, notation::TcpAddresses};
+use super::{
+    address::tcp,
+    notation::{HostNames, TcpAddresses},
+};
 use cluster_core::Multiaddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,6 +18,19 @@ pub struct GatewayConfig {
     #[default(vec![tcp(Ipv4Addr::LOCALHOST, 8080)])]
     #[serde(with = "TcpAddresses")]
     pub listen_multiaddress: Vec<Multiaddr>,
+    /// Hosts, such as "localhost" or "gateway.example", below which each CID and each name gets a subdomain, and so an
+    /// origin of its own in the browser.
+    #[serde(with = "HostNames")]
+    pub subdomain_hosts: Vec<String>,
+    /// Look up the host of a request in DNS, and serve the website that its DNSLink names.
+    #[default(true)]
+    pub websites: bool,
+    /// Serve /routing/v1, through which anybody who reaches the gateway can store IPNS records.
+    #[default(true)]
+    pub routing_api: bool,
+    /// Fetch for visitors what the cluster does not hold: from the public network if the embedded node is on it, and
+    /// from its gateways. Then anybody can have any content served from your address.
+    pub fetch_from_strangers: bool,
     /// File for the access log. If no file is named, requests are logged only at the level debug.
     pub log_file: Option<PathBuf>,
 }

@@ -151,6 +151,10 @@ notations! {
             .map_err(|error| wrong("another text (not shown)", error)),
         write(value) => texts(value),
     }
+    HostNames: Texts as Vec<String> {
+        read(list: Vec<String>) => list.into_iter().map(host_name).collect(),
+        write(value) => value,
+    }
     DiskMetricName: Label as DiskMetric {
         read(text: String) => match text.as_str() {
             "freespace" => Ok(DiskMetric::FreeSpace),
@@ -219,6 +223,16 @@ fn positive_duration(text: &str) -> Result<Duration, String> {
 fn size(text: &str, least: ByteSize) -> Result<ByteSize, String> {
     let size = ByteSize::parse(text).filter(|size| *size >= least);
     size.ok_or_else(|| wrong(quote(text), format!("a size of at least {least}, such as \"96MiB\"")))
+}
+
+fn host_name(text: String) -> Result<String, String> {
+    let is_label = |label: &str| {
+        !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    };
+    match text.split('.').all(is_label) {
+        true => Ok(text),
+        false => Err(wrong(quote(&text), "a host name without scheme and port, such as \"gateway.example\"")),
+    }
 }
 
 fn peer(text: &str) -> Result<PeerId, String> {

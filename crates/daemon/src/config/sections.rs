@@ -85,6 +85,9 @@ pub struct Config {
     /// to the network, that is assumed to be intentional.
     #[serde(skip)]
     pub listen_variables: BTreeMap<String, String>,
+    /// The links of the variable `IPFS_NS_MAP`, which count instead of those in DNS.
+    #[serde(skip)]
+    pub fixed_links: String,
     /// Set if the settings came from the file's `source` URL rather than from the file itself.
     #[serde(skip)]
     pub sourced: Option<Sourced>,

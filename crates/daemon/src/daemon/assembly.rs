@@ -7,20 +7,25 @@ use super::{
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
     forgotten_file::ForgottenFile,
     joining::Bootstrap,
-    listen, node_pins,
+    listen, names, node_pins,
     numbers::PinsetNumbers,
     opened_content::OpenedContent,
     public::Public,
     raft_numbers::RaftNumbers,
     settings,
 };
-use crate::{prepared::Prepared, state::OpenedState};
-use cluster_api::{HttpMetrics, HttpServer};
+use crate::{config::GatewayConfig, prepared::Prepared, state::OpenedState};
+use cluster_api::{GatewayParts, HttpMetrics, HttpServer};
 use cluster_consensus::StoredBlocks;
 use cluster_core::{
-    PeerId, facts::Facts, pinset::TrackerSignal, ports::IpfsConnector, tracker::InFlight, trust::TrustSet,
+    PeerId,
+    facts::Facts,
+    pinset::TrackerSignal,
+    ports::{ContentSource, IpfsConnector},
+    tracker::InFlight,
+    trust::TrustSet,
 };
-use cluster_names::DenylistFolder;
+use cluster_names::{DenylistFolder, PublicRouting, Resolver};
 use cluster_node::Node;
 use cluster_peer::{ContentPeers, Informers, IpfsWatch, MetricsBoard, Peer, PeerParts, Sources};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
@@ -43,6 +48,10 @@ pub(super) struct Assembly {
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
     others: Arc<Sources>,
+    /// The gateways outside the cluster.
+    gateways: Vec<Arc<dyn ContentSource>>,
+    routing: Option<Arc<dyn PublicRouting>>,
+    names: Resolver,
     pub(super) denylists: DenylistFolder,
     pub(super) watch: IpfsWatch,
     pub(super) in_flight: InFlight,
@@ -128,6 +137,8 @@ impl Assembly {
         if content.public.is_some() {
             informers.report_public_node();
         }
+        let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
+        let names = names::resolver(prepared, routing.clone())?;
         if let Some(node) = &content.node {
             node_pins::await_next_second(node).await;
         }
@@ -155,6 +166,7 @@ impl Assembly {
         let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
         let parts = PeerParts {
             others: others.clone(),
+            names: content.node.is_some().then(|| names.clone()),
             consensus: consensus.port.clone(),
             members: consensus.members.clone(),
             trust: trust.clone(),
@@ -181,6 +193,9 @@ impl Assembly {
             node: content.node,
             public: content.public,
             others,
+            gateways: content.gateways,
+            routing,
+            names,
             denylists,
             watch,
             in_flight,
@@ -216,7 +231,7 @@ impl Assembly {
         }
         if let Some(gateway) = &config.gateway {
             let (settings, limits) = listen::gateway_config(gateway, base);
-            let server = HttpServer::bind_gateway(settings, self.ipfs.clone(), self.others.clone())
+            let server = HttpServer::bind_gateway(settings, self.gateway_parts(gateway))
                 .await
                 .map_err(DaemonError::BindGateway)?;
             servers.gateway = Some(server.with_limits(limits));
@@ -229,6 +244,24 @@ impl Assembly {
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         Ok(servers)
+    }
+
+    fn gateway_parts(&self, config: &GatewayConfig) -> GatewayParts {
+        // These are apart from `others`, so that slow strangers take no turns from the cluster's own content.
+        let outside =
+            self.gateways.iter().cloned().chain(self.routing.iter().map(|public| public.strangers()));
+        let strangers: Arc<dyn ContentSource> = Arc::new(Sources::new(None, outside.collect()));
+        GatewayParts {
+            local: self.ipfs.clone(),
+            others: self.others.clone(),
+            strangers: config.fetch_from_strangers.then_some(strangers),
+            public: self.routing.clone(),
+            names: self.names.clone(),
+            denylist: self.denylists.denylist(),
+            subdomain_hosts: config.subdomain_hosts.clone(),
+            websites: config.websites,
+            routing_api: config.routing_api,
+        }
     }
 
     /// Drops everything but the store.

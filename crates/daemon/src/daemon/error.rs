@@ -50,6 +50,17 @@ pub enum DaemonError {
     /// The store of the keys to announce cannot be opened.
     #[error("opening the folder `announced`, which may be deleted: {0}")]
     AnnouncedKeys(cluster_core::ports::datastore::StoreError),
+    /// The stored IPNS records cannot be read.
+    #[error("reading the IPNS records in {}: {cause}", path.display())]
+    Records {
+        /// Their folder.
+        path: PathBuf,
+        /// Why they cannot be read.
+        cause: std::io::Error,
+    },
+    /// The variable with fixed DNSLinks is not valid.
+    #[error("reading IPFS_NS_MAP: {0}")]
+    FixedLinks(#[from] cluster_names::BadLink),
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),

@@ -15,7 +15,7 @@ pub(super) struct OpenedContent {
     own: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
-    gateways: Vec<Arc<dyn ContentSource>>,
+    pub(super) gateways: Vec<Arc<dyn ContentSource>>,
 }
 
 impl OpenedContent {

@@ -1,6 +1,9 @@
 //! The rules of the compact denylist format. Of those that match, the last one decides.
 
-use crate::IpnsName;
+use crate::{
+    IpnsName,
+    name::{MAX_ROOT, Start},
+};
 use cid::{
     CidGeneric,
     multibase::{self, Base},
@@ -17,10 +20,7 @@ const BLAKE3: u64 = 0x1e;
 /// The codecs dag-pb and raw.
 const UNIXFS_CODECS: [u64; 2] = [0x70, 0x55];
 
-/// No CID or hash is written with more letters. Decoding takes quadratic time in most bases.
-const MAX_ROOT: usize = 300;
-
-/// What a path starts from.
+/// What a rule is about.
 #[derive(PartialEq, Eq, Hash)]
 pub(super) enum Root {
     /// The multihash of a CID.
@@ -36,7 +36,7 @@ struct Verdict {
 }
 
 #[derive(Default)]
-pub(crate) struct Rules {
+pub(super) struct Rules {
     count: u32,
     exact: HashMap<Root, HashMap<Vec<u8>, Verdict>>,
     prefixes: HashMap<Root, Vec<(Vec<u8>, Verdict)>>,
@@ -56,23 +56,19 @@ impl Rules {
     }
 
     /// Adds the rule on a line. Returns `None` if the line is neither a rule, a comment nor empty.
-    pub(crate) fn add(&mut self, line: &str) -> Option<()> {
+    pub(super) fn add(&mut self, line: &str) -> Option<()> {
         // Hints may follow the rule.
         let Some(rule) = line.split_whitespace().next().filter(|rule| !rule.starts_with('#')) else {
             return Some(());
         };
         let verdict = Verdict { rule: self.count, denies: !rule.starts_with('!') };
-        let (namespace, rest) = rule.strip_prefix('!').unwrap_or(rule).strip_prefix('/')?.split_once('/')?;
-        let (root, path) = rest.split_once('/').unwrap_or((rest, ""));
-        match namespace {
-            _ if root.len() > MAX_ROOT => return None,
-            "" if path.is_empty() => self.add_hash(root, verdict)?,
-            "ipfs" => {
-                let cid: CidGeneric<128> = root.parse().ok()?;
-                self.add_path(Root::Block(cid.hash().to_bytes()), path, verdict);
-            }
-            "ipns" => self.add_path(Root::Name(root.parse().ok()?), path, verdict),
-            _ => return None,
+        let rule = rule.strip_prefix('!').unwrap_or(rule);
+        match rule.strip_prefix("//") {
+            Some(hash) if hash.len() <= MAX_ROOT => self.add_hash(hash, verdict)?,
+            _ => match Start::of(rule)? {
+                (Start::Cid(cid), path) => self.add_path(Root::Block(cid.hash().to_bytes()), path, verdict),
+                (Start::Name(name), path) => self.add_path(Root::Name(name), path, verdict),
+            },
         }
         self.count = self.count.saturating_add(1);
         Some(())

@@ -9,8 +9,10 @@ use cluster_core::{
         add_api::{AddInputError, AddPiece, AddReport, AddWish},
         cluster_api::{ApiError, GlobalPinStatus, IpfsPath, PinWish, Scope},
         consensus::{Etag, Precondition, RequestId},
+        ipfs_connector::IpfsError,
     },
 };
+use cluster_names::{IpnsName, Resolved, Resolver};
 
 impl AddApi for Peer {
     fn add(
@@ -20,6 +22,17 @@ impl AddApi for Peer {
     ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
         self.adding.add(wish, pieces)
     }
+}
+
+/// Turns `<name>/<path>` into a path below `/ipfs/`.
+async fn without_name(names: &Resolver, named: &str) -> Result<String, IpfsError> {
+    let (name, below) = named.split_once('/').unwrap_or((named, ""));
+    let name =
+        name.parse::<IpnsName>().map_err(|error| IpfsError::BadContent { cause: error.to_string() })?;
+    let resolved = names.resolve(&name, below.as_bytes()).await;
+    let Resolved { root, path, .. } =
+        resolved.map_err(|error| IpfsError::Unresolved { cause: error.to_string() })?;
+    Ok(format!("/ipfs/{root}/{}", String::from_utf8_lossy(&path)))
 }
 
 impl ClusterApi for Peer {
@@ -51,10 +64,12 @@ impl ClusterApi for Peer {
 
     fn resolve(&self, path: IpfsPath) -> BoxFuture<'_, Result<Cid, ApiError>> {
         Box::pin(async move {
-            match path.as_cid() {
-                Some(cid) => Ok(cid),
-                None => Ok(self.ipfs.resolve(path.as_str().to_owned()).await?),
-            }
+            let path = match (path.as_cid(), &self.names, path.as_str().strip_prefix("/ipns/")) {
+                (Some(cid), ..) => return Ok(cid),
+                (_, Some(names), Some(named)) => without_name(names, named).await?,
+                _ => path.as_str().to_owned(),
+            };
+            Ok(self.ipfs.resolve(path).await?)
         })
     }
 

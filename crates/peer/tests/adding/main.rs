@@ -101,6 +101,7 @@ impl Cluster {
             store: Arc::new(MemoryStore::new()),
             ipfs,
             others: Arc::new(cluster_peer::Sources::new(None, Vec::new())),
+            names: None,
             watch: IpfsWatch::default(),
             tracker: Arc::new(Unused),
             in_flight: InFlight::default(),

@@ -1,0 +1,150 @@
+//! The file `_redirects` of a site: what to answer for a path that does not exist (reference/gateway.md#redirects).
+
+use super::{address::names_of, headers::encoded};
+use http::StatusCode;
+use percent_encoding::{CONTROLS, utf8_percent_encode};
+use std::collections::{HashMap, HashSet};
+
+pub(super) const FILE_NAME: &[u8] = b"_redirects";
+
+/// The format's limit for the file, in bytes.
+pub(super) const MAX_FILE: u64 = 64 << 10;
+
+/// A rule can repeat a long path thousands of times, so the result is limited too.
+const MAX_TARGET: usize = 16 << 10;
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum RedirectsError {
+    #[error("could not parse _redirects: redirects file size cannot exceed {MAX_FILE} bytes")]
+    TooLarge,
+    #[error("could not parse _redirects: line {0}: {1}")]
+    Line(usize, &'static str),
+    #[error("a rule of _redirects gives a URL of more than {MAX_TARGET} bytes")]
+    LongTarget,
+}
+
+struct Rule<'a> {
+    /// The names of the path, without a final `*`.
+    from: Vec<Vec<u8>>,
+    has_splat: bool,
+    to: &'a str,
+    status: StatusCode,
+}
+
+/// Returns the status and the target of the first rule of `file` that matches. A mistake on any line is an error.
+pub(super) fn apply(file: &str, names: &[Vec<u8>]) -> Result<Option<(StatusCode, String)>, RedirectsError> {
+    let lines = (1..).zip(file.trim_start_matches('\u{feff}').lines().map(str::trim));
+    let rules = lines
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
+        .map(|(number, line)| Rule::read(line).map_err(|why| RedirectsError::Line(number, why)));
+    let rules: Vec<_> = rules.collect::<Result<_, _>>()?;
+    let found = rules.iter().find(|rule| rule.matches(names));
+    found.map(|rule| Ok((rule.status, rule.target(names)?))).transpose()
+}
+
+/// Adds the request's `query` to the target of a redirect. Its parameters replace those of the same name.
+pub(super) fn with_query(target: &str, query: Option<&str>) -> String {
+    let Some(query) = query.filter(|query| !query.is_empty()) else { return target.to_owned() };
+    let (url, fragment) = target.split_at(target.find('#').unwrap_or(target.len()));
+    let (path, own) = url.split_once('?').unwrap_or((url, ""));
+    let given: HashSet<_> = query.split('&').map(|pair| pair.split('=').next()).collect();
+    let kept = own.split('&').filter(|pair| !pair.is_empty() && !given.contains(&pair.split('=').next()));
+    format!("{path}?{}{fragment}", kept.chain([query]).collect::<Vec<_>>().join("&"))
+}
+
+impl<'a> Rule<'a> {
+    fn read(line: &'a str) -> Result<Self, &'static str> {
+        let (from, to, status) = match line.split_whitespace().collect::<Vec<_>>()[..] {
+            [from, to] => (from, to, "301"),
+            [from, to, status] => (from, to, status),
+            _ => return Err("expected <from> <to> [<status>]"),
+        };
+        let status = status.parse::<StatusCode>().ok();
+        let status =
+            status.filter(|status| matches!(status.as_u16(), 200 | 301..=303 | 307 | 308 | 404 | 410 | 451));
+        let status =
+            status.ok_or("the status must be 200, 301, 302, 303, 307, 308, 404, 410 or 451, without !")?;
+        if !from.starts_with('/') || from.strip_suffix('*').unwrap_or(from).contains('*') {
+            return Err("<from> must begin with /, and can have * only at its end");
+        }
+        let is_url =
+            ["http://", "https://", "ipfs://", "ipns://"].iter().any(|scheme| to.starts_with(scheme));
+        if !to.starts_with('/') && !is_url {
+            return Err("<to> must be a URL, or begin with /");
+        }
+        let front = from.strip_suffix("/*");
+        Ok(Self { from: names_of(front.unwrap_or(from)), has_splat: front.is_some(), to, status })
+    }
+
+    fn matches(&self, names: &[Vec<u8>]) -> bool {
+        (names.len() == self.from.len() || (self.has_splat && names.len() > self.from.len()))
+            && self.from.iter().zip(names).all(|(wanted, name)| wanted.starts_with(b":") || wanted == name)
+    }
+
+    fn target(&self, names: &[Vec<u8>]) -> Result<String, RedirectsError> {
+        // The values are encoded, so that a visitor's path cannot name another host.
+        let value = |names: &[Vec<u8>]| {
+            names.iter().map(|name| encoded(name).to_string()).collect::<Vec<_>>().join("/")
+        };
+        let placeholders = self.from.iter().zip(names.chunks(1));
+        let mut values: HashMap<&[u8], String> = placeholders
+            .filter_map(|(wanted, name)| Some((wanted.strip_prefix(b":")?, value(name))))
+            .collect();
+        values.insert(b"splat", value(&names[self.from.len()..]));
+        let mut pieces = self.to.split(':');
+        let mut target = pieces.next().unwrap_or_default().to_owned();
+        for piece in pieces {
+            let end =
+                piece.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(piece.len());
+            match values.get(&piece.as_bytes()[..end]) {
+                Some(value) => target.extend([value, &piece[end..]]),
+                None => target.extend([":", piece]),
+            }
+            if target.len() > MAX_TARGET {
+                return Err(RedirectsError::LongTarget);
+            }
+        }
+        Ok(utf8_percent_encode(&target, CONTROLS).to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn target(file: &str, path: &str) -> Result<Option<String>, RedirectsError> {
+        Ok(apply(file, &names_of(path))?.map(|(status, to)| format!("{} {to}", status.as_u16())))
+    }
+
+    #[test]
+    fn the_first_rule_that_matches_is_filled_in() {
+        let file =
+            "# old\r\n/p/:a/:ab /:ab/:a.html 302\r\n\n/out https://other.example:8443/ä\n/old/* /:splat\n";
+        for (path, expected) in [
+            ("/p/1/:a/", Some("302 /%3Aa/1.html")),
+            ("/p/1", None),
+            ("/out", Some("301 https://other.example:8443/%C3%A4")),
+            ("/out/more", None),
+            ("/old/", Some("301 /")),
+            ("/old//evil.example/x", Some("301 /evil.example/x")),
+            ("/old/%2F%5Cevil.example%0D%0Aa:b", Some("301 /%5Cevil.example%0D%0Aa%3Ab")),
+        ] {
+            assert_eq!(target(file, path).unwrap().as_deref(), expected, "{path}");
+        }
+        assert_eq!(with_query("/a?x=1&y=2#top", Some("y=3")), "/a?x=1&y=3#top");
+    }
+
+    #[test]
+    fn mistakes_and_huge_targets_are_errors() {
+        for line in
+            ["/a", "/a /b 301!", "/a /b 500", "a /b", "/*/a /b", "/a javascript:alert(1)", "/a /b 301 x"]
+        {
+            assert!(
+                matches!(target(&format!("/x /y\n{line}"), "/x"), Err(RedirectsError::Line(2, _))),
+                "{line}"
+            );
+        }
+        let repeating = format!("/* /{}", ":splat".repeat(10_000));
+        assert_eq!(target(&repeating, &"/a".repeat(5000)), Err(RedirectsError::LongTarget));
+    }
+}

@@ -1,0 +1,30 @@
+//! Gives the resolver of names its sources.
+
+use super::DaemonError;
+use crate::prepared::Prepared;
+use cluster_core::ports::{BoxFuture, content::SourceError};
+use cluster_names::{Dns, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
+use std::sync::Arc;
+
+/// The folder of the IPNS records, below the peer's.
+const RECORDS_FOLDER: &str = "ipns-records";
+
+pub(super) fn resolver(
+    prepared: &Prepared,
+    public: Option<Arc<dyn PublicRouting>>,
+) -> Result<Resolver, DaemonError> {
+    let path = prepared.base.join(RECORDS_FOLDER);
+    let records = RecordStore::open(path.clone()).map_err(|cause| DaemonError::Records { path, cause })?;
+    let fixed = prepared.config.fixed_links.parse()?;
+    Ok(Resolver::new(NameSources { records, fixed, dns: Arc::new(SystemDns), public }))
+}
+
+struct SystemDns;
+
+impl Dns for SystemDns {
+    fn texts(&self, name: String) -> BoxFuture<'_, Result<Vec<TxtRecord>, SourceError>> {
+        Box::pin(async {
+            cluster_swarm::txt_records(name).await.map_err(|error| SourceError(error.to_string()))
+        })
+    }
+}
