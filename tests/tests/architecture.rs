@@ -27,6 +27,7 @@ const MAP: &[(&str, &[&str])] = &[
         "daemon",
         &[
             "core",
+            "unixfs",
             "runtime",
             "api-types",
             "datastore",

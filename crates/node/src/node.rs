@@ -1,10 +1,11 @@
 //! The node's implementation of the ports. It moves all work to threads that may block.
 
+mod changes;
 mod upload;
 
 use crate::{
     NodeConfig, NodeFigures, PublicHost, UnknownPins,
-    store::{BlockStore, Cancel, Result, failed},
+    store::{BlockStore, Cancel, Change, Result, failed},
 };
 use bytes::Bytes;
 use cid::Cid;
@@ -12,7 +13,7 @@ use cluster_core::{
     Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
-        datastore::StoreError,
+        datastore::{Durability, StoreError},
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
@@ -36,6 +37,7 @@ pub struct Node {
     pub(crate) public: Arc<OnceLock<Weak<dyn PublicHost>>>,
     readers: Arc<Semaphore>,
     writers: Arc<Semaphore>,
+    changes: changes::Changes,
     /// Held by a collection or a round of upkeep. Only one of them runs at a time.
     upkeep: Arc<Mutex<()>>,
     /// Locked for writing while collections are to wait.
@@ -60,8 +62,9 @@ impl Node {
     ) -> Result<Self> {
         let store = Arc::new(BlockStore::open(config, open_index)?);
         let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
-        let (public, upkeep, deferral) = Default::default();
-        Ok(Self { store, public, readers, writers, upkeep, deferral })
+        let (public, upkeep, deferral) = (Arc::<OnceLock<_>>::default(), Arc::default(), Arc::default());
+        let changes = changes::batches(store.clone(), public.clone());
+        Ok(Self { store, public, readers, writers, changes, upkeep, deferral })
     }
 
     /// Returns how much the node stores. Does not block.
@@ -198,14 +201,23 @@ impl IpfsConnector for Node {
         // The tracker limits how many pins run at once.
         let public = self.public_host();
         Box::pin(self.run((), move |store, cancel| {
-            store.pin(request.cid, request.depth, &*progress, cancel)?;
+            store.pin(request.cid, request.depth, &*progress, cancel, Durability::Flushed)?;
             public.inspect(|host| host.on_pinned(&request.cid));
             Ok(())
         }))
     }
 
+    fn pin_with(
+        &self,
+        request: PinRequest,
+        blocks: Vec<ContentBlock>,
+        progress: ProgressSink,
+    ) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.change(Change::Pin(request.into(), blocks, progress)))
+    }
+
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.write(move |store| store.unpin(&cid)))
+        Box::pin(self.change(Change::Unpin(cid.into())))
     }
 
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus>> {
@@ -214,6 +226,13 @@ impl IpfsConnector for Node {
             false => IpfsPinStatus::Unpinned,
         };
         Box::pin(self.read(move |store| store.pin_status(&cid).map(of_this_depth)))
+    }
+
+    fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>>> {
+        Box::pin(self.read(move |store| {
+            let if_held = |pin: IpfsPin| Ok((store.pin_status(&pin.cid)? == pin.status).then_some(pin));
+            pins.into_iter().map(if_held).filter_map(Result::transpose).collect()
+        }))
     }
 
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin>> {

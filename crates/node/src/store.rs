@@ -8,6 +8,7 @@
 
 mod cancel;
 mod catch_up;
+mod changes;
 mod collect;
 mod compact;
 mod counts;
@@ -30,6 +31,7 @@ mod uploads;
 mod walk;
 
 pub(crate) use cancel::Cancel;
+pub(crate) use changes::Change;
 pub use pack_copy::back_up;
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;

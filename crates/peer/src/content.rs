@@ -10,6 +10,7 @@ mod checking;
 mod copying;
 mod download;
 mod missing;
+mod small_pins;
 mod sources;
 mod supplied;
 

@@ -1,6 +1,7 @@
 //! Runtime support for the synchronous state machines in `core`: the pinset's writer thread, background tasks and
 //! clocks.
 
+mod batches;
 mod clock;
 mod feed;
 mod job_figures;
@@ -17,6 +18,7 @@ mod tls;
 mod traces;
 mod worker_thread;
 
+pub use batches::Batches;
 pub use clock::{now, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;

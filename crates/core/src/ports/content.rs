@@ -9,6 +9,9 @@ use std::fmt::Display;
 /// The largest block that peers store or send, in bytes.
 pub const MAX_BLOCK: usize = 4 << 20;
 
+/// The embedded node makes pins of up to so many bytes in groups: a file of 1 MiB, with its root.
+pub const SMALL_PIN: u64 = 1025 << 10;
+
 /// The CID of a block, whose digest may have 128 bytes, as in Kubo. That of a pin's root, a [`Cid`](cid::Cid), has at most 64.
 pub type LongCid = cid::CidGeneric<128>;
 

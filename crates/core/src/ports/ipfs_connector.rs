@@ -124,6 +124,16 @@ pub trait IpfsConnector: ContentBlocks {
     /// garbage collection. The embedded node fetches nothing by itself, and fails with [`IpfsError::MissingBlock`].
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>>;
 
+    /// Like [`IpfsConnector::pin`], with a few verified blocks of the DAG, which the embedded node stores in the same step.
+    fn pin_with(
+        &self,
+        request: PinRequest,
+        _blocks: Vec<ContentBlock>,
+        progress: ProgressSink,
+    ) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.pin(request, progress)
+    }
+
     /// Unpins a CID. If it is not pinned, that counts as success.
     fn unpin(&self, cid: Cid) -> BoxFuture<'_, Result<(), IpfsError>>;
 

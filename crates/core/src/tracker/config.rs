@@ -9,6 +9,8 @@ pub struct TrackerConfig {
     /// Maximum number of concurrent pin requests, including those still checking whether the daemon already has the
     /// pin.
     pub concurrent_pins: usize,
+    /// So many more pin requests may run while the pins turn out to be small, for a daemon that handles these in groups.
+    pub more_small_pins: usize,
     /// Maximum number of concurrent unpin requests.
     pub concurrent_unpins: usize,
     /// Limit on the checks that run at the same time. A check asks the daemon whether it still has a pin.
@@ -29,6 +31,7 @@ impl Default for TrackerConfig {
     fn default() -> Self {
         Self {
             concurrent_pins: 10,
+            more_small_pins: 0,
             concurrent_unpins: 4,
             concurrent_checks: 2,
             backoff: Backoff { first: Duration::from_secs(5), max: Duration::from_secs(12 * 60) },

@@ -8,6 +8,7 @@ use super::{
     releases::{self, Releases},
     retries::Retries,
 };
+use crate::ports::content::SMALL_PIN;
 use crate::{
     PeerId, PinKey, UnixMillis,
     pinset::{TrackedState, TrackerInput, TrackerRow, TrackerSignal, read},
@@ -60,6 +61,8 @@ pub struct Tracker {
     checks: Option<Vec<u8>>,
     /// Token bucket for rate-limiting checks: how many may start now.
     check_credit: f64,
+    /// How many pin requests may run beyond `concurrent_pins`. Each small pin adds one, and any other halves them.
+    extra_pins: usize,
     last_tick: Option<UnixMillis>,
 }
 
@@ -79,6 +82,7 @@ impl Tracker {
             picks: 0,
             checks: None,
             check_credit: 0.0,
+            extra_pins: 0,
             last_tick: None,
             config,
         }
@@ -257,6 +261,14 @@ impl Tracker {
             // progress may still report it as pinned on the daemon, so that entry must be ignored.
             self.listing.on_removed(&key);
         }
+        if action == Action::Pin {
+            self.extra_pins = match result {
+                JobResult::Done { size: 1..=SMALL_PIN } => {
+                    self.config.more_small_pins.min(self.extra_pins + 1)
+                }
+                _ => self.extra_pins / 2,
+            };
+        }
         let transition = match (action, result) {
             _ if outdated => None,
             (_, JobResult::Cancelled) | (Action::Check, JobResult::Done { .. } | JobResult::Failed(_)) => {
@@ -367,7 +379,7 @@ impl Tracker {
             let Some(key) = next else { break };
             self.consider(key, Action::Unpin, now, view, commands)?;
         }
-        while self.may_start(Action::Pin, self.config.concurrent_pins) {
+        while self.may_start(Action::Pin, self.config.concurrent_pins.saturating_add(self.extra_pins)) {
             let Some(key) = self.next_pin(now, view)? else { break };
             self.consider(key, Action::Pin, now, view, commands)?;
         }

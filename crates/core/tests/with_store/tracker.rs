@@ -418,3 +418,16 @@ fn a_result_for_an_untracked_pin_is_ignored() {
     let outcomes = w.writer.commit(w.now).unwrap().outcomes;
     assert!(matches!(outcomes[0].1, Outcome::Tracker(TrackerOutcome::Ignored)));
 }
+
+#[test]
+fn more_pins_run_while_they_are_small() {
+    let mut world = World::new();
+    world.tracker = Tracker::new(TrackerConfig { more_small_pins: 2, ..config() });
+    world.submit((0..20).map(add));
+    let running = [1000, 1000, 1000, 1 << 30, 1 << 30, 1 << 30].map(|size| {
+        let job = world.started.pop_front().unwrap();
+        world.finish(&job, JobResult::Done { size });
+        world.started.len()
+    });
+    assert_eq!(running, [4, 5, 5, 4, 3, 3]);
+}

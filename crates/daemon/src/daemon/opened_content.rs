@@ -74,6 +74,7 @@ impl OpenedContent {
                 peers,
                 self.gateways.clone(),
                 prepared.config.ipfshttp.pin_timeout,
+                super::settings::tracker(&prepared.config).concurrent_pins,
             )
             .with_strangers(strangers),
             None => Supplied::kubo(self.own.clone(), peers),

@@ -51,6 +51,7 @@ impl BlockStore {
         depth: PinDepth,
         report: &dyn Fn(PinProgress),
         cancel: &Cancel,
+        durability: Durability,
     ) -> Result<()> {
         let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&lengthen(&cid))?);
         if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
@@ -100,7 +101,7 @@ impl BlockStore {
         let is_counted = old.is_some_and(|old| old.is_counted && replaced.is_none())
             || (!pinning.is_resetting && packs.count(&blocks)?);
         add_pin(NodePin { health: Health::Whole, is_counted, ..wanted }, old, &mut batch);
-        packs.commit(batch, Durability::Flushed)?;
+        packs.commit(batch, durability)?;
         if replaced.is_some() {
             self.due.on_unpin();
         }
@@ -120,11 +121,13 @@ impl BlockStore {
         Ok(())
     }
 
-    pub(crate) fn unpin(&self, cid: &Cid) -> Result<()> {
+    /// The caller must sync the index.
+    pub(super) fn unpin(&self, cid: &Cid, cancel: &Cancel) -> Result<()> {
         if self.config.unpin_disable {
             return Err(IpfsError::UnpinDisabled);
         }
         let _changing = self.pinning.lock();
+        cancel.check()?;
         let Some(pin) = self.stored_pin(cid)? else { return Ok(()) };
         let mut batch = Batch::new();
         batch.delete(PINS, cid.to_bytes());
@@ -132,7 +135,7 @@ impl BlockStore {
             batch.delete(UNCOUNTED, cid.to_bytes());
         }
         self.add_unpin(pin, &mut batch);
-        self.commit(batch, Durability::Flushed)?;
+        self.commit(batch, Durability::Lazy)?;
         self.due.on_unpin();
         if pin.health == Health::Broken {
             self.due.on_uncounted();

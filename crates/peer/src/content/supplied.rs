@@ -8,6 +8,7 @@ use super::{
     car_pieces::CarPieces,
     checking::mend,
     missing::Missing,
+    small_pins::SmallPins,
     sources::{ContentPeers, Lacking, Sources},
 };
 use bytes::Bytes;
@@ -27,7 +28,7 @@ use cluster_unixfs::{
     cid_format,
     read::{Resolver, Step},
 };
-use futures_util::{FutureExt, StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, future::OptionFuture, stream};
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -45,6 +46,8 @@ pub struct Supplied {
     kind: Kind,
     pieces: CarPieces,
     strangers: Option<Strangers>,
+    /// `None` with Kubo.
+    small: Option<SmallPins>,
 }
 
 enum Kind {
@@ -59,7 +62,14 @@ impl Supplied {
     pub fn kubo(inner: Arc<dyn IpfsConnector>, peers: ContentPeers) -> Self {
         let kind = Kind::Kubo(Sources::new(Some(peers.clone()), Vec::new()).into());
         let pieces = CarPieces::new(inner.clone());
-        Self { inner, sources: Arc::new(Sources::of_nodes(peers)), kind, pieces, strangers: None }
+        Self {
+            inner,
+            sources: Arc::new(Sources::of_nodes(peers)),
+            kind,
+            pieces,
+            strangers: None,
+            small: None,
+        }
     }
 
     /// Supplies an embedded node from all peers and from `gateways`. A pin fails after `pin_timeout` without a new block.
@@ -68,10 +78,12 @@ impl Supplied {
         peers: ContentPeers,
         gateways: Vec<Arc<dyn ContentSource>>,
         pin_timeout: Duration,
+        concurrent_pins: usize,
     ) -> Self {
         let pieces = CarPieces::new(inner.clone());
         Self {
             inner,
+            small: Some(SmallPins::new(peers.clone(), concurrent_pins)),
             sources: Arc::new(Sources::new(Some(peers), gateways)),
             kind: Kind::Node(pin_timeout),
             pieces,
@@ -81,6 +93,21 @@ impl Supplied {
 
     fn missing(&self, request: &PinRequest) -> Missing {
         Missing::new(request.cid, request.depth, self.inner.clone(), self.sources.clone())
+    }
+
+    /// Pins new content on a node in one step, if it is small and the peers have it. Returns whether it has.
+    async fn pin_if_small(&self, request: &PinRequest, progress: &Progress) -> Result<bool, IpfsError> {
+        let Some(small) = self.small.as_ref().filter(|_| cid_format::inlined(&request.cid).is_none()) else {
+            return Ok(false);
+        };
+        if self.inner.has_block(cid_format::lengthen(&request.cid)).await? {
+            return Ok(false);
+        }
+        let Some(blocks) = small.fetch(request).await else { return Ok(false) };
+        match self.inner.pin_with(request.clone(), blocks, progress.sink()).await {
+            Err(IpfsError::MissingBlock(_)) => Ok(false),
+            ended => ended.map(|()| true),
+        }
     }
 
     async fn pin_on_node(
@@ -280,6 +307,11 @@ impl IpfsConnector for Supplied {
     fn pin(&self, request: PinRequest, sink: ProgressSink) -> BoxFuture<'_, Result<(), IpfsError>> {
         let progress = Progress(Arc::new((sink, Mutex::default())));
         Box::pin(async move {
+            if Box::pin(self.pin_if_small(&request, &progress)).await? {
+                return Ok(());
+            }
+            let _turn =
+                OptionFuture::from(self.small.as_ref().map(|small| small.turns_of_others.acquire())).await;
             let attempt = || match self.kind {
                 Kind::Kubo(_) => self.pin_on_kubo(request.clone(), progress.clone()).boxed(),
                 Kind::Node(limit) => self.pin_in_turn(request.clone(), progress.clone(), limit).boxed(),

@@ -49,7 +49,7 @@ impl Repairs {
             let began = Instant::now();
             pause = match round(Box::pin(worker.round())).await {
                 // Asking about the copies in flight must leave the peers time to fetch them.
-                Ok(true) => began.elapsed().clamp(PAUSES.first, PAUSES.max / 4),
+                Ok(true) => (4 * began.elapsed()).clamp(PAUSES.first, PAUSES.max / 3),
                 Ok(false) => PAUSES.longer(pause),
                 Err(error) => {
                     tracing::debug!(target: "planner", %error, "cannot move copies; trying again");

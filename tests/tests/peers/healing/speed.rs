@@ -26,7 +26,7 @@ use std::{
 const ROUNDS: u32 = 3;
 
 /// Puts `files` on the first of two nodes, as one pin or as a pin each. Returns how long they take to get to the second:
-/// the one pin by raising its factor, the many by a drain.
+/// a single file by raising its factor, all else by a drain.
 fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
     let fleet = Fleet::start("crdt", &[Node; 2], &[]);
     let (from, to, path) = (&fleet.peers[0], &fleet.peers[1], fleet.peers[0].path("content"));
@@ -48,7 +48,7 @@ fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
     let arrived =
         || Ok(String::from_utf8(to.rest("GET", "/totals")?.body)?.contains(&format!("\"pinned\":{}", pins)));
     let (_, taken) = timed(|| {
-        match as_one {
+        match files == 1 {
             true => fleet.ctl(&["pin", "add", "--no-status", "--replication", "2", &cid]),
             false => fleet.ctl(&["peers", "drain", from.peer.id()]),
         };
@@ -68,12 +68,10 @@ fn a_drain_beside_one_large_pin() {
             .for_each(|(sum, (files, size, as_one))| *sum += transfer(files, size, as_one) / ROUNDS);
     }
     let [file, large, folder, small] = sums;
-    println!("1 GiB as one file: {file:.2?}; as one folder of 10,000 files: {folder:.2?}");
-    println!("a drain of 64 pins: {large:.2?}, {:.2} of the file's rate", file.div_duration_f64(large));
-    let (of_file, of_folder) = (file.div_duration_f64(small), folder.div_duration_f64(small));
-    println!(
-        "a drain of 10,000 pins: {small:.2?}, {of_file:.2} of the file's rate, {of_folder:.2} of the folder's"
-    );
+    println!("1 GiB as one file: {file:.2?}");
+    for (what, taken) in [("64 pins", large), ("one pin of 10,000 files", folder), ("10,000 pins", small)] {
+        println!("a drain of {what}: {taken:.2?}, {:.2} of the file's rate", file.div_duration_f64(taken));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -72,7 +72,7 @@ impl Supplied {
         let sources =
             session.map_or_else(|| self.sources.clone(), |session| self.sources.and(session).into());
         let (inner, pieces) = (self.inner.clone(), CarPieces::new(self.inner.clone()));
-        Self { inner, sources, kind: Kind::Node(limit), pieces, strangers: None }
+        Self { inner, sources, kind: Kind::Node(limit), pieces, strangers: None, small: None }
     }
 
     /// Pins from the cluster for as long as an earlier holder brings blocks into it, and then from everybody.
