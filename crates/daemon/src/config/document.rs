@@ -174,6 +174,10 @@ impl Document {
     /// Adds the embedded node and the gateway, with their defaults.
     pub(super) fn add_node(&mut self) {
         self.sections.extend(NODE_SECTIONS.map(str::to_owned));
+        // They are off by default, so that an upgrade opens nothing on an existing gateway.
+        for key in ["api.gateway.websites", "api.gateway.routing_api"] {
+            self.set(key, json!(true), Origin::Default);
+        }
     }
 
     /// Sets `trusted_peers` to `"*"` (everyone), the default for a new cluster.

@@ -22,11 +22,9 @@ pub struct GatewayConfig {
     /// origin of its own in the browser.
     #[serde(with = "HostNames")]
     pub subdomain_hosts: Vec<String>,
-    /// Look up the host of a request in DNS, and serve the website that its DNSLink names.
-    #[default(true)]
+    /// Look up the host of a request in DNS, and serve the website that its DNSLink names. init switches it on.
     pub websites: bool,
-    /// Serve /routing/v1, through which anybody who reaches the gateway can store IPNS records.
-    #[default(true)]
+    /// Serve /routing/v1, through which anybody who reaches the gateway can store IPNS records. init switches it on.
     pub routing_api: bool,
     /// Fetch for visitors what the cluster does not hold: from the public network if the embedded node is on it, and
     /// from its gateways. Then anybody can have any content served from your address.
