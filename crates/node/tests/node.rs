@@ -23,7 +23,7 @@ use cluster_testkit::{
     waiting::holds_within,
 };
 use cluster_unixfs::cid_format::lengthen;
-use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
+use futures_util::{FutureExt, StreamExt, TryStreamExt, future::join_all, stream};
 use std::{
     fs,
     os::unix::fs::{FileExt, MetadataExt},
@@ -124,6 +124,33 @@ async fn a_pin_needs_every_block_and_reports_their_size() {
     .await
     .unwrap();
     assert_eq!(*last.lock().unwrap(), Some((404, Some(bytes))));
+}
+
+#[tokio::test]
+async fn small_pins_of_one_group_end_each_in_its_own_way() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = open(folder.path());
+    let [whole, other, incomplete, cancelled] = [1, 2, 3, 4].map(|seed| file(seed, 3));
+    let pin = |file: &FileBlocks, withheld: usize| {
+        let request =
+            PinRequest { cid: file.root, depth: PinDepth::RECURSIVE, origins: Vec::new(), update_from: None };
+        node.pin_with(request, file.blocks[withheld..].to_vec(), Arc::new(drop))
+    };
+    assert!(pin(&cancelled, 0).now_or_never().is_none());
+    let ended = join_all([pin(&whole, 0), pin(&incomplete, 1), pin(&other, 0)]).await;
+    assert!(matches!(ended[..], [Ok(()), Err(IpfsError::MissingBlock(_)), Ok(())]), "{ended:?}");
+    node.unpin(other.root).await.unwrap();
+    assert_eq!(collect(&node).await.unwrap(), other.blocks.len());
+    assert_eq!(node.ended().await.unwrap(), []);
+    node.close().unwrap();
+    drop(node);
+
+    let node = open(folder.path());
+    assert!(is_pinned(&node, &whole).await && is_whole(&node, &whole).await);
+    assert_eq!(incomplete.count_in(&node).await.unwrap(), incomplete.blocks.len() - 1);
+    for file in [&other, &incomplete, &cancelled] {
+        assert!(!is_pinned(&node, file).await);
+    }
 }
 
 #[tokio::test]

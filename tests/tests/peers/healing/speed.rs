@@ -6,7 +6,6 @@ use crate::{
     metrics::scrape,
 };
 use cluster_testkit::{
-    content::random_bytes,
     mock_kubo::{MockKubo, PinnedAs},
     ports::{free_ports, loopback},
     service::{Programs, Service},
@@ -37,9 +36,9 @@ fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
         cid = from.add(&path, &["--rmin=1", "--rmax=1"]).unwrap();
         remove(&path);
     } else {
-        for numbers in Vec::from_iter(0..files as u64).chunks(files / 16) {
-            let contents =
-                Vec::from_iter(numbers.iter().map(|number| random_bytes(number << 32, size as usize)));
+        for numbers in Vec::from_iter(0..files).chunks(files / 16) {
+            fill(&path, 1, numbers.len() as u64 * size);
+            let contents = Vec::from_iter(fs::read(&path).unwrap().chunks(size as usize).map(<[u8]>::to_vec));
             upload(from, &contents, "replication=1&local=true");
         }
     }
