@@ -12,6 +12,7 @@ use std::{
     sync::{Arc, Weak},
     time::{Duration, Instant},
 };
+use tokio::sync::Notify;
 
 /// This peer's view of the cluster's peers, itself included.
 pub(crate) struct Roster {
@@ -27,6 +28,8 @@ pub(crate) struct Roster {
     rpc: Arc<dyn Rpc>,
     /// The facts of the cluster, and the peers that drain or are retired by them.
     facts: Mutex<(Arc<Facts>, Vec<PeerId>)>,
+    /// Wakes the planner.
+    pub(crate) facts_changed: Notify,
     /// By this time, every running peer has been heard.
     has_heard_all: Instant,
     /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
@@ -46,6 +49,7 @@ impl Roster {
             metrics: parts.metrics.clone(),
             rpc: parts.rpc.clone(),
             facts: Mutex::default(),
+            facts_changed: Notify::new(),
             has_heard_all: Instant::now() + 2 * config.ping_interval,
             own_calls,
         }
@@ -128,7 +132,11 @@ impl Roster {
     pub(crate) fn set_facts(&self, facts: Facts) {
         self.trust.follow(&facts);
         let leaving = facts.leaving();
-        *self.facts.lock() = (Arc::new(facts), leaving);
+        let digest = facts.digest();
+        let (before, _) = std::mem::replace(&mut *self.facts.lock(), (Arc::new(facts), leaving));
+        if before.digest() != digest {
+            self.facts_changed.notify_one();
+        }
     }
 
     /// Lists the peers that drain or are retired. They get no new pins.

@@ -54,7 +54,7 @@ pub(super) fn tracker(config: &Config) -> TrackerConfig {
         // Double the configured value, because the tracker's limit also covers requests that only check whether the
         // IPFS daemon already has a pin.
         concurrent_pins: config.tracker.concurrent_pins.saturating_mul(2),
-        more_small_pins: if config.embedded.is_some() { 100 } else { 0 },
+        more_small_pins: if config.embedded.is_some() { 200 } else { 0 },
         backoff: Backoff { first: FIRST_RETRY.min(max), max },
         ..TrackerConfig::default()
     }

@@ -22,12 +22,13 @@ use tokio::sync::Semaphore;
 /// The links of a root are fetched with it if they are at most so many, and it states at most [`SMALL_PIN`] bytes.
 const MAX_LINKS: usize = 4;
 
-/// One reply is on its way while the other is verified.
-const AT_ONCE: usize = 2;
+/// The pins are spread over so many series of searches. In a single one, all would move in step, and the network would rest
+/// while they are stored.
+const LANES: usize = 6;
 
 pub(super) struct SmallPins {
     /// Only peers are asked: a gateway that searches for one block would hold up the others.
-    searches: Arc<Batches<LongCid, Option<ContentBlock>>>,
+    lanes: [Arc<Batches<LongCid, Option<ContentBlock>>>; LANES],
     /// Limits the other pins, which need much more memory. The tracker starts more pins while they are small.
     pub(super) turns_of_others: Semaphore,
 }
@@ -35,13 +36,15 @@ pub(super) struct SmallPins {
 impl SmallPins {
     pub(super) fn new(peers: ContentPeers, others_at_once: usize) -> Self {
         let sources = Arc::new(Sources::new(Some(peers), Vec::new()));
-        let searches = Batches::new(AT_ONCE, move |cids| search(sources.clone(), cids));
-        Self { searches, turns_of_others: Semaphore::new(others_at_once.min(Semaphore::MAX_PERMITS)) }
+        let lanes = std::array::repeat(sources)
+            .map(|sources| Batches::new(1, move |cids| search(sources.clone(), cids)));
+        Self { lanes, turns_of_others: Semaphore::new(others_at_once.min(Semaphore::MAX_PERMITS)) }
     }
 
     /// Returns the blocks that a peer has sent: all of a small pin, and the root of any other.
     pub(super) async fn fetch(&self, request: &PinRequest) -> Option<Vec<ContentBlock>> {
-        let root = self.searches.call(lengthen(&request.cid)).await??;
+        let lane = &self.lanes[rand::random_range(..LANES)];
+        let root = lane.call(lengthen(&request.cid)).await??;
         let mut below = links(&root.cid, &root.data).unwrap_or_default();
         if request.depth == PinDepth::DIRECT
             || below.len() > MAX_LINKS
@@ -49,7 +52,7 @@ impl SmallPins {
         {
             below.clear();
         }
-        let below = join_all(below.into_iter().map(|cid| self.searches.call(cid))).await;
+        let below = join_all(below.into_iter().map(|cid| lane.call(cid))).await;
         Some(below.into_iter().flatten().flatten().chain([root]).collect())
     }
 }

@@ -49,7 +49,7 @@ impl Repairs {
             let began = Instant::now();
             pause = match round(Box::pin(worker.round())).await {
                 // Asking about the copies in flight must leave the peers time to fetch them.
-                Ok(true) => (4 * began.elapsed()).clamp(PAUSES.first, PAUSES.max / 3),
+                Ok(true) => (4 * began.elapsed()).clamp(PAUSES.first, PAUSES.max / 5),
                 Ok(false) => PAUSES.longer(pause),
                 Err(error) => {
                     tracing::debug!(target: "planner", %error, "cannot move copies; trying again");
@@ -57,7 +57,8 @@ impl Repairs {
                 }
             };
             worker.publish_progress();
-            tokio::time::sleep(pause).await;
+            // A drain or a rebalance should begin at once.
+            _ = tokio::time::timeout(pause, worker.repairs.roster.facts_changed.notified()).await;
         }
     }
 }
