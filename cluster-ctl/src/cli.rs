@@ -8,7 +8,7 @@ mod search_args;
 
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
 pub(crate) use hidden_text::HiddenText;
-pub(crate) use operator_args::{AuditArgs, GetArgs, TokenCommand};
+pub(crate) use operator_args::{AuditArgs, GetArgs, HistoryCommand, TokenCommand};
 pub(crate) use pin_args::{PinAddArgs, PinCommand, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
 
@@ -176,6 +176,11 @@ pub(crate) enum Command {
     Token(TokenCommand),
     /// Show who has changed what, when, and through which peer
     Audit(AuditArgs),
+    /// Show what the history of the pinset costs, and what holds up its pruning
+    History {
+        #[command(subcommand)]
+        command: Option<HistoryCommand>,
+    },
     /// Show the version of the peer
     Version,
     /// Show the health of the cluster

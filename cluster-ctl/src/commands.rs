@@ -3,6 +3,7 @@
 mod access;
 mod add;
 mod health;
+mod history;
 mod parse;
 mod peers;
 mod pin_many;
@@ -13,6 +14,7 @@ mod restore;
 mod search;
 mod settle;
 mod status;
+mod waiting;
 mod watch;
 
 use crate::{
@@ -57,6 +59,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Get(args) => crate::get::get(session, args).await,
         Command::Token(command) => access::token(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
+        Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,
         Command::Pin(command) => pins::pin(session, command).await,
         Command::Status { cids, local, filter, search, watch, verbose } => {

@@ -5,11 +5,13 @@ mod access;
 mod added;
 mod browse;
 mod health;
+mod history;
 mod id;
 mod pin;
 mod repairs;
 mod status;
 
+pub(crate) use history::{Pruned, pruning_on};
 pub(crate) use repairs::{Fills, amount, left_to_drain, problem_line};
 
 use std::io::{self, Write};

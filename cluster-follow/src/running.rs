@@ -78,12 +78,16 @@ impl Api {
     /// Returns how far the peer has synced. `None` if it does not answer, or is a Go peer, which cannot report this.
     pub(crate) async fn figures(&self) -> Option<SyncFigures> {
         let client = self.client(Some(ANSWER_LIMIT)).await.ok()?;
-        let CrdtHealth { blocks_merged: merged, blocks_missing: missing, .. } =
+        let CrdtHealth { blocks_merged: merged, blocks_missing: missing, reconciling, .. } =
             client.crdt_health().await.ok()?;
         let Totals { pins, statuses, .. } = client.totals().await.ok()?;
         let statuses =
             TrackerStatus::ALL.into_iter().filter_map(|status| Some((status, *statuses.get(status.name())?)));
-        Some(SyncFigures { merged, missing, pins, ..SyncFigures::default() }.with_statuses(statuses))
+        let reconciling = reconciling.map(|progress| (progress.done, progress.total));
+        Some(
+            SyncFigures { merged, missing, pins, reconciling, ..SyncFigures::default() }
+                .with_statuses(statuses),
+        )
     }
 
     /// Lists the pins with their statuses.

@@ -14,6 +14,7 @@
 //! - [`replay`]: replays recorded messages of a Go peer.
 
 pub mod bench;
+pub mod bulk;
 pub mod calls;
 mod cids;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! Flags of `get`, `token` and `audit` (reference/cluster-ctl.md#commands).
+//! Flags of `get`, `token`, `audit` and `history` (reference/cluster-ctl.md#commands).
 
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
@@ -66,4 +66,23 @@ pub(crate) struct AuditArgs {
     /// How many of the newest changes to show, up to 1000
     #[arg(long, value_name = "count", default_value_t = 100)]
     pub(crate) limit: usize,
+}
+
+/// Commands about the history.
+#[derive(Debug, Subcommand)]
+pub(crate) enum HistoryCommand {
+    /// Drop the old blocks and tombstones on all peers, while they run
+    ///
+    /// No pin changes. This cannot be undone: Go peers and earlier releases cannot join afterwards.
+    Prune {
+        /// Only show what would go, and whether a peer holds it up
+        #[arg(long, conflicts_with = "wait")]
+        dry_run: bool,
+        /// Wait until all running peers have given the space back
+        #[arg(long)]
+        wait: bool,
+        /// Do not wait for trusted peers that are away; they catch up when they return
+        #[arg(long)]
+        force: bool,
+    },
 }

@@ -49,7 +49,8 @@ impl Text for CrdtHealth {
             "Elements: {} | Tombstones: {} | Pending operations: {}",
             self.elements, self.tombstones, self.pending_operations
         )?;
-        writeln!(out, "Fingerprint: {}", self.fingerprint)
+        writeln!(out, "Fingerprint: {}", self.fingerprint)?;
+        self.reconciling.iter().try_for_each(|progress| progress.write_text(out))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The response to `GET /health/crdt`, an endpoint that Go IPFS Cluster does not have.
 
-use crate::CidText;
+use crate::{CidText, Reconciling};
 use cluster_core::ports::consensus::CrdtHealth as CoreCrdtHealth;
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ pub struct CrdtHealth {
     pub blocks_missing: u64,
     /// Number of unfinished walks. Each starts at a head and fetches that head's missing ancestors.
     pub open_walks: u64,
-    /// Whether `open_walks` is nonzero, meaning that the pinset is still incomplete.
+    /// Whether the pinset is still incomplete: `open_walks` is nonzero, or `reconciling` is there.
     pub dirty: bool,
     /// Number of live (not tombstoned) CRDT elements. Adding or replacing a pin creates one element.
     pub elements: u64,
@@ -29,9 +29,12 @@ pub struct CrdtHealth {
     pub tombstones: u64,
     /// Number of pinset changes that were accepted but not yet batched into a CRDT delta.
     pub pending_operations: u64,
-    /// Hexadecimal digest of all elements and tombstones. Compare it between peers to see whether they have the same
-    /// state.
+    /// Hexadecimal digest of all elements, and until the first pruning also of the tombstones. Compare it between peers
+    /// to see whether they have the same state.
     pub fingerprint: String,
+    /// How far the peer is with receiving the pinset, if it is not done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reconciling: Option<Reconciling>,
 }
 
 impl From<&CoreCrdtHealth> for CrdtHealth {
@@ -43,7 +46,8 @@ impl From<&CoreCrdtHealth> for CrdtHealth {
             blocks_merged: health.merged,
             blocks_missing: health.missing,
             open_walks: health.walks,
-            dirty: health.walks > 0,
+            dirty: health.is_dirty(),
+            reconciling: health.reconciling.map(Reconciling::from),
             elements: health.elements,
             tombstones: health.tombstones,
             pending_operations: health.pending,

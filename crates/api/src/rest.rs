@@ -12,6 +12,7 @@ mod events;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
 mod health;
+mod history;
 pub(crate) mod ndjson;
 mod openapi;
 mod operator;

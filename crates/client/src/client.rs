@@ -3,6 +3,7 @@
 mod add;
 mod browse;
 mod health;
+mod history;
 mod operator;
 mod page;
 mod peers;
@@ -11,6 +12,7 @@ mod repairs;
 
 pub use add::AddOptions;
 pub use browse::{Order, Search};
+pub use history::PruneOptions;
 pub use operator::AuditFilter;
 pub use page::Page;
 

@@ -3,6 +3,9 @@
 //!
 //! Changes of other peers: `broadcast` reads the announced heads, `engine` fetches the missing blocks, and `merge`
 //! turns their elements into pins. Changes of this peer: `pending` records them and `pack` writes them as a block.
+//!
+//! A peer that is far behind takes the state instead of the blocks (`reconcile`). Then no peer needs the old blocks:
+//! `floor` says which are pruned, and `chore` deletes them.
 
 mod backend;
 mod block;
@@ -10,15 +13,19 @@ mod block_id;
 mod broadcast;
 mod causes;
 pub mod check;
+mod chore;
 mod dot;
 pub mod engine;
+mod floor;
 mod health;
 mod mark;
 mod merge;
 mod pack;
 mod pending;
+pub mod reconcile;
 mod repairs;
 pub mod rows;
+mod upgrade;
 mod walks;
 
 pub use backend::{CrdtBackend, CrdtInput, CrdtOutput, MAX_OPEN_WALKS, Packing};
@@ -28,5 +35,7 @@ pub use broadcast::{Broadcast, BroadcastError};
 pub use causes::Causes;
 pub use dot::draw;
 pub use engine::{Batching, CrdtEngine, EngineConfig, EngineInput, EngineOutput};
-pub use health::{WalkProgress, read_health, read_progress};
+pub use floor::{Cut, Floor};
+pub use health::{WalkProgress, read_health, read_past, read_progress};
 pub use mark::Mark;
+pub use upgrade::upgrade;

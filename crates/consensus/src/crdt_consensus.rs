@@ -1,12 +1,15 @@
 //! The Merkle-CRDT implementation of `Consensus`.
 
-use crate::crdt::{Causes, CrdtInput, read_health};
+use crate::{
+    CrdtHistory,
+    crdt::{Causes, CrdtInput, read_health},
+};
 use cluster_core::{
     PeerId, PinKey,
     facts::Facts,
     pinset::Input,
     ports::{
-        BoxFuture, Consensus, Datastore, PeerSet,
+        BoxFuture, Consensus, Datastore, History, PeerSet,
         consensus::{Applied, CrdtHealth, Operation, SubmitError},
         datastore::StoreError,
     },
@@ -27,6 +30,7 @@ pub struct CrdtConsensus {
     members: Arc<dyn PeerSet>,
     pinset: Pinset<CrdtInput>,
     store: Arc<dyn Datastore>,
+    history: Option<Arc<CrdtHistory>>,
 }
 
 impl std::fmt::Debug for CrdtConsensus {
@@ -43,7 +47,13 @@ impl CrdtConsensus {
         pinset: Pinset<CrdtInput>,
         store: Arc<dyn Datastore>,
     ) -> Self {
-        Self { trust, members, pinset, store }
+        Self { trust, members, pinset, store, history: None }
+    }
+
+    /// Lets the history be pruned.
+    #[must_use]
+    pub fn with_history(self, history: CrdtHistory) -> Self {
+        Self { history: Some(Arc::new(history)), ..self }
     }
 }
 
@@ -86,6 +96,10 @@ impl Consensus for CrdtConsensus {
             }
             Ok(count)
         })
+    }
+
+    fn history(&self) -> Option<&dyn History> {
+        self.history.as_deref().map(|history| history as _)
     }
 
     fn crdt_health(&self) -> BoxFuture<'_, Result<Option<CrdtHealth>, StoreError>> {

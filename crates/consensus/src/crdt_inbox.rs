@@ -2,6 +2,7 @@
 //! From here, `crdt/engine.rs` fetches the announced blocks, and `crdt/merge.rs` turns them into pins.
 
 mod merging;
+mod questions;
 
 use crate::crdt::{BlockId, Broadcast};
 use cluster_core::{
@@ -13,6 +14,8 @@ use cluster_core::{
     },
 };
 use merging::Merging;
+use questions::Questions;
+pub(crate) use questions::ask;
 use std::sync::{
     Arc,
     atomic::{AtomicU64, Ordering},
@@ -29,8 +32,13 @@ const MAX_HEADS: usize = 1000;
 
 #[derive(Debug)]
 pub(crate) enum CrdtMessage {
-    Heads { author: PeerId, heads: Vec<BlockId> },
+    Heads {
+        author: PeerId,
+        heads: Vec<BlockId>,
+    },
     PeerConnected(PeerId),
+    /// A trusted peer has a floor that this peer may lack.
+    HasPruned(PeerId),
     PeerDisconnected(PeerId),
     SlowPeers(bool),
 }
@@ -44,6 +52,7 @@ pub struct CrdtInbox {
     cluster_name: Arc<str>,
     counts: Arc<Counts>,
     merging: Merging,
+    questions: Option<Arc<Questions>>,
 }
 
 #[derive(Debug, Default)]
@@ -63,12 +72,18 @@ impl std::fmt::Debug for CrdtInbox {
 }
 
 /// The worker's end of the queue that a [`CrdtInbox`] fills.
-#[derive(Debug)]
 pub struct CrdtMessages {
+    pub(crate) trusted: Arc<dyn Fn(&PeerId) -> bool + Send + Sync>,
     pub(crate) queue: mpsc::Receiver<CrdtMessage>,
     pub(crate) cluster_name: Arc<str>,
     pub(crate) merging: Merging,
     counts: Arc<Counts>,
+}
+
+impl std::fmt::Debug for CrdtMessages {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("CrdtMessages").field("counts", &self.counts).finish_non_exhaustive()
+    }
 }
 
 impl CrdtMessages {
@@ -89,12 +104,13 @@ impl CrdtInbox {
         let (queue, messages) = mpsc::channel(QUEUE);
         let (counts, merging) = (Arc::<Counts>::default(), Merging::default());
         let messages = CrdtMessages {
+            trusted: trusted.clone(),
             queue: messages,
             cluster_name: cluster_name.clone(),
             merging: merging.clone(),
             counts: counts.clone(),
         };
-        (Self { queue, store, trusted, cluster_name, counts, merging }, messages)
+        (Self { queue, store, trusted, cluster_name, counts, merging, questions: None }, messages)
     }
 
     /// Handles a gossiped head announcement: if `author` is trusted and `payload` is well-formed, forwards the heads to
@@ -194,6 +210,10 @@ impl HeadsExchange for CrdtInbox {
             let heads = read.ok().and_then(Result::ok).unwrap_or_default();
             to_cluster(&self.cluster_name, &heads)
         })
+    }
+
+    fn reconcile(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
+        Box::pin(async move { self.answer(from, &question).await.unwrap_or_default() })
     }
 
     fn until_merged(&self) -> BoxFuture<'_, ()> {

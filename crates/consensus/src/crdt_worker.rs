@@ -7,12 +7,13 @@ use crate::{
     crdt::{
         BlockId, Broadcast, CrdtEngine, CrdtInput, CrdtOutput, EngineInput, EngineOutput, WalkProgress,
         read_progress,
+        reconcile::{Answer, HistoryInput, Question},
     },
-    crdt_inbox::{CrdtMessage, CrdtMessages, heads_payload, of_cluster, to_cluster},
+    crdt_inbox::{CrdtMessage, CrdtMessages, ask, heads_payload, of_cluster, to_cluster},
 };
 use cluster_core::{
     PeerId,
-    ports::{Blocks, BoxFuture, Broadcast as Gossip, Datastore, Rpc},
+    ports::{Blocks, BoxFuture, Broadcast as Gossip, Datastore, Rpc, history::Progress},
 };
 use cluster_runtime::{Feed, Pinset, WorkerThread, steady_now};
 use delayed_broadcast::DelayedBroadcast;
@@ -58,10 +59,12 @@ pub struct CrdtParts {
     pub local: PeerId,
 }
 
-/// A completed network request. The `Option` in each variant is `None` if the request failed.
+/// A completed job. The `Option` in each variant is `None` if the request failed.
 enum Done {
     Fetched { id: BlockId, bytes: Option<Vec<u8>> },
     Exchanged { peer: PeerId, heads: Option<Vec<BlockId>> },
+    Answered { number: u64, answer: Option<Answer> },
+    Shrunk,
 }
 
 /// Runs the engine of the Merkle-CRDT.
@@ -69,6 +72,7 @@ pub struct CrdtWorker {
     engine: CrdtEngine,
     parts: CrdtParts,
     cluster_name: Arc<str>,
+    trusted: Arc<dyn Fn(&PeerId) -> bool + Send + Sync>,
     fetch_limit: Duration,
     /// Inputs waiting to be sent to the pinset's writer. The queue stays short, because the engine limits the amount of
     /// uncommitted work.
@@ -108,6 +112,7 @@ impl CrdtWorker {
             engine,
             parts,
             cluster_name: messages.cluster_name.clone(),
+            trusted: messages.trusted.clone(),
             outbox: VecDeque::new(),
             jobs: FuturesUnordered::new(),
             exchanges: Exchanges::default(),
@@ -194,8 +199,10 @@ impl CrdtWorker {
     fn log_progress(&mut self) {
         let read = self.parts.store.snapshot().and_then(|view| read_progress(&*view));
         // Ignore a failed store read here: `Self::handle` also reads the store and logs such errors.
-        let Ok(WalkProgress { walks, merged, missing, .. }) = read else { return };
-        if walks > 0 {
+        let Ok(WalkProgress { walks, merged, missing, reconciling, .. }) = read else { return };
+        if let Some(Progress { done, total }) = reconciling {
+            tracing::info!(target: "crdt", done, total, "receiving the pinset from another peer; the figures count its rows");
+        } else if walks > 0 {
             tracing::info!(
                 target: "crdt", walks, merged, missing,
                 "fetching missing blocks of the pinset's history from other peers; more may be discovered along \
@@ -228,10 +235,15 @@ impl CrdtWorker {
                 self.handle(EngineInput::SlowPeers(connected));
             }
             CrdtMessage::PeerConnected(peer) => {
+                self.handle(EngineInput::Partner(peer));
                 self.exchanges.on_connected(peer);
                 self.exchange();
             }
-            CrdtMessage::PeerDisconnected(peer) => self.exchanges.on_disconnected(&peer),
+            CrdtMessage::HasPruned(peer) => self.handle(EngineInput::Partner(peer)),
+            CrdtMessage::PeerDisconnected(peer) => {
+                self.handle(EngineInput::PartnerGone(peer));
+                self.exchanges.on_disconnected(&peer);
+            }
         }
     }
 
@@ -239,6 +251,8 @@ impl CrdtWorker {
         match done {
             Done::Fetched { id, bytes: Some(bytes) } => self.handle(EngineInput::BlockReceived { id, bytes }),
             Done::Fetched { id, bytes: None } => self.handle(EngineInput::FetchFailed(id)),
+            Done::Answered { number, answer } => self.handle(EngineInput::Answered(number, answer)),
+            Done::Shrunk => self.handle(EngineInput::Shrunk),
             Done::Exchanged { peer, heads } => {
                 self.exchanges.ended(&peer, heads.is_some());
                 self.exchange();
@@ -289,27 +303,45 @@ impl CrdtWorker {
         for output in result.unwrap_or_default() {
             match output {
                 EngineOutput::Stage(input) => {
-                    if let CrdtInput::FetchMissing { lost, holes } = &input {
-                        let (lost, holes) = (lost.len(), holes.len());
-                        tracing::warn!(
-                            target: "crdt", lost, holes,
-                            "blocks of the pinset's history are missing from the store ({lost} were lost, {holes} never \
-                             arrived); fetching them from other peers"
-                        );
-                    }
-                    if input == CrdtInput::ClearMark {
-                        tracing::info!(
-                            target: "crdt",
-                            "applied the one-time request from `state crdt mark-dirty` or `mark-clean`; the next \
-                             start will not repeat it"
-                        );
-                    }
+                    log_input(&input);
                     self.outbox.push_back(input);
                 }
                 EngineOutput::Fetch { id, from } => self.fetch(id, from),
                 EngineOutput::Announce(heads) => self.announce(heads),
+                EngineOutput::Ask { peer, number, question } => self.ask(peer, number, *question),
+                EngineOutput::Shrink { is_last } => self.shrink(is_last),
             }
         }
+    }
+
+    fn ask(&mut self, peer: PeerId, number: u64, question: Question) {
+        let (calls, local) = (self.parts.rpc.peer(peer), self.parts.local);
+        let (name, trusted) = (self.cluster_name.clone(), self.trusted.clone());
+        self.jobs.push(Box::pin(async move {
+            let answer = ask(&*calls, (local, &name), &question).await;
+            let answer = answer.inspect_err(
+                |error| tracing::debug!(target: "crdt", %peer, %error, "cannot ask a peer about its pinset"),
+            );
+            Done::Answered { number, answer: answer.ok().filter(|_| trusted(&peer)) }
+        }));
+    }
+
+    fn shrink(&mut self, is_last: bool) {
+        let (store, (sender, shrunk)) = (self.parts.store.clone(), tokio::sync::oneshot::channel());
+        // Not a blocking task, for which a stopping peer would have to wait.
+        _ = std::thread::Builder::new().name("shrink".to_owned()).spawn(move || {
+            _ = sender.send(if is_last { store.tidy() } else { store.shrink() });
+        });
+        self.jobs.push(Box::pin(async move {
+            match shrunk.await {
+                Ok(Ok(())) if is_last => tracing::info!(target: "crdt", "pruned the pinset's history"),
+                Ok(Ok(())) | Err(_) => {}
+                Ok(Err(error)) => {
+                    tracing::warn!(target: "crdt", %error, "cannot give back the space of the pruned history")
+                }
+            }
+            Done::Shrunk
+        }));
     }
 
     /// Announces heads by gossip. A block that this peer has just written first goes directly to the connected
@@ -357,5 +389,36 @@ impl CrdtWorker {
                 return self.outbox.push_front(input);
             }
         }
+    }
+}
+
+/// Logs the inputs for the writer that an operator should know of.
+fn log_input(input: &CrdtInput) {
+    match input {
+        CrdtInput::FetchMissing { lost, holes } => {
+            let (lost, holes) = (lost.len(), holes.len());
+            tracing::warn!(
+                target: "crdt", lost, holes,
+                "blocks of the pinset's history are missing from the store ({lost} were lost, {holes} never arrived); \
+                 fetching them from other peers"
+            );
+        }
+        CrdtInput::ClearMark => tracing::info!(
+            target: "crdt",
+            "applied the one-time request from `state crdt mark-dirty` or `mark-clean`; the next start will not repeat it"
+        ),
+        CrdtInput::History(_, input) => match **input {
+            HistoryInput::Begin { total, .. } => {
+                tracing::info!(target: "crdt", rows = total, "comparing the pinset with that of another peer");
+            }
+            HistoryInput::Finish { .. } => {
+                tracing::info!(target: "crdt", "the pinset has all that the other peer had")
+            }
+            HistoryInput::Abort => {
+                tracing::info!(target: "crdt", "the comparison was interrupted; it goes on with the next peer that answers");
+            }
+            _ => {}
+        },
+        _ => {}
     }
 }

@@ -1,7 +1,7 @@
 //! Fuzz targets for the decoders of data from other peers. Any panic is a bug.
 
 use crate::{
-    crdt::{Block, BlockId, Broadcast, Delta},
+    crdt::{Block, BlockId, Broadcast, Delta, reconcile::fuzzing::reconcile},
     raft,
 };
 use cluster_core::{Pin, PinKey};
@@ -11,10 +11,11 @@ use prost::Message;
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All fuzz targets of this crate.
-pub const TARGETS: [Target; 8] = [
+pub const TARGETS: [Target; 9] = [
     ("broadcast", broadcast),
     ("block", block),
     ("delta", delta),
+    ("reconcile", reconcile),
     ("raft_request", raft::fuzzing::request),
     ("raft_answer", raft::fuzzing::answer),
     ("raft_proposal", raft::fuzzing::proposal),

@@ -7,6 +7,7 @@
 pub mod conformance;
 pub mod crdt;
 mod crdt_consensus;
+mod crdt_history;
 mod crdt_inbox;
 mod crdt_worker;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -18,6 +19,7 @@ mod raft_ports;
 mod stored_blocks;
 
 pub use crdt_consensus::CrdtConsensus;
+pub use crdt_history::CrdtHistory;
 pub use crdt_inbox::{CrdtInbox, CrdtMessages};
 pub use crdt_worker::{CrdtParts, CrdtWorker};
 pub use raft_consensus::RaftConsensus;

@@ -17,6 +17,7 @@ pub mod newly_queued;
 mod ownership;
 pub mod plan;
 mod position;
+pub mod ranges;
 pub mod read;
 pub mod removed;
 pub mod requests;

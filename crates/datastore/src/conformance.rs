@@ -34,6 +34,7 @@ const CASES: &[Case] = &[
     ("a long snapshot stays valid while much is written", reads::long_snapshot),
     ("a cursor continues after commits", reads::cursor),
     ("flushed commits survive a crash, in order", durability::flushed_survives),
+    ("a batch of many megabytes is a batch like any other", durability::large_batch),
     ("lazy commits survive an orderly close", durability::lazy_survives_close),
     ("a crash loses only the last commits", durability::prefix),
     ("an empty flushed batch and sync flush what came before", durability::empty_flush),

@@ -5,6 +5,7 @@ mod deletion_markers;
 mod engine;
 mod failure;
 mod fjall_snapshot;
+mod large_batch;
 mod latest_rows;
 mod layout;
 mod many_keys;
@@ -30,10 +31,10 @@ use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use parking_lot::{Mutex, MutexGuard};
 use private_formats::{journal, missing_files, table_check, version};
-use rows::StoredRow;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// After a failed write, [`Datastore::recover`] first writes at least this many bytes, to test whether the disk accepts
 /// data again.
@@ -45,6 +46,7 @@ const PROBE_LEN: u64 = 1024 * 1024;
 ///   `fdatasync` rarely has to update the file size too.
 /// * A lazy commit is one batch in the journal, without a sync. The journal has all commits in their order, so a crash
 ///   can lose only the latest ones.
+/// * A commit of several megabytes is written as whole tables, and always synced (see `large_batch`).
 /// * A snapshot never sees a partially applied commit.
 /// * After a failed write the store is read-only. The old handle still serves reads until [`Datastore::recover`]
 ///   reopens the files. Recovery first copies the journals to new files, because the page cache may hold journal data
@@ -58,6 +60,8 @@ pub struct FjallStore {
     gate: Gate<Opened>,
     failure: SyncFailure,
     deletion_markers: DeletionMarkers,
+    /// The last commit at the end of [`Datastore::shrink`]; the greatest number once the old tables are deleted.
+    shrunk_at: AtomicU64,
 }
 
 /// The open database, and the `View` of the latest commit that is handed to new snapshots.
@@ -143,6 +147,7 @@ impl FjallStore {
             gate: Gate::new(folder, Opened::new(engine, last)),
             failure,
             deletion_markers: DeletionMarkers::default(),
+            shrunk_at: u64::MAX.into(),
         };
         if let Some(disk_full) = disk_full {
             // The previous run had a write failure, and recovering from it requires copying the journals, for which
@@ -240,27 +245,27 @@ impl Datastore for FjallStore {
             .and_then(|()| engine.wait_for_room())
             .map_err(|error| self.fail(error))?;
         let marker = CommitMarker { number: writer.number + 1, synced: writer.synced };
-        let mode = match durability {
-            Durability::Flushed => PersistMode::SyncData,
-            Durability::Lazy => PersistMode::Buffer,
-        };
-        let mut prepared =
-            OwnedWriteBatch::with_capacity(engine.database.clone(), rows.len() + 1).durability(Some(mode));
-        prepared.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
         let deleted = rows.iter().filter(|row| row.space == Space::Indexes && row.value.is_none()).count();
-        for StoredRow { space, key, value } in rows {
-            if space.is_read_soon() {
-                // If the commit fails, no view of this engine ever gets its number.
-                engine.latest.note(marker.number, key.clone(), value.clone());
-            }
-            match value {
-                Some(value) => prepared.insert(engine.space(space), key, value),
-                None => prepared.remove(engine.space(space), key),
-            }
+        for row in rows.iter().filter(|row| row.space.is_read_soon()) {
+            // If the commit fails, no view of this engine ever gets its number.
+            engine.latest.note(marker.number, row.key.clone(), row.value.clone());
         }
-        if let Err(error) = prepared.commit() {
-            return Err(self.fail(failure::translate(error, "write", &self.folder)));
-        }
+        let is_large = large_batch::is_large(&rows);
+        let durability = if is_large { Durability::Flushed } else { durability };
+        let written = if is_large {
+            large_batch::commit(&engine, &self.folder, rows, marker.number)
+        } else {
+            let mode = match durability {
+                Durability::Flushed => PersistMode::SyncData,
+                Durability::Lazy => PersistMode::Buffer,
+            };
+            let mut prepared = OwnedWriteBatch::with_capacity(engine.database.clone(), rows.len() + 1)
+                .durability(Some(mode));
+            prepared.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
+            rows.into_iter().for_each(|row| row.add_to(&mut prepared, &engine));
+            prepared.commit().map_err(|error| failure::translate(error, "write", &self.folder))
+        };
+        written.map_err(|error| self.fail(error))?;
         *writer = match durability {
             Durability::Flushed => {
                 self.confirm_sync(&engine)?;
@@ -321,6 +326,19 @@ impl Datastore for FjallStore {
         }
         // Replace the view, which would otherwise keep the pre-compaction SSTables on disk.
         self.refresh();
+        if last > self.shrunk_at.load(Ordering::Relaxed) {
+            self.shrunk_at.store(u64::MAX, Ordering::Relaxed);
+            // fjall deletes the tables that it has replaced only when a memtable is handed over.
+            let handed_over = engine.space(Space::Small).rotate_memtable();
+            handed_over.map_err(|error| failure::translate(error, "write", &self.folder))?;
+        }
+        Ok(())
+    }
+
+    fn shrink(&self) -> Result<(), StoreError> {
+        // The engine is taken anew each time, so that closing the store ends the work.
+        Space::ALL.into_iter().try_for_each(|space| self.engine()?.merge(space))?;
+        self.shrunk_at.store(self.writer.lock().number, Ordering::Relaxed);
         Ok(())
     }
 

@@ -6,7 +6,7 @@ mod tokens;
 
 pub use questions::{PeerSettings, Question};
 
-use crate::{ClusterFacts, Pinning, pages, pinset_reader::PinsetReader, roster::Roster};
+use crate::{ClusterFacts, Pinning, Pruning, pages, pinset_reader::PinsetReader, roster::Roster};
 use bytes::Bytes;
 use cluster_core::{
     ClusterSecret, Multiaddr, Pin, PinKey,
@@ -15,6 +15,7 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
+        history::{HistoryReport, PruneOptions},
         operator_api::{AuditQuery, AuditTrail, Invited},
     },
     trust::TrustSet,
@@ -43,6 +44,7 @@ pub(crate) struct Operator {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
+    pub(crate) pruning: Arc<Pruning>,
     pub(crate) facts: Arc<ClusterFacts>,
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
@@ -78,6 +80,14 @@ impl OperatorApi for Operator {
 
     fn record(&self, by: &Caller, request: String) {
         self.pinning.audit.record_request(by, &request);
+    }
+
+    fn history(&self) -> BoxFuture<'_, Result<HistoryReport, ApiError>> {
+        Box::pin(self.pruning.report())
+    }
+
+    fn prune(&self, options: PruneOptions) -> BoxFuture<'_, Result<HistoryReport, ApiError>> {
+        Box::pin(self.pruning.prune(options))
     }
 
     fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>> {

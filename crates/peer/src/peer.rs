@@ -8,7 +8,7 @@ mod repair_api;
 
 use crate::{
     ClusterFacts, Confirming, GoRepair, Informers, IpfsWatch, Measuring, Membership, MetricsBoard, Pinning,
-    Repairs, TrackerPort,
+    Pruning, Repairs, TrackerPort,
     adding::Adding,
     audit_log::AuditLog,
     health::Health,
@@ -132,6 +132,8 @@ pub struct Peer {
     pub facts: Arc<ClusterFacts>,
     /// Finds the sizes of pins.
     pub measuring: Arc<Measuring>,
+    /// Prunes the history of the pinset.
+    pub pruning: Arc<Pruning>,
     operator: Operator,
     adding: Adding,
     status: Arc<ClusterStatus>,
@@ -198,7 +200,15 @@ impl Peer {
             reading: Default::default(),
             writing: Default::default(),
         });
+        let pruning = Arc::new(Pruning {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            trust: parts.trust.clone(),
+            network: parts.network.clone(),
+        });
         let operator = Operator {
+            pruning: pruning.clone(),
             config: config.operator,
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -260,6 +270,7 @@ impl Peer {
             repairs,
             facts,
             measuring,
+            pruning,
             operator,
             adding,
             status,

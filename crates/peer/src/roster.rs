@@ -98,6 +98,11 @@ impl Roster {
         self.network.is_rust_peer(peer) == Some(false)
     }
 
+    /// Returns whether the last ping of `peer` was that of a Go peer, or of a release from before reports.
+    pub(crate) fn runs_earlier_release(&self, peer: &PeerId) -> bool {
+        self.metrics.ping_value(peer).is_some_and(|ping| ping.report.is_none())
+    }
+
     /// Returns a member of Raft that may not understand repairs, named allocations or facts in the log, and would stop at
     /// them. A member that has been silent since this peer's start is given the benefit of the doubt.
     pub(crate) fn outdated_member(&self) -> Option<PeerId> {

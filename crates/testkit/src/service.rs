@@ -382,6 +382,11 @@ impl Service {
         self.launcher = launcher.to_vec();
     }
 
+    /// Makes the peer run another program from its next start on, as after an upgrade.
+    pub fn set_program(&mut self, program: &Path) {
+        self.program = program.to_owned();
+    }
+
     /// Sets extra arguments to pass to the `daemon` subcommand on subsequent starts.
     pub fn set_arguments(&mut self, arguments: &[&str]) {
         self.arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();

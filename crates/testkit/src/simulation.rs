@@ -110,6 +110,9 @@ pub fn failed_seed(printed: &str) -> Option<FailedSeed> {
 
 /// Derives a fake peer ID by hashing `number`. The ID has no matching keypair.
 pub(crate) fn peer_id(number: usize) -> Result<PeerId> {
-    let digest: [u8; 32] = Sha256::digest([number as u8]).into();
+    let digest: [u8; 32] = match u8::try_from(number) {
+        Ok(byte) => Sha256::digest([byte]).into(),
+        Err(_) => Sha256::digest(number.to_be_bytes()).into(),
+    };
     Ok(PeerId::from_bytes(&[[0x12, 32].as_slice(), &digest].concat())?)
 }

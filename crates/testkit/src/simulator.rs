@@ -4,7 +4,7 @@
 //! The seed decides everything: the faults, the operations, every delay and every loss. A replica consists of the
 //! pinset's writer, the engine of the Merkle-CRDT, and the tracker, over a
 //! [`MemoryStore`](cluster_datastore::MemoryStore). Only the network, the IPFS daemon, the clock and the clients are
-//! simulated. After some time all faults end. Once the cluster has settled, the [`oracle`](self) derives from the
+//! simulated. With half of the seeds, the replicas also reconcile, prune the history and get old backups. After some time all faults end. Once the cluster has settled, the [`oracle`](self) derives from the
 //! operations and blocks what every replica must hold, and compares.
 
 mod chance;
@@ -35,10 +35,18 @@ pub fn run(seed: u64, trace: Trace) -> Result<Summary> {
     World::new(seed, trace)?.play()
 }
 
+/// Simulates ten minutes of a large cluster without faults, to count its messages.
+///
+/// # Errors
+/// As [`run`].
+pub fn crowd(replicas: usize) -> Result<Summary> {
+    World::crowd(replicas)?.play()
+}
+
 /// The command `cargo simulate`.
 pub const SIMULATION: Simulation<Summary> = Simulation {
     command: "simulate",
-    about: "Simulates a cluster of 5 to 7 replicas in virtual time, with message loss, partitions, power failures and failing disks, and \
+    about: "Simulates a cluster of 5 to 7 replicas in virtual time, with message loss, partitions, power failures, failing disks, prunings and old backups, and \
             compares what every replica holds with an independent oracle",
     seeds: 10_000,
     play: run,

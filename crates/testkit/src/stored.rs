@@ -4,7 +4,10 @@ use anyhow::{Context, Result, ensure};
 use cluster_consensus::{crdt::rows::ElementRow, raft::AppliedRow};
 use cluster_core::{
     Cid,
-    ports::datastore::{Batch, Cursor, Durability, Row, Tree},
+    ports::{
+        datastore::{Batch, Cursor, Durability, Row, Tree},
+        history::UNFINISHED_KEY,
+    },
 };
 use cluster_datastore::{EngineKind, Generations, StoreOptions};
 use std::{collections::BTreeMap, path::Path};
@@ -92,6 +95,20 @@ pub fn leave_half_a_snapshot(base: &Path, is_installing: bool) -> Result<()> {
     if is_installing {
         batch.put(Tree::RaftState, b"installing", AppliedRow::default().encode());
     }
+    store.commit(batch, Durability::Flushed)?;
+    Ok(store.close()?)
+}
+
+/// Marks the store of a stopped peer as if it had been killed during a reconciliation. `base` is its base folder.
+///
+/// # Errors
+/// If the store cannot be opened or written.
+pub fn leave_half_a_reconciliation(base: &Path) -> Result<()> {
+    let options = StoreOptions { engine: EngineKind::Fjall, memory_budget: MEMORY };
+    let store = Generations::open(&base.join("store"), options)?.current()?;
+    let mut batch = Batch::new();
+    // The row names one head of the source, which never arrives.
+    batch.put(Tree::Frontier, UNFINISHED_KEY, [&[0x0a, 32][..], &[7; 32]].concat());
     store.commit(batch, Durability::Flushed)?;
     Ok(store.close()?)
 }

@@ -118,6 +118,11 @@ figures! {
     IdleRss: "idle RSS with the pins present", "MiB", Bar::AtMost(100.0);
     SyncAll: "fresh peer: has the large pinset", "s", Bar::None;
     SyncRss: "fresh peer: RSS peak until then", "MiB", Bar::None;
+    GrowthTime: "fresh peer, ten times the pins: time over that", "x", Bar::AtMost(11.0);
+    GrowthRss: "fresh peer, ten times the pins: RSS peak", "MiB", Bar::AtMost(1024.0);
+    ReturnShare: "returning peer: traffic over a fresh peer's", "%", Bar::AtMost(2.0);
+    AgeStore: "fresh peer, old cluster: store over a young one's", "x", Bar::AtMost(2.0);
+    AgeTime: "the same: time less 1 s over a young one's", "x", Bar::AtMost(2.0);
     OntoRate: "pins added to those present, c = 256", "1/s", Bar::None;
     OntoRatio: "the same over the short run", "x", Bar::AtLeast(0.6);
     OntoP999: "p99.9 ack of it", "ms", Bar::AtMost(400.0);

@@ -9,6 +9,7 @@ mod empty;
 mod events;
 mod filters;
 mod held;
+mod history;
 mod indexes;
 mod join_go;
 mod kills;
@@ -27,6 +28,7 @@ mod transfer;
 use super::figures::Results;
 use super::settings::Measure;
 use super::stage::Stage;
+use super::suite::Side;
 use anyhow::Result;
 
 impl Measure {
@@ -49,6 +51,10 @@ impl Measure {
             Self::Mixed => mixed::run(stage, results).await,
             Self::Restart => restart::run(stage, results).await,
             Self::Sync => newcomer::large(stage, results).await,
+            Self::Return | Self::Age | Self::Growth if stage.suite.side != Side::Ours => Ok(()),
+            Self::Return => history::returning(stage, results).await,
+            Self::Age => history::age(stage, results).await,
+            Self::Growth => history::growth(stage, results).await,
             Self::Onto => onto::run(stage, results).await,
             Self::Agreed => agreed::run(stage, results).await,
             Self::Cpu => cpu::run(stage, results).await,

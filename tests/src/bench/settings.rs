@@ -137,6 +137,8 @@ pub(crate) enum Measure {
     Mixed,
     /// First correct answer after a stop and after a kill, idle memory
     Restart,
+    /// A peer returns to the large pinset after 1,000 changes and a pruning: its traffic against that of a fresh peer
+    Return,
     /// Add more pins to the large pinset
     Onto,
     /// Acknowledged pins a second on one of 1, 3 and 5 peers at c = 1, 16, 256, and what each peer writes
@@ -151,6 +153,10 @@ pub(crate) enum Measure {
     Newcomer,
     /// A fresh peer joins one that holds each pin in a block of its own
     Chain,
+    /// A fresh peer joins a cluster in which many pins came and went and were pruned, and a young one
+    Age,
+    /// A fresh peer fetches ten times the large pinset, against `sync`
+    Growth,
     /// Three peers: stream the status of everything on all of them
     Statuses3,
     /// Fresh peers of both suites join a Go peer that holds many pins, in turn
@@ -215,6 +221,11 @@ impl Settings {
     /// Returns the number of pins for the benchmarks that use a large pinset.
     pub(crate) fn pins(&self) -> u64 {
         self.pick(self.pins, 1_000_000, 20_000)
+    }
+
+    /// Returns these settings with a large pinset of so many pins.
+    pub(crate) fn with_pins(&self, pins: u64) -> Self {
+        Self { pins: Some(pins), ..self.clone() }
     }
 
     /// Returns how many pins are added to the large pinset.

@@ -107,6 +107,16 @@ impl Corpus {
 
     /// Writes synthetic seeds for the formats that have no recorded messages.
     fn by_hand(&self) -> Result<()> {
+        for (name, hex) in [
+            ("list", "2a020a00"),
+            ("compare", "220e0a0c0a0101190000000000000000"),
+            (
+                "answers",
+                "1c09000000000000000022110a0f1a01012201012a0801000000000000000d0900000000000000002a021001",
+            ),
+        ] {
+            self.write("reconcile", name, &data_encoding::HEXLOWER.decode(hex.as_bytes())?)?;
+        }
         let peer = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
         let addresses = [
             "/ip4/10.0.0.1/tcp/9096",

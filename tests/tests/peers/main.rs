@@ -24,6 +24,7 @@ mod foreign_pins;
 mod full_node;
 mod gateway;
 mod healing;
+mod history;
 mod hostile;
 mod install;
 mod ipfs_proxy;

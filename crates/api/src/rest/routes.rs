@@ -1,8 +1,8 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, errors, events, health, openapi, operator, peers, pins, repairs, statuses,
-    web_page,
+    add, bulk, cluster::Cluster, errors, events, health, history, openapi, operator, peers, pins, repairs,
+    statuses, web_page,
 };
 use crate::server::{
     admission::{Permission, token},
@@ -34,6 +34,8 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         delete("/rebalance", Permission::ADMIN, repairs::delete_rebalance).operation("stopRebalance"),
         post("/repair/pause", Permission::ADMIN, repairs::post_pause).operation("pauseRepairs"),
         post("/repair/resume", Permission::ADMIN, repairs::post_resume).operation("resumeRepairs"),
+        get("/history", Permission::READ, history::get_history).operation("getHistory"),
+        post("/history/prune", Permission::ADMIN, history::post_prune).operation("pruneHistory"),
         post("/add", Permission::PIN, post_add).operation("addContent").body(Streamed),
         get("/allocations", Permission::READ, pins::list_allocations).operation("listAllocations"),
         get("/allocations/{hash}", Permission::READ, pins::get_allocation).operation("getAllocation"),

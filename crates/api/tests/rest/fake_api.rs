@@ -235,6 +235,7 @@ impl MembershipApi for FakeApi {
             tombstones: 3,
             pending: 4,
             fingerprint: [0xab; 16],
+            reconciling: None,
         });
         Box::pin(async { answer })
     }

@@ -1,8 +1,10 @@
 //! The Merkle-CRDT backend of the pinset's writer.
 
 use super::{
-    BlockId, Causes, Mark,
-    rows::{ElementRow, OpenRemovalRow, PendingRow, WalkRow, decode_height},
+    BlockId, Causes, Floor, Mark,
+    chore::Chore,
+    reconcile::{HistoryInput, Unfinished},
+    rows::{ElementRow, OpenRemovalRow, PendingRow, Stamp, WalkRow, decode_height},
 };
 use cluster_core::{
     PinKey,
@@ -54,6 +56,8 @@ pub enum CrdtInput {
         /// The encoded block, which hashes to `id`.
         bytes: Vec<u8>,
     },
+    /// Take a step of a reconciliation or a pruning, and report [`CrdtOutput::History`] with this number.
+    History(u64, Box<HistoryInput>),
     /// Put the pending operations into a delta.
     Pack,
     /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
@@ -86,6 +90,13 @@ pub enum CrdtOutput {
     },
     /// The backend has processed this fetched block, whether or not it could be merged.
     Taken(BlockId),
+    /// The backend has processed a [`CrdtInput::History`].
+    History {
+        /// The number of the input.
+        number: u64,
+        /// Whether the backend takes the rows of a reconciliation now.
+        is_reconciling: bool,
+    },
 }
 
 /// The Merkle-CRDT backend of the pinset writer. It keeps the heads, the unfinished walks and the current batch's
@@ -95,6 +106,13 @@ pub struct CrdtBackend {
     configured: Packing,
     /// Whether this peer leaves it to others to take back outdated repairs.
     pub(super) is_follower: bool,
+    /// The run of the blocks that this peer writes.
+    pub(super) run: Option<u64>,
+    pub(super) floor: Floor,
+    pub(super) chore: Option<Chore>,
+    /// Whether a reconciliation is running. It is not resumed after a reload: the next one finds what is left.
+    pub(super) is_reconciling: bool,
+    pub(super) unfinished: Option<Unfinished>,
     pub(super) walk_stalled: bool,
     pub(super) pack_now: bool,
     /// Whether the store has any [`OpenRemovalRow`]s: removals that must also be applied to blocks not fetched yet.
@@ -131,6 +149,11 @@ impl CrdtBackend {
         Self {
             configured: packing,
             is_follower: false,
+            run: None,
+            floor: Floor::default(),
+            chore: None,
+            is_reconciling: false,
+            unfinished: None,
             walk_stalled: false,
             pack_now: false,
             open_removals: false,
@@ -154,6 +177,23 @@ impl CrdtBackend {
     #[must_use]
     pub fn follower(self, is_follower: bool) -> Self {
         Self { is_follower, ..self }
+    }
+
+    /// Makes the backend write its blocks as a run. The number must be random, and new at each start of the peer.
+    #[must_use]
+    pub fn in_run(self, run: u64) -> Self {
+        Self { run: Some(run), ..self }
+    }
+
+    /// Returns whether blocks are merged now. During a reconciliation they are not: an old block could bring back a
+    /// removed pin in a range that has been compared already.
+    pub fn takes_blocks(&self) -> bool {
+        !self.is_reconciling && !self.chore.as_ref().is_some_and(Chore::drops_walks)
+    }
+
+    /// Returns whether the pinset has had the elements of a block. Those that it lacks were then removed.
+    pub(super) fn has_seen(&self, staged: &Staged, id: BlockId, stamp: Stamp) -> Result<bool, StoreError> {
+        Ok(self.floor.covers(stamp) || staged.has(Tree::Merged, &id.0)?)
     }
 
     /// Returns whether accepted operations are queued in [`Tree::Pending`] instead of being packed immediately. This is
@@ -198,10 +238,6 @@ impl CrdtBackend {
     }
 }
 
-fn read_int(staged: &Staged, key: &[u8]) -> Result<Option<u64>, StoreError> {
-    Ok(staged.get(Tree::Meta, key)?.as_deref().and_then(decode_int))
-}
-
 fn decode_int(row: &[u8]) -> Option<u64> {
     RowReader::new(row, VERSION).and_then(|mut r| r.int())
 }
@@ -209,6 +245,11 @@ fn decode_int(row: &[u8]) -> Option<u64> {
 /// Reads the highest priority (DAG height) of any block seen so far, or 0 if the DAG is empty.
 pub(super) fn max_priority(view: &dyn Snapshot) -> Result<u64, StoreError> {
     Ok(view.get(Tree::Meta, MAX_PRIORITY_KEY)?.as_deref().and_then(decode_int).unwrap_or(0))
+}
+
+/// Reads the number that the next walk gets.
+pub(super) fn next_walk(view: &dyn Snapshot) -> Result<u64, StoreError> {
+    Ok(view.get(Tree::Meta, NEXT_WALK_KEY)?.as_deref().and_then(decode_int).unwrap_or(1))
 }
 
 impl Backend for CrdtBackend {
@@ -224,8 +265,11 @@ impl Backend for CrdtBackend {
         self.open_removals = !staged.range(Tree::Frontier, OpenRemovalRow::PREFIX, 1)?.is_empty();
         self.pending_rows = counters.get(Counter::Pending);
         self.reported_waiting = self.pending_rows > 0;
-        self.max_priority = read_int(staged, MAX_PRIORITY_KEY)?.unwrap_or(0);
-        self.next_walk = read_int(staged, NEXT_WALK_KEY)?.unwrap_or(1);
+        let view = staged.committed();
+        (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
+        (self.floor, self.chore, self.unfinished) =
+            (Floor::read(view)?, Chore::read(view)?, Unfinished::read(view)?);
+        self.is_reconciling = false;
         let heads = staged.prefix(Tree::Heads, &[])?;
         self.head_heights =
             heads.iter().filter_map(|(k, v)| Some((BlockId::from_slice(k)?, decode_height(v)?))).collect();
@@ -263,6 +307,12 @@ impl Backend for CrdtBackend {
                 Ok(())
             }
             CrdtInput::Block { id, bytes } => self.take_block(mutation, id, bytes),
+            CrdtInput::History(number, input) => {
+                self.take_history(mutation, *input)?;
+                self.urgent = true;
+                self.outputs.push(CrdtOutput::History { number, is_reconciling: self.is_reconciling });
+                Ok(())
+            }
             CrdtInput::Pack => {
                 self.pack_now = true;
                 Ok(())

@@ -56,6 +56,10 @@ pub struct Delta {
     /// (reference/wire-protocol.md#fields-of-later-versions).
     #[prost(string, tag = "4")]
     pub dag_name: String,
+    /// A random number for a chain of blocks by one process, each of which has the one before as an ancestor. Go peers
+    /// and earlier releases neither write nor read it.
+    #[prost(fixed64, optional, tag = "100")]
+    pub run: Option<u64>,
 }
 
 /// A decoded block.

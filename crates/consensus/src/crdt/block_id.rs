@@ -27,6 +27,11 @@ impl BlockId {
         bytes.try_into().ok().map(Self)
     }
 
+    /// Returns the first eight bytes as a number.
+    pub fn short(&self) -> u64 {
+        u64::from_be_bytes(self.0.first_chunk().copied().unwrap_or_default())
+    }
+
     /// Converts a CID to a block ID.
     ///
     /// # Errors

@@ -5,7 +5,11 @@
 mod graph;
 mod published;
 
-use super::rows::{MergedRow, PendingRow, WalkRow};
+use super::{
+    Floor,
+    reconcile::has_reconciled,
+    rows::{MergedRow, PendingRow, WalkRow},
+};
 use cluster_core::{
     pinset::check::CheckReport,
     ports::datastore::{Cursor, Datastore, Snapshot, StoreError, Tree},
@@ -22,8 +26,10 @@ const PAGE: usize = 1024;
 /// When the store fails.
 pub fn check(store: &dyn Datastore) -> Result<CheckReport, StoreError> {
     let snapshot = store.long_snapshot()?;
-    let mut checker =
-        Checker { snapshot: &*snapshot, report: CheckReport::default(), walks: BTreeMap::new() };
+    let floor = Floor::read(&*snapshot)?;
+    let has_all_blocks = !floor.exists() && !has_reconciled(&*snapshot)?;
+    let (report, walks) = Default::default();
+    let mut checker = Checker { snapshot: &*snapshot, report, walks, floor, has_all_blocks };
     checker.read_walks()?;
     checker.check_heads()?;
     checker.check_frontier()?;
@@ -38,6 +44,9 @@ struct Checker<'a> {
     snapshot: &'a dyn Snapshot,
     report: CheckReport,
     walks: BTreeMap<u64, WalkRow>,
+    floor: Floor,
+    /// Whether all of the pinset came in blocks that are still stored. Otherwise their links prove nothing.
+    has_all_blocks: bool,
 }
 
 impl Checker<'_> {

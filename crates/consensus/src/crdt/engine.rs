@@ -13,8 +13,11 @@
 //! 3. The writer merges it and reports in [`EngineInput::Committed`] which blocks are missing below it.
 //! 4. `wants` requests those, some at a time. There can be too many to hold in memory, so their IDs are rows of the
 //!    store: the *frontier* ([`Tree::Frontier`]).
+//!
+//! All of that pauses while the peer [reconciles](super::reconcile).
 
 mod announcer;
+mod backfill;
 mod config;
 mod heard_heads;
 mod missing_blocks;
@@ -26,10 +29,12 @@ mod wants;
 pub use config::{Batching, EngineConfig};
 
 use super::{
-    Block, BlockId, CrdtInput, CrdtOutput, MAX_BLOCK, Packing,
+    Block, BlockId, CrdtInput, CrdtOutput, MAX_BLOCK, MAX_OPEN_WALKS, Packing,
+    reconcile::{Answer, Question, Reconciler},
     rows::{WalkRow, decode_height},
 };
 use announcer::Announcer;
+use backfill::Backfill;
 use cluster_core::{
     PeerId, UnixMillis,
     ports::datastore::{Snapshot, StoreError, Tree},
@@ -39,7 +44,10 @@ use missing_blocks::MissingBlocksScan;
 use pace::Pace;
 use packer::Packer;
 use rebroadcast::Rebroadcast;
-use std::{collections::VecDeque, time::Duration};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 use wants::Wants;
 
 /// Maximum total size of the uncommitted blocks handed to the pinset's writer. Further blocks wait in `arrived`.
@@ -50,6 +58,9 @@ const MAX_BACKLOG: usize = 8 * 1024 * 1024;
 
 /// Maximum number of heads accepted from one broadcast. Any excess is ignored until it is announced again.
 const MAX_HEADS: usize = 1024;
+
+/// Maximum number of peers whose last announcement is kept while blocks have to wait.
+const MAX_HELD: usize = 64;
 
 /// An event that the CRDT worker reports to [`CrdtEngine`].
 #[derive(Debug)]
@@ -68,6 +79,14 @@ pub enum EngineInput {
     },
     /// Whether any connected peer is slow, meaning that it can process only a few deltas per second.
     SlowPeers(bool),
+    /// A trusted peer of this suite has connected, or seems to have pruned its history.
+    Partner(PeerId),
+    /// A peer has disconnected.
+    PartnerGone(PeerId),
+    /// The answer to the [`EngineOutput::Ask`] with this number; `None` if the call failed.
+    Answered(u64, Option<Answer>),
+    /// [`EngineOutput::Shrink`] is carried out, or has failed.
+    Shrunk,
     /// A peer sent a block.
     BlockReceived {
         /// The block that was requested.
@@ -90,7 +109,7 @@ pub enum EngineInput {
 }
 
 /// An action for the CRDT worker to perform.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum EngineOutput {
     /// Send this command to the pinset writer.
     Stage(CrdtInput),
@@ -103,6 +122,20 @@ pub enum EngineOutput {
     },
     /// Broadcast these heads.
     Announce(Vec<BlockId>),
+    /// Ask a partner. Always answer with [`EngineInput::Answered`].
+    Ask {
+        /// The partner.
+        peer: PeerId,
+        /// The number of the question.
+        number: u64,
+        /// The question.
+        question: Box<Question>,
+    },
+    /// Give the space of pruned rows back, and answer with [`EngineInput::Shrunk`].
+    Shrink {
+        /// Whether to call the store's `tidy`, rather than its `shrink`.
+        is_last: bool,
+    },
 }
 
 /// A state machine that decides which blocks to fetch, which heads to announce and when to pack operations into a
@@ -122,6 +155,12 @@ pub struct CrdtEngine {
     announcer: Announcer,
     rebroadcast: Rebroadcast,
     missing_blocks_scan: MissingBlocksScan,
+    reconciler: Reconciler,
+    backfill: Backfill,
+    /// Whether a reconciliation was running at the last turn.
+    was_reconciling: bool,
+    /// The last announcements that came while blocks had to wait.
+    held_heads: BTreeMap<PeerId, Vec<BlockId>>,
     /// Received blocks that are held back until the pinset writer can accept more.
     arrived: VecDeque<(BlockId, Vec<u8>)>,
     arrived_bytes: usize,
@@ -141,6 +180,10 @@ impl CrdtEngine {
             rebroadcast: Rebroadcast::new(config.rebroadcast_interval),
             missing_blocks_scan: MissingBlocksScan::new(config.repair_interval),
             pace: Pace::new(config.slow_delta_time),
+            reconciler: Reconciler::new(config.clone()),
+            backfill: Backfill::default(),
+            was_reconciling: false,
+            held_heads: BTreeMap::new(),
             config,
             heard: HeardHeads::default(),
             wants: Wants::default(),
@@ -163,6 +206,8 @@ impl CrdtEngine {
             Some(self.rebroadcast.deadline()),
             self.announcer.deadline(),
             self.missing_blocks_scan.deadline(),
+            self.reconciler.deadline(),
+            self.backfill.deadline(&self.config, self.may_fill()),
             self.heard.deadline(self.config.fetch_timeout),
             self.wants.deadline(&self.config, self.may_fill()),
             self.packer.deadline(self.last_progress),
@@ -197,17 +242,24 @@ impl CrdtEngine {
                 self.last_progress = now;
                 self.wants.read_frontier();
                 self.packer.on_start(now, view)?;
+                self.reconciler.on_start(now, view)?;
+                self.backfill.look(&self.config, now, view)?;
                 self.rebroadcast.start(now, random);
                 outputs.extend(self.missing_blocks_scan.start(now, view)?.map(EngineOutput::Stage));
             }
             EngineInput::HeadsHeard { author, heads } => self.on_heads(author, heads, now, view)?,
             EngineInput::SlowPeers(connected) => self.pace.set_slow_peers(connected),
+            EngineInput::Partner(peer) => self.reconciler.on_partner(peer, now),
+            EngineInput::PartnerGone(peer) => self.reconciler.on_partner_gone(&peer),
+            EngineInput::Answered(number, answer) => self.reconciler.on_answer(number, answer, now, view)?,
+            EngineInput::Shrunk => self.reconciler.on_shrunk(),
             EngineInput::BlockReceived { id, bytes } => self.on_block(id, bytes, now, view, &mut outputs)?,
             EngineInput::FetchFailed(id) => {
+                self.backfill.end_request(&id);
                 self.heard.on_failed(&id);
                 self.wants.on_failed(id, &self.config, now);
             }
-            EngineInput::Committed(done) => self.on_committed(done, now),
+            EngineInput::Committed(done) => self.on_committed(done, now, view)?,
             EngineInput::CommitFailed => {
                 self.staged.clear();
                 self.arrived.clear();
@@ -215,12 +267,17 @@ impl CrdtEngine {
                 for (head, author) in self.wants.on_commit_failed() {
                     self.heard.add(author, head);
                 }
+                self.reconciler.on_commit_failed(now, view)?;
+                self.backfill.look(&self.config, now, view)?;
                 // Reread the number of pending operations, since the batch may have been committed after all.
                 self.packer.on_start(now, view)?;
             }
             EngineInput::Tick { random } => {
                 self.heard.expire(&self.config, now);
                 self.wants.expire(&self.config, now);
+                self.backfill.expire(&self.config, now);
+                let stuck = || stuck_blocks((&self.heard, &self.wants), &self.config, now, view);
+                self.reconciler.on_tick((now, random), view, stuck)?;
                 if self.rebroadcast.is_due(now) {
                     let heads = read_heads(view)?;
                     outputs.extend(
@@ -231,6 +288,8 @@ impl CrdtEngine {
                     .extend(self.missing_blocks_scan.turn(now, view)?.into_iter().map(EngineOutput::Stage));
             }
         }
+        outputs.extend(self.reconciler.turn(now, view)?);
+        self.follow_reconciler(now, view)?;
         outputs.extend(self.announcer.turn(now).map(|head| EngineOutput::Announce(vec![head])));
         outputs.extend(self.packer.turn(self.last_progress, now).into_iter().map(EngineOutput::Stage));
         self.stage_blocks(&mut outputs);
@@ -240,12 +299,31 @@ impl CrdtEngine {
             }
             let wanted = self.wants.fill(&self.config, now, view)?;
             outputs.extend(wanted.into_iter().map(|(id, from)| EngineOutput::Fetch { id, from }));
+            let absent = self.backfill.fill(&self.config, now, view)?;
+            outputs.extend(absent.into_iter().map(|id| EngineOutput::Fetch { id, from: None }));
         }
         Ok(outputs)
     }
 
     fn may_fill(&self) -> bool {
-        self.arrived_bytes < MAX_BACKLOG
+        self.arrived_bytes < MAX_BACKLOG && !self.reconciler.holds_blocks()
+    }
+
+    /// Forgets the requests for blocks when a reconciliation begins, and takes up the fetching again when it has ended.
+    fn follow_reconciler(&mut self, now: UnixMillis, view: &dyn Snapshot) -> Result<(), StoreError> {
+        let is_reconciling = self.reconciler.is_running();
+        if std::mem::replace(&mut self.was_reconciling, is_reconciling) != is_reconciling {
+            self.held_heads.extend(self.heard.clear());
+            self.wants = Wants::default();
+            self.wants.read_frontier();
+            self.backfill.look(&self.config, now, view)?;
+        }
+        if !self.reconciler.holds_blocks() {
+            for (author, heads) in std::mem::take(&mut self.held_heads) {
+                self.on_heads(author, heads, now, view)?;
+            }
+        }
+        Ok(())
     }
 
     fn on_heads(
@@ -257,6 +335,12 @@ impl CrdtEngine {
     ) -> Result<(), StoreError> {
         heads.truncate(MAX_HEADS);
         self.rebroadcast.on_heard(&heads);
+        if self.reconciler.holds_blocks() {
+            if self.held_heads.len() < MAX_HELD || self.held_heads.contains_key(&author) {
+                self.held_heads.insert(author, heads);
+            }
+            return Ok(());
+        }
         for head in heads {
             if view.get(Tree::Merged, &head.0)?.is_some() {
                 continue;
@@ -280,6 +364,11 @@ impl CrdtEngine {
         view: &dyn Snapshot,
         outputs: &mut Vec<EngineOutput>,
     ) -> Result<(), StoreError> {
+        if self.backfill.end_request(&id) && BlockId::of(&bytes) == id {
+            self.arrived_bytes += bytes.len();
+            self.arrived.push_back((id, bytes));
+            return Ok(());
+        }
         if !self.wants.is_wanted(&id) && !self.heard.contains(&id) {
             return Ok(());
         }
@@ -308,7 +397,12 @@ impl CrdtEngine {
         Ok(())
     }
 
-    fn on_committed(&mut self, done: Vec<CrdtOutput>, now: UnixMillis) {
+    fn on_committed(
+        &mut self,
+        done: Vec<CrdtOutput>,
+        now: UnixMillis,
+        view: &dyn Snapshot,
+    ) -> Result<(), StoreError> {
         let mut has_written = false;
         let mut waiting = (0, false);
         for output in done {
@@ -324,6 +418,9 @@ impl CrdtEngine {
                     self.wants.add(&missing);
                 }
                 CrdtOutput::Waiting { operations, held } => waiting = (operations, held),
+                CrdtOutput::History { number, is_reconciling } => {
+                    self.reconciler.on_reported((number, is_reconciling), now, view)?;
+                }
                 CrdtOutput::Taken(id) => {
                     self.last_progress = now;
                     self.wants.on_taken(&id);
@@ -333,6 +430,7 @@ impl CrdtEngine {
         }
         let least = self.pace.interval(now);
         self.packer.on_committed(has_written, waiting, least, now);
+        Ok(())
     }
 
     /// Hands received blocks to the pinset's writer, keeping the uncommitted total within [`STAGE_BYTES`]. A block
@@ -349,6 +447,21 @@ impl CrdtEngine {
             outputs.push(EngineOutput::Stage(CrdtInput::Block { id, bytes }));
         }
     }
+}
+
+/// Lists the heads that do not arrive, and the roots of all walks if a missing block does not. Nobody may have them.
+fn stuck_blocks(
+    (heard, wants): (&HeardHeads, &Wants),
+    config: &EngineConfig,
+    now: UnixMillis,
+    view: &dyn Snapshot,
+) -> Result<Vec<BlockId>, StoreError> {
+    let mut stuck = heard.stuck(config, now);
+    if wants.is_stuck(config, now) {
+        let walks = view.prefix(Tree::Frontier, WalkRow::PREFIX, MAX_OPEN_WALKS)?;
+        stuck.extend(walks.iter().filter_map(|(_, row)| WalkRow::decode(row)?.root));
+    }
+    Ok(stuck)
 }
 
 /// Maximum number of heads read from the store for a broadcast. There are rarely more than a few, because every block

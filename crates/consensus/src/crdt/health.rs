@@ -1,11 +1,14 @@
 //! The state of the DAG, for operators.
 
 use super::{
-    BlockId, MAX_OPEN_WALKS,
+    BlockId, Floor, MAX_OPEN_WALKS,
     backend::max_priority,
+    chore::Chore,
+    reconcile::Unfinished,
     rows::{WalkRow, decode_height},
 };
 use cluster_core::{
+    UnixMillis,
     pinset::{
         counters::{Counter, Counters},
         fingerprint::Fingerprint,
@@ -13,6 +16,7 @@ use cluster_core::{
     ports::{
         consensus::CrdtHealth,
         datastore::{Cursor, Snapshot, StoreError, Tree},
+        history::{Past, Progress},
     },
 };
 
@@ -31,6 +35,8 @@ pub struct WalkProgress {
     /// The highest priority of any merged block. A block's priority is its height, so this is a rough lower bound on
     /// the number of blocks in the DAG.
     pub priority: u64,
+    /// How far the unfinished reconciliation is.
+    pub reconciling: Option<Progress>,
 }
 
 /// Reads this peer's progress in fetching missing blocks.
@@ -45,6 +51,7 @@ pub fn read_progress(view: &dyn Snapshot) -> Result<WalkProgress, StoreError> {
         merged: Counters::read(view, Counter::Merged)?,
         missing: walks.iter().map(|walk| walk.missing).sum(),
         priority: max_priority(view)?,
+        reconciling: Unfinished::read(view)?.map(|unfinished| unfinished.progress()),
     })
 }
 
@@ -63,7 +70,8 @@ pub fn read_health(view: &dyn Snapshot) -> Result<CrdtHealth, StoreError> {
             }
         }
     }
-    let WalkProgress { walks, merged, missing, .. } = read_progress(view)?;
+    let WalkProgress { walks, merged, missing, reconciling, .. } = read_progress(view)?;
+    let (fingerprint, is_pruned) = (Fingerprint::load(view)?, Floor::read(view)?.exists());
     Ok(CrdtHealth {
         heads,
         height,
@@ -73,6 +81,26 @@ pub fn read_health(view: &dyn Snapshot) -> Result<CrdtHealth, StoreError> {
         elements: Counters::read(view, Counter::Elements)?,
         tombstones: Counters::read(view, Counter::Tombstones)?,
         pending: Counters::read(view, Counter::Pending)?,
-        fingerprint: Fingerprint::load(view)?.digest(),
+        fingerprint: if is_pruned { fingerprint.digest_of_elements() } else { fingerprint.digest() },
+        reconciling,
+    })
+}
+
+/// Reads what the store keeps of the history.
+///
+/// # Errors
+/// When the store fails.
+pub fn read_past(view: &dyn Snapshot) -> Result<Past, StoreError> {
+    let (floor, block_ids) = (Floor::read(view)?, Counters::read(view, Counter::AbsentBlocks)?);
+    let WalkProgress { merged, reconciling, .. } = read_progress(view)?;
+    Ok(Past {
+        blocks: merged.saturating_sub(block_ids),
+        block_bytes: Counters::read(view, Counter::BlockBytes)?,
+        block_ids,
+        heads: view.prefix(Tree::Heads, &[], PAGE)?.len() as u64,
+        tombstones: Counters::read(view, Counter::Tombstones)?,
+        pruned_at: floor.exists().then_some(UnixMillis(floor.time)),
+        is_pruning: Chore::read(view)?.is_some_and(|chore| !chore.drops_walks()),
+        reconciling,
     })
 }

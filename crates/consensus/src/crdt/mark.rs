@@ -3,7 +3,10 @@
 
 use cluster_core::{
     pinset::{RowReader, RowWriter, Staged},
-    ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
+    ports::{
+        datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
+        history::UNFINISHED_KEY,
+    },
 };
 
 const VERSION: u8 = 1;
@@ -15,7 +18,8 @@ pub enum Mark {
     /// Blocks may be missing. The peer scans for them at its next startup, even if `repair_interval` disables scans,
     /// and keeps rescanning, across restarts, until no blocks are missing.
     Dirty,
-    /// No blocks are missing, so the peer skips the scan at its next startup.
+    /// No blocks are missing, so the peer skips the scan at its next startup. Also gives up an unfinished
+    /// reconciliation, which would hold back unpins for ever if no other peer is left.
     Clean,
 }
 
@@ -46,6 +50,9 @@ impl Mark {
         };
         let mut batch = Batch::new();
         batch.put(Tree::Meta, KEY, RowWriter::new(VERSION).byte(number).finish());
+        if self == Self::Clean {
+            batch.delete(Tree::Frontier, UNFINISHED_KEY);
+        }
         store.commit(batch, Durability::Flushed)
     }
 

@@ -3,8 +3,8 @@
 use super::{
     Block, BlockId, CrdtBackend, CrdtOutput, Delta,
     pending::elements,
-    repairs::base_of,
-    rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow},
+    repairs::Base,
+    rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow, Stamp, WalkRow},
 };
 use cluster_core::{
     Pin, PinKey, UnixMillis,
@@ -17,20 +17,21 @@ use cluster_core::{
 };
 use std::collections::BTreeMap;
 
-/// The block that is being merged.
+/// An element that has arrived.
 #[derive(Clone, Copy)]
-struct Found {
-    id: BlockId,
-    /// The walk that fetched the block.
-    walk: u64,
-    priority: u64,
+pub(super) struct Added<'a> {
+    /// The block that added it.
+    pub(super) id: BlockId,
+    pub(super) stamp: Stamp,
+    pub(super) value: &'a [u8],
 }
 
-/// A delta's changes to a single pin.
+/// What a delta or a reconciliation changes of a single pin.
 #[derive(Default)]
-struct KeyChange<'a> {
-    tombstones: Vec<BlockId>,
-    element: Option<&'a [u8]>,
+pub(super) struct KeyChange<'a> {
+    /// The blocks whose elements are removed, with their stamps as far as they are known.
+    pub(super) tombstones: Vec<(BlockId, Stamp)>,
+    pub(super) elements: Vec<Added<'a>>,
 }
 
 impl CrdtBackend {
@@ -43,52 +44,38 @@ impl CrdtBackend {
         bytes: Vec<u8>,
     ) -> Result<(), StoreError> {
         self.outputs.push(CrdtOutput::Taken(id));
-        if mutation.staged.has(Tree::Merged, &id.0)? {
+        if !self.takes_blocks() {
+            return Ok(());
+        }
+        if let Some(row) = mutation.staged.get(Tree::Merged, &id.0)? {
+            let is_wanted = |row: &MergedRow| row.is_absent && !self.floor.is_above(row.stamp);
+            if let Some(row) = MergedRow::decode(&row).filter(is_wanted) {
+                row.remove(mutation, id)?;
+                MergedRow::add(mutation, id, row.stamp, row.walk, Some(bytes));
+            }
             return Ok(());
         }
         // Decoding should not fail, because the engine has already validated the block.
         let Ok(block) = Block::decode(&bytes) else { return Ok(()) };
+        let stamp = Stamp { priority: block.delta.priority, run: block.delta.run };
+        if self.floor.covers(stamp) {
+            // It was pruned, so the pinset has its changes and those of its ancestors. It must not become a head.
+            if mutation.staged.has(Tree::Frontier, &WalkRow::missing_key(&id))? {
+                self.step_walk(mutation.staged, id, &[])?;
+            }
+            MergedRow::add(mutation, id, stamp, 0, None);
+            return self.end_walks(mutation.staged);
+        }
         let Some(walk) = self.step_walk(mutation.staged, id, &block.links)? else { return Ok(()) };
-        let priority = block.delta.priority;
-        mutation.staged.put(Tree::Merged, id.0.to_vec(), MergedRow { priority, walk }.encode());
-        mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
-        mutation.counters.add(Counter::Merged, 1);
-        self.put_max_priority(mutation.staged, priority);
+        MergedRow::add(mutation, id, stamp, walk, Some(bytes));
+        self.put_max_priority(mutation.staged, stamp.priority);
         // A delta with a `dag_name` belongs to another pinset, so skip it. Its block still remains part of this DAG.
         if block.delta.dag_name.is_empty() {
-            self.merge_delta(mutation, id, walk, &block.delta)?;
+            for (key, change) in changes_of(&block.delta, id, stamp) {
+                self.merge_key(mutation, Some(walk), &key, &change)?;
+            }
         }
         self.end_walks(mutation.staged)
-    }
-
-    fn merge_delta(
-        &mut self,
-        mutation: &mut Mutation<'_>,
-        id: BlockId,
-        walk: u64,
-        delta: &Delta,
-    ) -> Result<(), StoreError> {
-        let mut changes: BTreeMap<PinKey, KeyChange<'_>> = BTreeMap::new();
-        for tombstone in &delta.tombstones {
-            // Like Go peers, ignore a tombstone with a malformed key or block ID.
-            let names =
-                (PinKey::from_datastore_key(&tombstone.key), BlockId::from_datastore_key(&tombstone.id));
-            if let (Ok(key), Ok(block)) = names {
-                changes.entry(key).or_default().tombstones.push(block);
-            }
-        }
-        for element in &delta.elements {
-            if let Ok(key) = PinKey::from_datastore_key(&element.key) {
-                // If a delta has several elements for one key, the bytewise greatest value wins, regardless of their
-                // order.
-                let greatest = &mut changes.entry(key).or_default().element;
-                *greatest = (*greatest).max(Some(&element.value));
-            }
-        }
-        for (key, change) in changes {
-            self.merge_key(mutation, Found { id, walk, priority: delta.priority }, &key, &change)?;
-        }
-        Ok(())
     }
 
     /// Applies an earlier unpin to an element just found by the initial fetch of the DAG. An unpin covers all ancestors
@@ -125,14 +112,14 @@ impl CrdtBackend {
         Ok(())
     }
 
-    fn merge_key(
+    /// Merges the changes of one pin. `walk` is the walk that fetched them.
+    pub(super) fn merge_key(
         &mut self,
         mutation: &mut Mutation<'_>,
-        found: Found,
+        walk: Option<u64>,
         key: &PinKey,
         change: &KeyChange<'_>,
     ) -> Result<(), StoreError> {
-        let Found { id, walk, priority } = found;
         let before = Before::read(mutation.staged, key)?;
         let mut waiting = self.pending(mutation.staged, key)?;
         // Skip reading the key's live elements if it has neither a pin nor a pending operation, because there cannot be
@@ -149,30 +136,39 @@ impl CrdtBackend {
         }
         let winner = winner.map(|index| live[index].0);
 
-        for block in &change.tombstones {
+        for (block, named) in &change.tombstones {
             let row_key = ElementRow::key(key, block);
             if mutation.staged.has(Tree::Tombstones, &row_key)? {
                 continue;
             }
-            mutation.staged.put(Tree::Tombstones, row_key.clone(), Vec::new());
+            let removed = live.iter().position(|(b, _)| b == block).map(|index| live.remove(index).1.stamp);
+            mutation.staged.put(Tree::Tombstones, row_key.clone(), removed.unwrap_or(*named).to_tombstone());
             mutation.counters.add(Counter::Tombstones, 1);
             mutation.fingerprint.add_tombstone(key, &block.0);
-            if let Some(index) = live.iter().position(|(b, _)| b == block) {
-                live.remove(index);
+            if removed.is_some() {
                 mutation.staged.delete(Tree::Elements, row_key);
                 mutation.counters.sub(Counter::Elements, 1);
                 mutation.fingerprint.remove_element(key, &block.0);
             }
         }
-        if let Some(value) = change.element
-            && !mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &id))?
-            // Avoid adding the element twice: a block that was lost and refetched is merged a second time.
-            && !live.iter().any(|(block, _)| *block == id)
-        {
-            live.push((id, ElementRow { priority, value: Some(value.to_vec()) }));
-            mutation.counters.add(Counter::Elements, 1);
-            mutation.fingerprint.add_element(key, &id.0);
-            self.extend_removal(mutation.staged, &mut waiting, key, id, walk)?;
+        let old = live.len();
+        for Added { id, stamp, value } in change.elements.iter().copied() {
+            let row_key = ElementRow::key(key, &id);
+            let is_removed = mutation.counters.get(Counter::Tombstones) > 0
+                && mutation.staged.has(Tree::Tombstones, &row_key)?;
+            if is_removed {
+                if stamp.run.is_some() {
+                    mutation.staged.put(Tree::Tombstones, row_key, stamp.to_tombstone());
+                }
+            // An element can come twice: by reconciliation and in its block, or in a block that was lost.
+            } else if !live.iter().any(|(block, _)| *block == id) {
+                live.push((id, ElementRow { stamp, value: Some(value.to_vec()) }));
+                mutation.counters.add(Counter::Elements, 1);
+                mutation.fingerprint.add_element(key, &id.0);
+                if let Some(walk) = walk {
+                    self.extend_removal(mutation.staged, &mut waiting, key, id, walk)?;
+                }
+            }
         }
 
         let hidden: &[BlockId] = match &waiting {
@@ -185,18 +181,18 @@ impl CrdtBackend {
         let best = live
             .iter()
             .filter(|(block, _)| !pending_add && !hidden.contains(block))
-            .map(|(block, row)| (row.priority, row.value.as_deref().unwrap_or_default(), *block))
+            .map(|(block, row)| (row.stamp.priority, row.value.as_deref().unwrap_or_default(), *block))
             .max()
             .map(|(_, value, block)| (value.to_vec(), block));
 
         // Store each value only once: the winning element's in `Tree::Pins`, the others in `Tree::Elements`.
         let best_block = best.as_ref().map(|(_, block)| *block);
-        for (block, row) in &mut live {
+        for (index, (block, row)) in live.iter_mut().enumerate() {
             let is_best = Some(*block) == best_block;
             if is_best {
                 row.value = None;
             }
-            if is_best != (Some(*block) == winner) || *block == id {
+            if is_best != (Some(*block) == winner) || index >= old {
                 mutation.staged.put(Tree::Elements, ElementRow::key(key, block), row.encode());
             }
         }
@@ -207,11 +203,32 @@ impl CrdtBackend {
             show(mutation, key, value, before.as_ref())?;
             value
         };
-        match shown.and_then(base_of) {
+        match shown.and_then(Base::of) {
             Some(base) if !self.is_follower => self.overrule_repair(mutation, key, base),
             _ => Ok(()),
         }
     }
+}
+
+/// Groups the changes in the delta of the block `id` by pin.
+fn changes_of(delta: &Delta, id: BlockId, stamp: Stamp) -> BTreeMap<PinKey, KeyChange<'_>> {
+    let mut changes: BTreeMap<PinKey, KeyChange<'_>> = BTreeMap::new();
+    for tombstone in &delta.tombstones {
+        // Like Go peers, ignore a tombstone with a malformed key or block ID.
+        let names = (PinKey::from_datastore_key(&tombstone.key), BlockId::from_datastore_key(&tombstone.id));
+        if let (Ok(key), Ok(block)) = names {
+            changes.entry(key).or_default().tombstones.push((block, Stamp::default()));
+        }
+    }
+    for element in &delta.elements {
+        if let Ok(key) = PinKey::from_datastore_key(&element.key) {
+            // If a delta has several elements for one key, the bytewise greatest value wins, regardless of their order.
+            let elements = &mut changes.entry(key).or_default().elements;
+            let value = elements.pop().map_or(&element.value[..], |other| other.value.max(&element.value));
+            elements.push(Added { id, stamp, value });
+        }
+    }
+    changes
 }
 
 /// Makes `value` the pin in the pinset, or removes the pin if there is no value.

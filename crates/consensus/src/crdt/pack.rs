@@ -2,7 +2,7 @@
 
 use super::{
     Block, BlockId, Causes, CrdtBackend, CrdtOutput, Delta, Element, MAX_DELTA, Tombstone,
-    rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow, encode_height},
+    rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow, Stamp, encode_height},
 };
 use cluster_core::{
     PinKey,
@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 const PENDING_PAGE: usize = 4096;
 
 /// Upper bound on the encoding overhead of one element or tombstone in a delta, in bytes. Includes room for the delta's
-/// `priority` field.
-const ENTRY_OVERHEAD: usize = 24;
+/// fields `priority` and `run`.
+const ENTRY_OVERHEAD: usize = 36;
 
 /// A delta under construction, plus the data needed to update the store when it is written.
 #[derive(Default)]
@@ -25,8 +25,8 @@ struct Draft {
     /// A conservative estimate of the delta's encoded size, in bytes.
     size: usize,
     added: Vec<PinKey>,
-    /// The delta's tombstones, each as the pin's key and the ID of the block that added the removed element.
-    removed: Vec<(PinKey, BlockId)>,
+    /// The delta's tombstones, each as the pin's key, and the ID and stamp of the block that added the removed element.
+    removed: Vec<(PinKey, BlockId, Stamp)>,
     /// Old blocks being republished. The new block links to them in addition to the heads.
     links: BTreeSet<BlockId>,
 }
@@ -47,9 +47,9 @@ impl Draft {
         self.added.push(key.clone());
     }
 
-    fn remove(&mut self, key: &PinKey, block: BlockId) {
+    fn remove(&mut self, key: &PinKey, block: BlockId, stamp: Stamp) {
         self.repeat_removal(key, block);
-        self.removed.push((key.clone(), block));
+        self.removed.push((key.clone(), block, stamp));
     }
 
     /// Adds a tombstone to the delta. Unlike [`Draft::remove`], this leaves the store's rows unchanged.
@@ -135,11 +135,10 @@ impl CrdtBackend {
                 }
                 for block in observed {
                     // Another peer may have removed the element meanwhile; one tombstone is enough.
-                    if mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, block))? {
-                        continue;
-                    }
+                    let row = mutation.staged.get(Tree::Elements, &ElementRow::key(key, block))?;
+                    let Some(element) = row.as_deref().and_then(ElementRow::decode) else { continue };
                     draft = self.make_room(mutation, draft, removal_size(key));
-                    draft.remove(key, *block);
+                    draft.remove(key, *block, element.stamp);
                 }
             }
         }
@@ -153,7 +152,8 @@ impl CrdtBackend {
         }
         self.packed = true;
         let priority = self.max_priority.saturating_add(1);
-        let delta = Delta { priority, ..draft.delta };
+        let stamp = Stamp { priority, run: self.run };
+        let delta = Delta { priority, run: self.run, ..draft.delta };
         let mut links = self.heads();
         links.extend(draft.links);
         links.sort_unstable();
@@ -162,23 +162,21 @@ impl CrdtBackend {
         let id = BlockId::of(&bytes);
         self.put_max_priority(mutation.staged, priority);
         for key in &draft.added {
-            let row = ElementRow { priority, value: None };
+            let row = ElementRow { stamp, value: None };
             mutation.staged.put(Tree::Elements, ElementRow::key(key, &id), row.encode());
             mutation.fingerprint.add_element(key, &id.0);
         }
         mutation.counters.add(Counter::Elements, draft.added.len() as u64);
-        for (key, block) in &draft.removed {
+        for (key, block, of_element) in &draft.removed {
             let row_key = ElementRow::key(key, block);
             mutation.staged.delete(Tree::Elements, row_key.clone());
-            mutation.staged.put(Tree::Tombstones, row_key, Vec::new());
+            mutation.staged.put(Tree::Tombstones, row_key, of_element.to_tombstone());
             mutation.fingerprint.remove_element(key, &block.0);
             mutation.fingerprint.add_tombstone(key, &block.0);
         }
         mutation.counters.sub(Counter::Elements, draft.removed.len() as u64);
         mutation.counters.add(Counter::Tombstones, draft.removed.len() as u64);
-        mutation.counters.add(Counter::Merged, 1);
-        mutation.staged.put(Tree::Merged, id.0.to_vec(), MergedRow { priority, walk: 0 }.encode());
-        mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
+        MergedRow::add(mutation, id, stamp, 0, Some(bytes));
         for head in std::mem::take(&mut self.head_heights).into_keys() {
             mutation.staged.delete(Tree::Heads, head.0.to_vec());
         }

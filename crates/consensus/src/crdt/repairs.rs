@@ -7,7 +7,7 @@
 use super::{
     BlockId, CrdtBackend,
     pending::elements,
-    rows::{ElementRow, PendingRow},
+    rows::{ElementRow, PendingRow, Stamp},
 };
 use cluster_core::{
     Pin, PinKey,
@@ -20,21 +20,36 @@ use cluster_core::{
 };
 use prost::Message;
 
-/// The field that a repair adds to an encoded pin (reference/wire-protocol.md#pins-as-values). Whoever encodes the pin
-/// anew drops it, so a user's edit is no repair, whichever program receives it.
+/// The fields that a repair adds to an encoded pin (reference/wire-protocol.md#pins-as-values). Whoever encodes the pin
+/// anew drops them, so a user's edit is no repair, whichever program receives it.
 #[derive(Clone, PartialEq, Message)]
-struct BaseField {
+struct BaseFields {
     #[prost(bytes = "vec", tag = "100")]
     block: Vec<u8>,
+    #[prost(fixed64, optional, tag = "120")]
+    run: Option<u64>,
+    #[prost(uint64, tag = "121")]
+    priority: u64,
 }
 
-/// Returns the base of an encoded pin; `None` if it is a user's version.
-pub(super) fn base_of(value: &[u8]) -> Option<BlockId> {
-    BlockId::from_slice(&BaseField::decode(value).ok()?.block)
+/// The base of a repair. Its stamp tells a base that was removed and pruned from one that has not arrived.
+#[derive(Clone, Copy)]
+pub(super) struct Base {
+    block: BlockId,
+    stamp: Stamp,
 }
 
-fn append_base(value: &mut Vec<u8>, base: BlockId) {
-    value.extend(BaseField { block: base.0.to_vec() }.encode_to_vec());
+impl Base {
+    /// Returns the base of an encoded pin; `None` if it is a user's version.
+    pub(super) fn of(value: &[u8]) -> Option<Self> {
+        let BaseFields { block, run, priority } = BaseFields::decode(value).ok()?;
+        Some(Self { block: BlockId::from_slice(&block)?, stamp: Stamp { priority, run } })
+    }
+
+    fn append_to(self, value: &mut Vec<u8>) {
+        let (run, priority) = (self.stamp.run, self.stamp.run.map_or(0, |_| self.stamp.priority));
+        value.extend(BaseFields { block: self.block.0.to_vec(), run, priority }.encode_to_vec());
+    }
 }
 
 /// Makes `value` a repair of `previous`, the present version of the pin.
@@ -46,8 +61,8 @@ pub(super) fn mark(
 ) -> Result<(), StoreError> {
     // A version that is in no block yet has no element. The repair replaces it, and so becomes the user's version.
     let shown = elements(staged, key)?.into_iter().find(|(_, row)| row.value.is_none());
-    if let Some(base) = base_of(previous).or(shown.map(|(block, _)| block)) {
-        append_base(value, base);
+    if let Some(base) = Base::of(previous).or(shown.map(|(block, row)| Base { block, stamp: row.stamp })) {
+        base.append_to(value);
     }
     Ok(())
 }
@@ -60,30 +75,31 @@ impl CrdtBackend {
         &mut self,
         mutation: &mut Mutation<'_>,
         key: &PinKey,
-        base: BlockId,
+        Base { block: base, stamp }: Base,
     ) -> Result<(), StoreError> {
         let (unpinned, heads) = match self.pending(mutation.staged, key)? {
             Some(PendingRow::Remove { observed, heads, .. }) => (observed, heads),
             Some(PendingRow::Add { .. }) | None => Default::default(),
         };
         let live = elements(mutation.staged, key)?;
-        let is_removed = unpinned.contains(&base)
-            || mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &base))?;
-        if !is_removed && !live.iter().any(|(block, _)| *block == base) {
+        let has_arrived = live.iter().any(|(block, _)| *block == base)
+            || mutation.staged.has(Tree::Tombstones, &ElementRow::key(key, &base))?
+            || self.has_seen(mutation.staged, base, stamp)?;
+        if !has_arrived {
             // The base is still to be fetched, and may be newer than every version here.
             return Ok(());
         }
         let newest_of_users = (live.into_iter().filter(|(block, _)| !unpinned.contains(block)))
-            .filter_map(|(block, row)| Some((row.priority, row.value?, block)))
-            .filter(|(_, value, _)| base_of(value).is_none())
+            .filter_map(|(block, row)| Some((row.stamp.priority, row.value?, block, row.stamp.run)))
+            .filter(|(_, value, ..)| Base::of(value).is_none())
             .max();
         let Some(repair) = Before::read(mutation.staged, key)? else { return Ok(()) };
         let previous = Some(repair.value());
         match newest_of_users {
-            Some((_, _, block)) if block == base => Ok(()),
+            Some((_, _, block, _)) if block == base => Ok(()),
             // A tombstone for the repair would have the same result here, but make Go peers unpin the content.
-            Some((_, mut value, block)) => {
-                append_base(&mut value, block);
+            Some((priority, mut value, block, run)) => {
+                Base { block, stamp: Stamp { priority, run } }.append_to(&mut value);
                 self.add_pending(mutation, Accepted { key, value: Some(&value), previous })?;
                 mutation.put_pin(key, &Pin::decode_lossy(key, &value), &value, Some(&repair))
             }

@@ -3,16 +3,62 @@
 use super::BlockId;
 use cluster_core::{
     PinKey, UnixMillis,
-    pinset::{RowReader, RowWriter},
+    pinset::{RowReader, RowWriter, counters::Counter, mutation::Mutation},
+    ports::datastore::{StoreError, Tree},
 };
 
 const VERSION: u8 = 1;
 
+/// Bits of the flag byte in the rows of elements and of merged blocks.
+const HAS_VALUE: u8 = 1;
+const IS_ABSENT: u8 = 1;
+const HAS_RUN: u8 = 2;
+
+/// Where a block stands in the history. With a run, this tells whether the block was pruned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Stamp {
+    /// The block's priority.
+    pub priority: u64,
+    /// The block's [run](super::Delta::run).
+    pub run: Option<u64>,
+}
+
+impl Stamp {
+    /// Encodes the value of the tombstone for an element with this stamp.
+    pub fn to_tombstone(self) -> Vec<u8> {
+        let encode = |run: u64| RowWriter::new(VERSION).int(self.priority).raw(&run.to_be_bytes()).finish();
+        self.run.map(encode).unwrap_or_default()
+    }
+
+    /// Decodes the value of a tombstone. It has no stamp if its element has no run, or has not arrived.
+    pub fn of_tombstone(row: &[u8]) -> Self {
+        let decode =
+            |mut row: RowReader<'_>| Some(Self { priority: row.int()?, run: read_run(&mut row, HAS_RUN)? });
+        RowReader::new(row, VERSION).and_then(decode).unwrap_or_default()
+    }
+
+    /// Appends the flag byte, and the run if there is one.
+    fn write_run(self, row: RowWriter, flags: u8) -> RowWriter {
+        match self.run {
+            Some(run) => row.byte(flags | HAS_RUN).raw(&run.to_be_bytes()),
+            None => row.byte(flags),
+        }
+    }
+}
+
+/// Reads the run if `flags` say that one follows; `None` if the row ends early.
+fn read_run(row: &mut RowReader<'_>, flags: u8) -> Option<Option<u64>> {
+    if flags & HAS_RUN == 0 {
+        return Some(None);
+    }
+    Some(Some(u64::from_be_bytes(row.fixed(8)?.try_into().ok()?)))
+}
+
 /// A live CRDT element: a version of a pin that a block added and no tombstone has removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ElementRow {
-    /// The priority of the block that added the element.
-    pub priority: u64,
+    /// The stamp of the block that added the element.
+    pub stamp: Stamp,
     /// The encoded pin; `None` for a key's winning element, whose value is stored in `Tree::Pins` instead.
     pub value: Option<Vec<u8>>,
 }
@@ -35,46 +81,79 @@ impl ElementRow {
 
     /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
-        let row = RowWriter::new(VERSION).int(self.priority);
-        match &self.value {
-            Some(value) => row.byte(1).raw(value),
-            None => row.byte(0),
-        }
-        .finish()
+        let row = RowWriter::new(VERSION).int(self.stamp.priority);
+        let row = self.stamp.write_run(row, if self.value.is_some() { HAS_VALUE } else { 0 });
+        row.raw(self.value.as_deref().unwrap_or_default()).finish()
     }
 
     /// Decodes a row; `None` when it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
-        let priority = reader.int()?;
-        let value = match reader.byte()? {
-            0 => None,
-            _ => Some(reader.rest().to_vec()),
-        };
-        Some(Self { priority, value })
+        let (priority, flags) = (reader.int()?, reader.byte()?);
+        let stamp = Stamp { priority, run: read_run(&mut reader, flags)? };
+        Some(Self { stamp, value: (flags & HAS_VALUE != 0).then(|| reader.rest().to_vec()) })
     }
 }
 
 /// The row recording that a block has been merged into the pinset.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct MergedRow {
-    /// The block's priority.
-    pub priority: u64,
+    /// The block's stamp.
+    pub stamp: Stamp,
     /// The ID of the walk ([`WalkRow`]) that fetched the block; 0 if this peer wrote it. Until that walk finishes, the
     /// block's ancestors may be missing.
     pub walk: u64,
+    /// Whether the store lacks the block's bytes, because they were pruned or its changes came by reconciliation.
+    pub is_absent: bool,
 }
 
 impl MergedRow {
     /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
-        RowWriter::new(VERSION).int(self.priority).int(self.walk).finish()
+        let row = RowWriter::new(VERSION).int(self.stamp.priority).int(self.walk);
+        self.stamp.write_run(row, if self.is_absent { IS_ABSENT } else { 0 }).finish()
     }
 
     /// Decodes a row; `None` when it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
-        Some(Self { priority: reader.int()?, walk: reader.int()? })
+        // Up to format 7 the row has no flags.
+        let (priority, walk, flags) = (reader.int()?, reader.int()?, reader.byte().unwrap_or(0));
+        let stamp = Stamp { priority, run: read_run(&mut reader, flags)? };
+        Some(Self { stamp, walk, is_absent: flags & IS_ABSENT != 0 })
+    }
+
+    /// Stages the row for a block that has none, and the block's `bytes` if they are at hand.
+    pub(super) fn add(
+        mutation: &mut Mutation<'_>,
+        id: BlockId,
+        stamp: Stamp,
+        walk: u64,
+        bytes: Option<Vec<u8>>,
+    ) {
+        let row = Self { stamp, walk, is_absent: bytes.is_none() };
+        mutation.staged.put(Tree::Merged, id.0.to_vec(), row.encode());
+        mutation.counters.add(Counter::Merged, 1);
+        match bytes {
+            Some(bytes) => {
+                mutation.counters.add(Counter::BlockBytes, bytes.len() as u64);
+                mutation.staged.put(Tree::Blocks, id.0.to_vec(), bytes);
+            }
+            None => mutation.counters.add(Counter::AbsentBlocks, 1),
+        }
+    }
+
+    /// Stages the removal of this row, and of the block's bytes.
+    pub(super) fn remove(self, mutation: &mut Mutation<'_>, id: BlockId) -> Result<(), StoreError> {
+        mutation.staged.delete(Tree::Merged, id.0.to_vec());
+        mutation.counters.sub(Counter::Merged, 1);
+        if self.is_absent {
+            mutation.counters.sub(Counter::AbsentBlocks, 1);
+        } else if let Some(bytes) = mutation.staged.get(Tree::Blocks, &id.0)? {
+            mutation.counters.sub(Counter::BlockBytes, bytes.len() as u64);
+            mutation.staged.delete(Tree::Blocks, id.0.to_vec());
+        }
+        Ok(())
     }
 }
 

@@ -19,7 +19,7 @@ use super::{
     rows::{MergedRow, OpenRemovalRow, WalkRow, encode_height},
 };
 use cluster_core::{
-    pinset::{Staged, counters::Counter, mutation::Mutation},
+    pinset::{Staged, mutation::Mutation},
     ports::datastore::{StoreError, Tree},
 };
 use std::collections::BTreeSet;
@@ -49,6 +49,9 @@ impl CrdtBackend {
         lost: &[BlockId],
         holes: &[BlockId],
     ) -> Result<(), StoreError> {
+        if !self.takes_blocks() || self.floor.exists() {
+            return Ok(());
+        }
         let mut fetch = Vec::new();
         for (id, is_lost) in lost.iter().map(|id| (id, true)).chain(holes.iter().map(|id| (id, false))) {
             let is_missed = mutation.staged.has(Tree::Frontier, &WalkRow::missing_key(id))?;
@@ -60,13 +63,11 @@ impl CrdtBackend {
                 break;
             }
             if is_lost {
-                mutation.staged.delete(Tree::Merged, id.0.to_vec());
-                mutation.staged.delete(Tree::Blocks, id.0.to_vec());
-                mutation.counters.sub(Counter::Merged, 1);
+                let row = mutation.staged.get(Tree::Merged, &id.0)?;
+                row.as_deref().and_then(MergedRow::decode).unwrap_or_default().remove(mutation, *id)?;
             }
             if was_head {
-                self.head_heights.remove(id);
-                mutation.staged.delete(Tree::Heads, id.0.to_vec());
+                self.drop_head(mutation.staged, *id);
             }
             fetch.push(*id);
         }
@@ -177,7 +178,7 @@ impl CrdtBackend {
         }
         for root in roots {
             let merged = staged.get(Tree::Merged, &root.0)?.as_deref().and_then(MergedRow::decode);
-            let height = merged.map_or(0, |row| row.priority);
+            let height = merged.map_or(0, |row| row.stamp.priority);
             self.head_heights.insert(root, height);
             staged.put(Tree::Heads, root.0.to_vec(), encode_height(height));
         }
@@ -187,6 +188,7 @@ impl CrdtBackend {
                 staged.delete(Tree::Heads, head.0.to_vec());
             }
         }
+        self.end_unfinished_by_blocks(staged)?;
         // Once the initial fetch of the DAG is complete, no more elements can turn up for earlier unpins to remove, so
         // the `OpenRemovalRow`s can be deleted.
         if !self.walks.values().any(|walk| walk.first) {
@@ -198,6 +200,14 @@ impl CrdtBackend {
             }
         }
         Ok(())
+    }
+
+    /// Removes a head that no other head is known to link to. The next block of this peer may then not descend from its
+    /// last one, so it begins a new run.
+    pub(super) fn drop_head(&mut self, staged: &mut Staged, head: BlockId) {
+        self.head_heights.remove(&head);
+        staged.delete(Tree::Heads, head.0.to_vec());
+        self.run = self.run.map(|run| run.wrapping_add(1));
     }
 
     /// Returns whether an earlier unpin applies to the elements that `walk` finds. `heads` are the heads known when the

@@ -5,6 +5,7 @@ mod captured;
 mod conformance;
 mod damage;
 mod exported;
+mod history;
 mod orswot;
 mod own_blocks;
 mod repairs;

@@ -29,13 +29,13 @@ fn shown(replica: &Replica) -> Option<Pin> {
 }
 
 /// Pins as a user, on peer 0.
-fn pin(replica: &mut Replica, name: &str) {
+pub(crate) fn pin(replica: &mut Replica, name: &str) {
     let mut pin = Pin { allocations: vec![peer(0)], ..Pin::new(cid(0)) };
     (pin.options.name, pin.options.replication) = (name.to_owned(), ReplicationFactors { min: 1, max: 1 });
     replica.submit(OperationKind::Pin(Box::new(pin))).0.unwrap();
 }
 
-fn repair(replica: &mut Replica, holder: u8) {
+pub(crate) fn repair(replica: &mut Replica, holder: u8) {
     let Some(pin) = shown(replica) else { return };
     let kind = OperationKind::Pin(Box::new(Pin { allocations: vec![peer(holder)], ..pin }));
     let operation = Operation { is_repair: true, ..Operation::new(kind) };
@@ -51,7 +51,7 @@ fn lacking(from: &Replica, to: &Replica) -> Vec<Vec<u8>> {
     blocks.into_iter().rev().map(|(_, bytes)| bytes).collect()
 }
 
-fn sync(from: &Replica, to: &mut Replica) {
+pub(crate) fn sync(from: &Replica, to: &mut Replica) {
     for bytes in lacking(from, to) {
         to.merge(&bytes);
     }

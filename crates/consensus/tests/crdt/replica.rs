@@ -1,6 +1,9 @@
 //! A replica for tests: the pinset's writer with the Merkle-CRDT on an in-memory store.
 
-use cluster_consensus::crdt::{BlockId, CrdtBackend, CrdtInput, CrdtOutput, Packing, check, rows::MergedRow};
+use cluster_consensus::crdt::{
+    BlockId, CrdtBackend, CrdtInput, CrdtOutput, Packing, check,
+    rows::{MergedRow, Stamp},
+};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis,
     pinset::{self, Committed, Input, Outcome, Writer, WriterConfig, mutation::LaneRule, read},
@@ -104,7 +107,11 @@ impl Replica {
     pub(crate) fn pretend_merged(&mut self, ids: &[BlockId]) {
         let mut batch = Batch::new();
         for id in ids {
-            batch.put(Tree::Merged, id.0, MergedRow { priority: 1, walk: 0 }.encode());
+            batch.put(
+                Tree::Merged,
+                id.0,
+                MergedRow { stamp: Stamp { priority: 1, run: None }, ..MergedRow::default() }.encode(),
+            );
         }
         self.store.commit(batch, Durability::Flushed).unwrap();
         self.writer.reload().unwrap();

@@ -9,7 +9,7 @@ use super::{
     holder_sets::HolderSet,
     indexing::{self, IndexState},
     mutation::{irregular_key, peer_key},
-    newly_queued, read, requests,
+    newly_queued, ranges, read, requests,
     search_index::{self, SearchIndex},
     stored_pin,
 };
@@ -306,24 +306,25 @@ impl Checker<'_> {
     }
 
     fn published(&mut self) -> Result<(), StoreError> {
-        for tree in [Tree::Elements, Tree::Tombstones] {
+        for (tree, counter) in [(Tree::Elements, Counter::Elements), (Tree::Tombstones, Counter::Tombstones)]
+        {
             self.each(tree, |c, row_key, _| {
-                let split = row_key.len().saturating_sub(32);
-                let (key, block) = row_key.split_at(split);
-                let (Ok(key), Ok(block)) = (PinKey::from_bytes(key), <&[u8; 32]>::try_from(block)) else {
-                    c.report.add(tree, row_key, "the key does not name a pin and a block");
-                    return Ok(());
-                };
-                if tree == Tree::Elements {
-                    c.fingerprint.add_element(&key, block);
-                    c.counted.add(Counter::Elements, 1);
-                } else {
-                    c.fingerprint.add_tombstone(&key, block);
-                    c.counted.add(Counter::Tombstones, 1);
+                match c.fingerprint.add_row(tree, row_key) {
+                    true => c.counted.add(counter, 1),
+                    false => c.report.add(tree, row_key, "the key does not name a pin and a block"),
                 }
                 Ok(())
             })?;
         }
+        let wrong_range = "the digest differs from the elements and tombstones in the store";
+        self.each(Tree::Ranges, |c, range, row| {
+            if c.fingerprint.ranges.0.remove(range).is_none_or(|counted| Some(counted) != ranges::decode(row))
+            {
+                c.report.add(Tree::Ranges, range, wrong_range);
+            }
+            Ok(())
+        })?;
+        self.fingerprint.ranges.0.keys().for_each(|range| self.report.add(Tree::Ranges, range, wrong_range));
         for (tree, counter) in [(Tree::Merged, Counter::Merged), (Tree::Pending, Counter::Pending)] {
             self.each(tree, |c, _, _| {
                 c.counted.add(counter, 1);
@@ -336,7 +337,9 @@ impl Checker<'_> {
     fn totals(&mut self) -> Result<(), StoreError> {
         let stored = Counters::load(self.snapshot)?;
         let names: BTreeSet<Counter> = stored.iter().chain(self.counted.iter()).map(|(c, _)| c).collect();
-        for counter in names {
+        // Only the Merkle-CRDT can count these.
+        let is_of_blocks = |counter: &Counter| matches!(counter, Counter::AbsentBlocks | Counter::BlockBytes);
+        for counter in names.into_iter().filter(|counter| !is_of_blocks(counter)) {
             let (stored, counted) = (stored.get(counter), self.counted.get(counter));
             if stored != counted {
                 let what = format!("{counter:?} is {stored} in the store, but the count is {counted}");

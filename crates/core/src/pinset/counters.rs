@@ -45,6 +45,10 @@ pub enum Counter {
     Tombstones,
     /// Number of CRDT blocks merged into the pinset.
     Merged,
+    /// How many of them the store knows only by their IDs.
+    AbsentBlocks,
+    /// The sizes of the others, added up. A block that was lost and fetched again may count twice.
+    BlockBytes,
 }
 
 impl Counter {
@@ -65,6 +69,8 @@ impl Counter {
             Self::Elements => *b"e ",
             Self::Tombstones => *b"t ",
             Self::Merged => *b"m ",
+            Self::AbsentBlocks => *b"n ",
+            Self::BlockBytes => *b"h ",
         })
     }
 
@@ -82,6 +88,8 @@ impl Counter {
             b"e " => Self::Elements,
             b"t " => Self::Tombstones,
             b"m " => Self::Merged,
+            b"n " => Self::AbsentBlocks,
+            b"h " => Self::BlockBytes,
             _ => return None,
         })
     }

@@ -17,6 +17,10 @@ use std::{ops::Bound, time::Duration};
 /// Maximum number of changes kept. Beyond this, the oldest are deleted.
 pub const MAX_CHANGES: u64 = 1_000_000;
 
+/// Maximum number of changes in one row, because a reader holds whole rows in memory. A batch with more takes several
+/// numbers.
+pub(super) const ROW_CHANGES: usize = 8192;
+
 /// How long entries are retained in the change feed.
 pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 

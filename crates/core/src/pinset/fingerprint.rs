@@ -1,7 +1,8 @@
 //! A digest of this peer's CRDT elements and tombstones, split into 4,096 buckets. Peers with the same CRDT state have
-//! the same digest.
+//! the same digest. Whatever changes it also changes the digests of the [ranges](super::ranges).
 
 use super::{
+    ranges::RangeChanges,
     row_codec::{RowReader, RowWriter},
     staged::Staged,
 };
@@ -27,14 +28,10 @@ pub struct SetDigest {
 }
 
 impl SetDigest {
-    fn add(&mut self, hash: u128) {
-        self.sum = self.sum.wrapping_add(hash);
-        self.count = self.count.wrapping_add(1);
-    }
-
-    fn sub(&mut self, hash: u128) {
-        self.sum = self.sum.wrapping_sub(hash);
-        self.count = self.count.wrapping_sub(1);
+    /// Adds a member, or takes it out if `sign` is -1.
+    fn change(&mut self, hash: u128, sign: i64) {
+        self.sum = self.sum.wrapping_add(hash.wrapping_mul(i128::from(sign).cast_unsigned()));
+        self.count = self.count.wrapping_add_signed(sign);
     }
 }
 
@@ -73,11 +70,16 @@ impl Bucket {
 pub struct Fingerprint {
     buckets: Vec<Bucket>,
     changed: BTreeSet<u16>,
+    pub(super) ranges: RangeChanges,
 }
 
 impl Default for Fingerprint {
     fn default() -> Self {
-        Self { buckets: vec![Bucket::default(); BUCKETS], changed: BTreeSet::new() }
+        Self {
+            buckets: vec![Bucket::default(); BUCKETS],
+            changed: BTreeSet::new(),
+            ranges: RangeChanges::default(),
+        }
     }
 }
 
@@ -111,25 +113,40 @@ impl Fingerprint {
         ((hash ^ (hash >> 24) ^ (hash >> 48)) & 0xfff) as u16
     }
 
-    fn bucket(&mut self, key: &PinKey) -> &mut Bucket {
+    fn change(&mut self, tree: Tree, key: &PinKey, block: &[u8; 32], sign: i64) {
         let index = Self::bucket_of(key.as_bytes());
         self.changed.insert(index);
-        &mut self.buckets[usize::from(index)]
+        let (bucket, hash) = (&mut self.buckets[usize::from(index)], member(tree, key.as_bytes(), block));
+        let is_tombstone = tree == Tree::Tombstones;
+        (if is_tombstone { &mut bucket.tombstones } else { &mut bucket.elements }).change(hash, sign);
+        self.ranges.note(key, usize::from(is_tombstone), hash as u64, sign);
     }
 
     /// Adds a CRDT element (the version of pin `key` written by `block`) to the fingerprint.
     pub fn add_element(&mut self, key: &PinKey, block: &[u8; 32]) {
-        self.bucket(key).elements.add(member(b'e', key, block));
+        self.change(Tree::Elements, key, block, 1);
     }
 
     /// Removes a CRDT element (a pin version) from the fingerprint once it has been tombstoned.
     pub fn remove_element(&mut self, key: &PinKey, block: &[u8; 32]) {
-        self.bucket(key).elements.sub(member(b'e', key, block));
+        self.change(Tree::Elements, key, block, -1);
     }
 
     /// Adds a tombstone.
     pub fn add_tombstone(&mut self, key: &PinKey, block: &[u8; 32]) {
-        self.bucket(key).tombstones.add(member(b't', key, block));
+        self.change(Tree::Tombstones, key, block, 1);
+    }
+
+    /// Removes a tombstone that was pruned.
+    pub fn remove_tombstone(&mut self, key: &PinKey, block: &[u8; 32]) {
+        self.change(Tree::Tombstones, key, block, -1);
+    }
+
+    /// Adds the row of `tree`, which is that of the elements or that of the tombstones. Returns whether its key is valid.
+    pub(super) fn add_row(&mut self, tree: Tree, row_key: &[u8]) -> bool {
+        let parts =
+            row_key.split_last_chunk().and_then(|(key, block)| Some((PinKey::from_bytes(key).ok()?, block)));
+        parts.map(|(key, block)| self.change(tree, &key, block, 1)).is_some()
     }
 
     /// Returns all buckets, ordered by index.
@@ -146,18 +163,29 @@ impl Fingerprint {
         first_16(&hash.finalize())
     }
 
-    /// Writes the changed buckets to `staged`, to be persisted by the next commit.
-    pub fn stage(&mut self, staged: &mut Staged) {
+    /// Like [`Fingerprint::digest`], without the tombstones. After a pruning, peers keep different ones.
+    pub fn digest_of_elements(mut self) -> [u8; 16] {
+        self.buckets.iter_mut().for_each(|bucket| bucket.tombstones = SetDigest::default());
+        self.digest()
+    }
+
+    /// Writes the changed buckets and ranges to `staged`, to be persisted by the next commit.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn stage(&mut self, staged: &mut Staged) -> Result<(), StoreError> {
         for index in std::mem::take(&mut self.changed) {
             let row = self.buckets[usize::from(index)].encode();
             staged.put(Tree::Fingerprint, index.to_be_bytes().to_vec(), row);
         }
+        self.ranges.stage(staged)
     }
 }
 
-fn member(tag: u8, key: &PinKey, block: &[u8; 32]) -> u128 {
-    let digest =
-        Sha256::new().chain_update([tag]).chain_update(block).chain_update(key.as_bytes()).finalize();
+/// Returns the hash of the element of the pin `key` that `block` added, or that of its tombstone.
+pub fn member(tree: Tree, key: &[u8], block: &[u8]) -> u128 {
+    let tag = if tree == Tree::Tombstones { b't' } else { b'e' };
+    let digest = Sha256::new().chain_update([tag]).chain_update(block).chain_update(key).finalize();
     u128::from_be_bytes(first_16(&digest))
 }
 

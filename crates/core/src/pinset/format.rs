@@ -5,6 +5,7 @@ pub use super::ownership::{accept_empty, bind_peer, is_unexpectedly_empty};
 use super::{
     Staged, TrackedState, TrackerRow,
     counters::{Counter, Counters},
+    fingerprint::Fingerprint,
     holder_sets::{self, HolderSet},
     indexing,
     mutation::irregular_key,
@@ -25,7 +26,11 @@ use std::{ops::Bound, path::Path};
 /// * 6: the tracker's states `Surplus` and `Replaced`, and the lists of `successors`.
 /// * 7: counts by holder set and of bytes, the index of irregular pins, the facts of the cluster, and tracker rows with
 ///   the result of a scrub.
-pub const FORMAT: u32 = 7;
+/// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
+pub const FORMAT: u32 = 8;
+
+/// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
+pub const UNREAD_BLOCKS_KEY: &[u8] = b"migration/blocks";
 
 const VERSION: u8 = 1;
 const FORMAT_KEY: &[u8] = b"format";
@@ -40,8 +45,15 @@ pub type MigrationStep =
     fn(&dyn Datastore, Option<Vec<u8>>, &mut Batch) -> Result<Option<Vec<u8>>, StoreError>;
 
 /// The migrations between consecutive format versions, starting with 1 → 2.
-const MIGRATIONS: &[MigrationStep] =
-    &[index_every_state, fold_totals, keep_rows, keep_rows, keep_surplus_copies, count_holders];
+const MIGRATIONS: &[MigrationStep] = &[
+    index_every_state,
+    fold_totals,
+    keep_rows,
+    keep_rows,
+    keep_surplus_copies,
+    count_holders,
+    digest_ranges,
+];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
     let row = store.snapshot()?.get(Tree::Meta, key)?;
@@ -96,6 +108,21 @@ fn migrate(store: &dyn Datastore, from: u32, step: MigrationStep) -> Result<(), 
         if after.is_none() {
             return Ok(());
         }
+    }
+}
+
+/// Takes back the decisions to give up surplus copies. For a restored backup: the peers that confirmed their copies then
+/// may have given them up since.
+///
+/// # Errors
+/// When the store fails.
+pub fn forget_releases(store: &dyn Datastore) -> Result<(), StoreError> {
+    loop {
+        let mut batch = Batch::new();
+        if keep_surplus_copies(store, None, &mut batch)?.is_none() {
+            return Ok(());
+        }
+        store.commit(batch, Durability::Flushed)?;
     }
 }
 
@@ -198,4 +225,33 @@ fn count_holders(
     counters.stage(&mut staged)?;
     *batch = staged.take();
     Ok(keys.last().map(|key| key.as_bytes().to_vec()))
+}
+
+/// Format 7 → 8: computes the digests of the ranges. The position is the number of a tree, then its last key that was read.
+fn digest_ranges(
+    store: &dyn Datastore,
+    after: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut staged = Staged::new(store.snapshot()?);
+    let Some((number, key)) = after.as_deref().and_then(<[u8]>::split_first) else {
+        staged
+            .prefix(Tree::Ranges, &[])?
+            .into_iter()
+            .for_each(|(range, _)| batch.delete(Tree::Ranges, range));
+        if !Cursor::all(Tree::Blocks).next_page(store, 1)?.is_empty() {
+            batch.put(Tree::Meta, UNREAD_BLOCKS_KEY, []);
+        }
+        return Ok(Some(vec![Tree::Elements.number()]));
+    };
+    let tree = if *number == Tree::Elements.number() { Tree::Elements } else { Tree::Tombstones };
+    let rows = Cursor::all(tree).after(key.to_vec()).next_page(store, MAX_PAGE)?;
+    let mut digests = Fingerprint::default();
+    rows.iter().for_each(|(key, _)| _ = digests.add_row(tree, key));
+    digests.ranges.stage(&mut staged)?;
+    *batch = staged.take();
+    Ok(match rows.last() {
+        Some((key, _)) => Some([&[*number], key.as_slice()].concat()),
+        None => (tree == Tree::Elements).then(|| vec![Tree::Tombstones.number()]),
+    })
 }

@@ -63,6 +63,11 @@ impl Staged {
         }
     }
 
+    /// Returns the snapshot, which shows none of the staged writes.
+    pub fn committed(&self) -> &dyn Snapshot {
+        &*self.base
+    }
+
     fn writes(&self, tree: Tree) -> &Writes {
         &self.trees[usize::from(tree.number())]
     }

@@ -206,6 +206,11 @@ impl<B: Backend> Writer<B> {
         self.staged.bytes() >= BATCH_BYTES
     }
 
+    /// Returns the size of the batch so far, in bytes.
+    pub fn staged_bytes(&self) -> usize {
+        self.staged.bytes()
+    }
+
     /// Counts the inputs that wait for the next commit.
     pub fn staged_inputs(&self) -> usize {
         self.outcomes.len()

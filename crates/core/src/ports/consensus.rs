@@ -6,7 +6,7 @@ mod strong;
 pub use raft_health::{RaftHealth, RaftMember, RaftRole, RaftState};
 pub use strong::{BarrierError, MembershipError};
 
-use super::BoxFuture;
+use super::{BoxFuture, History, history::Progress};
 use crate::{ErrorKind, Pin, PinKey, facts::Facts, ports::datastore::StoreError};
 use cid::Cid;
 use libp2p_identity::PeerId;
@@ -305,8 +305,18 @@ pub struct CrdtHealth {
     pub tombstones: u64,
     /// Local operations not yet packed into a delta.
     pub pending: u64,
-    /// A digest of the elements and tombstones. ipfs-cluster-rs peers with the same CRDT state have the same digest.
+    /// A digest of the elements, and until the first pruning also of the tombstones. ipfs-cluster-rs peers with the same
+    /// CRDT state have the same digest.
     pub fingerprint: [u8; 16],
+    /// How far the unfinished reconciliation is.
+    pub reconciling: Option<Progress>,
+}
+
+impl CrdtHealth {
+    /// Returns whether the pinset is known to be incomplete.
+    pub fn is_dirty(&self) -> bool {
+        self.walks > 0 || self.reconciling.is_some()
+    }
 }
 
 /// A consensus backend.
@@ -350,6 +360,11 @@ pub trait Consensus: Send + Sync + 'static {
     /// Returns the state of the Merkle-CRDT; `None` with another backend.
     fn crdt_health(&self) -> BoxFuture<'_, Result<Option<CrdtHealth>, StoreError>> {
         Box::pin(ready(Ok(None)))
+    }
+
+    /// Returns the history of the Merkle-CRDT; `None` with another backend.
+    fn history(&self) -> Option<&dyn History> {
+        None
     }
 
     /// Waits until the local store has every change that any peer acknowledged before this call, making a subsequent

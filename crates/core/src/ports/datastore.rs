@@ -17,6 +17,10 @@ use std::{ops::Bound, path::Path};
 /// Maximum number of rows per page. Longer ranges are read page by page, each from a fresh snapshot.
 pub const MAX_PAGE: usize = 4096;
 
+/// How many bytes to put into a batch when many rows come in key order. An engine may write such a batch as whole
+/// tables, which costs far less for each row.
+pub const BULK_BYTES: usize = 12 * 1024 * 1024;
+
 /// One row: key and value.
 pub type Row = (Vec<u8>, Vec<u8>);
 
@@ -111,6 +115,16 @@ pub trait Datastore: Send + Sync + 'static {
     /// # Errors
     /// When the engine fails. No data is lost.
     fn tidy(&self) -> Result<(), StoreError>;
+
+    /// Rewrites the store without its deleted rows, which can take minutes. Other threads go on reading and committing.
+    /// The space goes back to the file system at the first [`Datastore::tidy`] after another commit. An engine that
+    /// reuses the space instead does nothing.
+    ///
+    /// # Errors
+    /// When the engine fails. No data is lost.
+    fn shrink(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
 
     /// Flushes and closes the store, leaving its files in a state that reopens quickly. Any later use of the store
     /// fails.

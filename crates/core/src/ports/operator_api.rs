@@ -1,7 +1,11 @@
 //! API operations for those who run a cluster: tokens, invitations, the audit log, and getting pins and content back.
 
 use super::content::LongCid;
-use super::{BoxFuture, BoxStream, api_error::ApiError};
+use super::{
+    BoxFuture, BoxStream,
+    api_error::ApiError,
+    history::{HistoryReport, PruneOptions},
+};
 use crate::{
     Multiaddr, PeerId, Pin, PinKey,
     access::{Caller, Grant, Scopes},
@@ -100,6 +104,12 @@ pub trait OperatorApi: Send + Sync + 'static {
 
     /// Writes to the audit log that a request has changed something other than a pin.
     fn record(&self, by: &Caller, request: String);
+
+    /// Reports what the history of the pinset costs, and what holds up its pruning.
+    fn history(&self) -> BoxFuture<'_, Result<HistoryReport, ApiError>>;
+
+    /// Begins to prune the history on all peers. Returns the report from before.
+    fn prune(&self, options: PruneOptions) -> BoxFuture<'_, Result<HistoryReport, ApiError>>;
 
     /// Reads the audit logs of all peers.
     fn audit(&self, query: AuditQuery) -> BoxFuture<'_, Result<AuditTrail, ApiError>>;

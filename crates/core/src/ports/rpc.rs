@@ -172,6 +172,12 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// this.
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
 
+    /// `Crdt.Reconcile`: answers a question of the caller `from` about the state of the Merkle-CRDT
+    /// (reference/wire-protocol.md#reconciliation). Go peers and older releases lack it.
+    fn reconcile(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(std::future::ready(Err(CallError::Refused { method: "Crdt.Reconcile" })))
+    }
+
     /// `Cluster.Ask`: answers a question of the caller `from`. Go peers lack it.
     fn ask(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         Box::pin(std::future::ready(Err(CallError::Refused { method: "Cluster.Ask" })))

@@ -234,6 +234,12 @@ pub trait HeadsExchange: Send + Sync + 'static {
     /// untrusted peers are ignored (reference/wire-protocol.md#announced-heads).
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
 
+    /// Answers a question of `from` about this peer's state (reference/wire-protocol.md#reconciliation). The answer is
+    /// empty if there is none.
+    fn reconcile(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
+
     /// Waits until the blocks that another peer has just sent are merged, for a few milliseconds at most.
     fn until_merged(&self) -> BoxFuture<'_, ()> {
         Box::pin(std::future::ready(()))

@@ -3,11 +3,15 @@
 
 use crate::{
     UnixMillis,
-    ports::datastore::{Cursor, Snapshot, StoreError, Tree},
+    ports::{
+        datastore::{Cursor, Snapshot, StoreError, Tree},
+        history::UNFINISHED_KEY,
+    },
 };
 use std::time::Duration;
 
-/// How long missing blocks of the Merkle-CRDT hold back unpins. A block that nobody has must not do so for ever.
+/// How long missing blocks of the Merkle-CRDT hold back unpins. A block that nobody has must not do so for ever. An
+/// unfinished reconciliation has no limit, because any peer of this suite can complete it.
 const MAX_WAIT: Duration = Duration::from_mins(10);
 
 /// What the tracker knows of how far the pinset is.
@@ -49,6 +53,9 @@ impl CatchingUp {
 
     fn look(&mut self, now: UnixMillis, view: &dyn Snapshot) -> Result<(), StoreError> {
         let are_missing = !Cursor::all(Tree::Frontier).next_page_of(view, 1)?.is_empty();
+        if view.get(Tree::Frontier, UNFINISHED_KEY)?.is_some() {
+            self.missing_since = None;
+        }
         self.missing_since = are_missing.then(|| self.missing_since.unwrap_or(now));
         self.is_outdated = false;
         Ok(())

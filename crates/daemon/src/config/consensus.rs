@@ -60,6 +60,9 @@ pub struct CrdtConfig {
     #[default(Some(HOUR))]
     #[serde(with = "OptionalDuration")]
     pub repair_interval: Option<Duration>,
+    /// How often this peer has the pinset's history pruned on all peers, as by `cluster-ctl history prune`; 0s means never.
+    #[serde(with = "OptionalDuration")]
+    pub prune_interval: Option<Duration>,
     /// How often this peer announces the heads of the pinset's history again.
     #[default(MINUTE)]
     #[serde(with = "PositiveDuration")]

@@ -36,6 +36,7 @@ impl Assembly {
             let (repair, interval) = (&self.peer.go_repair, crdt.rebroadcast_interval);
             jobs.run_until_stop("anti-entropy", OnEnd::Stop, repair.clone().anti_entropy(arrivals, interval));
             jobs.run_until_stop("contested", OnEnd::Stop, repair.clone().watch_contested(interval));
+            jobs.run_until_stop("pruning", OnEnd::Stop, self.peer.pruning.clone().run(crdt.prune_interval));
         }
         let parts = TrackerParts {
             store: self.opened.store.clone(),

@@ -3,7 +3,7 @@
 use super::{DaemonError, effects::CommitEffects, settings};
 use crate::{config::ConsensusConfig, prepared::Prepared, state::writer};
 use cluster_consensus::{
-    CrdtConsensus, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus,
+    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus,
     crdt::{CrdtBackend, CrdtEngine, CrdtInput, CrdtOutput},
     raft::{RaftBackend, RaftConfig, RaftInput, RaftNode, RaftParts},
 };
@@ -38,6 +38,7 @@ struct CrdtWork {
     engine: CrdtEngine,
     feed: Feed<CrdtOutput>,
     messages: CrdtMessages,
+    cluster_name: Arc<str>,
 }
 
 /// The consensus component after it has been connected to the network.
@@ -66,16 +67,18 @@ impl OpenedConsensus {
         let (tracker, tracker_feed) = feed();
         match &config.consensus {
             ConsensusConfig::Crdt(crdt) => {
-                let engine = CrdtEngine::new(settings::engine(crdt));
-                let backend = CrdtBackend::new(engine.packing()).follower(config.cluster.follower_mode);
+                let is_follower = config.cluster.follower_mode;
+                let engine = CrdtEngine::new(settings::engine(crdt, is_follower));
+                let backend = CrdtBackend::new(engine.packing()).follower(is_follower).in_run(rand::random());
                 let writer = writer(store.clone(), config, id, backend)?;
                 let (commits, feed) = feed();
                 let effects = CommitEffects { tracker, worker: Some(commits) };
                 let (pinset, writer) =
                     start_pinset(writer, Arc::new(effects)).map_err(DaemonError::Runtime)?;
-                let name = crdt.cluster_name.as_str().into();
-                let (inbox, messages) = CrdtInbox::new(store.clone(), trusted.clone(), name);
-                let work = Box::new(CrdtWork { engine, feed, messages });
+                let cluster_name: Arc<str> = crdt.cluster_name.as_str().into();
+                let (inbox, messages) = CrdtInbox::new(store.clone(), trusted.clone(), cluster_name.clone());
+                let inbox = inbox.answering(is_follower, pinset.failures());
+                let work = Box::new(CrdtWork { engine, feed, messages, cluster_name });
                 Ok(Self { kind: Opened::Crdt { pinset, inbox, work }, writer, tracker_feed })
             }
             ConsensusConfig::Raft(raft) => {
@@ -108,10 +111,17 @@ impl OpenedConsensus {
         let Self { kind, writer, tracker_feed } = self;
         let running = match kind {
             Opened::Crdt { pinset, inbox, work } => {
+                let history = CrdtHistory {
+                    pinset: pinset.clone(),
+                    store: store.clone(),
+                    rpc: swarm.rpc(),
+                    local: board.me(),
+                    cluster_name: work.cluster_name.clone(),
+                };
                 let board = Arc::new(board.clone());
                 let port = CrdtConsensus::new(trust.clone(), board, pinset.clone(), store.clone());
                 RunningConsensus {
-                    port: Arc::new(port),
+                    port: Arc::new(port.with_history(history)),
                     tracker: Arc::new(pinset.clone()),
                     heads: Arc::new(inbox),
                     batches: pinset.batches(),
@@ -153,7 +163,7 @@ impl RunningConsensus {
         stop: CancellationToken,
     ) -> Result<Option<WorkerThread>, DaemonError> {
         let Some((pinset, work)) = self.work.take() else { return Ok(None) };
-        let CrdtWork { engine, feed, messages } = *work;
+        let CrdtWork { engine, feed, messages, .. } = *work;
         let parts = CrdtParts {
             pinset,
             store: store.clone(),

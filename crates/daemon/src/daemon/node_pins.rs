@@ -168,7 +168,7 @@ impl NodePins {
     async fn check_caught_up(&self) -> Result<(), NotReady> {
         let is_alone = self.is_alone();
         let is_caught_up = async || match self.consensus.crdt_health().await? {
-            Some(crdt) if crdt.missing + crdt.walks > 0 => Err(NotReady::Behind),
+            Some(crdt) if crdt.is_dirty() => Err(NotReady::Behind),
             Some(_) if is_alone || self.consensus.members().len() > 1 => Ok(()),
             None if *self.ready.borrow() => self.consensus.read_barrier().await.or(Err(NotReady::Behind)),
             _ => Err(NotReady::Behind),

@@ -20,8 +20,9 @@ const HEARTBEATS: u32 = 3;
 /// Initial back-off before retrying a failed pin.
 const FIRST_RETRY: Duration = Duration::from_secs(5);
 
-pub(super) fn engine(crdt: &CrdtConfig) -> EngineConfig {
+pub(super) fn engine(crdt: &CrdtConfig, is_follower: bool) -> EngineConfig {
     EngineConfig {
+        keeps_history: !is_follower,
         rebroadcast_interval: crdt.rebroadcast_interval,
         repair_interval: crdt.repair_interval,
         batching: Batching::new(crdt.batching.max_batch_size, crdt.batching.max_batch_age),
@@ -275,7 +276,7 @@ mod tests {
         );
         let limits = config.resource_limits.unwrap();
         assert_eq!((limits.memory_bytes, limits.file_descriptors), (123_456_789, 321));
-        let config = engine(prepared.config.consensus.crdt().unwrap());
+        let config = engine(prepared.config.consensus.crdt().unwrap(), false);
         assert_eq!(config.rebroadcast_interval, Duration::from_secs(9));
         assert_eq!(config.repair_interval, Some(Duration::from_secs(11)));
     }

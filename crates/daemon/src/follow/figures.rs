@@ -19,6 +19,8 @@ pub struct SyncFigures {
     pub pinning: u64,
     /// Pins and unpins that failed and will be retried.
     pub errors: u64,
+    /// While the pinset arrives as a whole: how many of its rows are here, and how many there are.
+    pub reconciling: Option<(u64, u64)>,
 }
 
 impl SyncFigures {
@@ -46,12 +48,12 @@ impl SyncFigures {
 
     /// Returns whether the follower has learned of at least one CRDT block, whether or not it has fetched it.
     pub(super) fn is_anything_known(&self) -> bool {
-        self.merged + self.missing > 0
+        self.merged + self.missing > 0 || self.reconciling.is_some()
     }
 
     /// Returns whether the sync is complete: every known block is merged, and every pin has succeeded or failed.
     pub(super) fn is_settled(&self) -> bool {
-        self.merged > 0 && self.missing == 0 && self.pinning == 0
+        self.merged > 0 && self.missing == 0 && self.pinning == 0 && self.reconciling.is_none()
     }
 
     /// Returns the number of pins that are pinned or have failed.
@@ -63,17 +65,22 @@ impl SyncFigures {
 impl From<&(WalkProgress, Totals)> for SyncFigures {
     fn from((walks, totals): &(WalkProgress, Totals)) -> Self {
         let pins = totals.kinds.iter().map(|(_, total)| total).sum();
-        let figures = Self { merged: walks.merged, missing: walks.missing, pins, ..Self::default() };
+        let reconciling = walks.reconciling.map(|progress| (progress.done, progress.total));
+        let figures =
+            Self { merged: walks.merged, missing: walks.missing, pins, reconciling, ..Self::default() };
         figures.with_statuses(totals.statuses.iter().copied())
     }
 }
 
 impl fmt::Display for SyncFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { merged, missing, pins, pinned, pinning, errors } = self;
+        let Self { merged, missing, pins, pinned, pinning, errors, reconciling } = self;
         let known = merged + missing;
         write!(f, "{pins} pins: {pinned} pinned, {pinning} pinning, {errors} errors")?;
-        write!(f, " | {known} blocks: {merged} merged, {missing} missing")
+        match reconciling {
+            Some((done, total)) => write!(f, " | receiving the pinset: {done} of {total} rows"),
+            None => write!(f, " | {known} blocks: {merged} merged, {missing} missing"),
+        }
     }
 }
 

@@ -63,7 +63,7 @@ impl FirstSync {
                 None => format!("First sync: {seen}"),
             }),
             None => {
-                let SyncFigures { merged, missing, pins, pinned, pinning, errors } = seen;
+                let SyncFigures { merged, missing, pins, pinned, pinning, errors, .. } = seen;
                 tracing::info!(
                     target: "cluster", pins, pinned, pinning, errors, merged, missing, left,
                     "first sync with the cluster is in progress (`merged` and `missing` count blocks of the \

@@ -41,7 +41,10 @@ impl Pace {
         let blocks = if walking { height.max(seen.merged + seen.missing) } else { seen.merged };
         // Extrapolate the total number of pins from the average per block merged so far.
         let pins = scaled(seen.pins, blocks, seen.merged);
+        let rows = |figures: SyncFigures| figures.reconciling.unwrap_or_default();
+        let (done, total) = rows(seen);
         let left = [
+            (total.saturating_sub(done), done.saturating_sub(rows(before).0)),
             (blocks - seen.merged, seen.merged.saturating_sub(before.merged)),
             (
                 pins.saturating_sub(seen.settled_pins()),
@@ -53,7 +56,7 @@ impl Pace {
         for (rest, done) in left.into_iter().filter(|(rest, _)| *rest > 0) {
             longest = longest.max(at_pace(rest, done, elapsed)?);
         }
-        Some(TimeLeft { left: longest, at_least: walking })
+        Some(TimeLeft { left: longest, at_least: walking || seen.reconciling.is_some() })
     }
 }
 

@@ -5,7 +5,7 @@ use super::{
     opened::{OpenedState, writer},
 };
 use crate::prepared::Prepared;
-use cluster_consensus::crdt::{CrdtBackend, Mark, Packing};
+use cluster_consensus::crdt::{CrdtBackend, Mark, Packing, read_health};
 use std::sync::Arc;
 
 pub(super) fn run(prepared: &Prepared) -> Result<(), StateError> {
@@ -18,15 +18,16 @@ pub(super) fn run(prepared: &Prepared) -> Result<(), StateError> {
     )?;
     let backend = writer.backend();
     let heads: Vec<String> = backend.heads().iter().map(ToString::to_string).collect();
-    // Go reports the state as dirty if blocks below a head are missing. Our equivalent is an unfinished DAG walk, since
-    // a walk stays open until it has fetched all such blocks.
-    let dirty = backend.open_walks() > 0 || Mark::read(&*opened.store.snapshot()?)? == Some(Mark::Dirty);
+    // Go reports the state as dirty if blocks below a head are missing. Our equivalent is an unfinished walk or
+    // reconciliation.
+    let view = opened.store.snapshot()?;
+    let dirty = read_health(&*view)?.is_dirty() || Mark::read(&*view)? == Some(Mark::Dirty);
     let (count, height) = (heads.len(), backend.height());
     print!(
         "Number of heads: {count}. Current max-height: {height}. Dirty: {dirty}\nHeads: [{}]",
         heads.join(" ")
     );
-    drop(writer);
+    drop((view, writer));
     opened.store.close()?;
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Writes a whole pinset to an empty store, for `state import` and `state convert`.
 //!
-//! All rows are written in the order of their keys. In any other order, the store would write each row again and again
-//! while it merges its tables, and the more often the larger the pinset is.
+//! All rows are written in the order of their keys, in batches that the store writes as whole tables. In any other order,
+//! it would write each row again and again while it merges its tables, and the more often the larger the pinset is.
 
 use super::{StateError, opened::writer};
 use crate::{config::ConsensusKind, prepared::Prepared};
@@ -11,8 +11,8 @@ use cluster_consensus::{
 };
 use cluster_core::{
     Pin,
-    pinset::{Backend, Input, Writer, writer::BATCH_BYTES},
-    ports::datastore::{Batch, Datastore, Durability, Tree},
+    pinset::{Backend, Input, Writer},
+    ports::datastore::{BULK_BYTES, Batch, Datastore, Durability, Tree},
 };
 use cluster_runtime::{Sorter, now};
 use std::{io, path::Path, sync::Arc};
@@ -63,7 +63,7 @@ fn write_all<B: Backend>(
     while let Some(pin) = pins.next() {
         count += 1;
         writer.stage(Input::Import(Box::new(pin?)), now());
-        if writer.is_full() || pins.peek().is_none() {
+        if writer.staged_bytes() >= BULK_BYTES || pins.peek().is_none() {
             for (sorter, rows) in sorters.iter_mut().zip(writer.commit_except(&SORTED_LATER, now())?) {
                 rows.into_iter().try_for_each(|row| sorter.add(row)).map_err(sort_failed)?;
             }
@@ -78,7 +78,7 @@ fn write_all<B: Backend>(
             let (key, value) = row.map_err(sort_failed)?;
             bytes += key.len() + value.len();
             batch.put(tree, key, value);
-            if bytes >= BATCH_BYTES {
+            if bytes >= BULK_BYTES {
                 store.commit(std::mem::take(&mut batch), Durability::Lazy)?;
                 bytes = 0;
             }

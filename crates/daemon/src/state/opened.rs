@@ -150,6 +150,7 @@ impl OpenedState {
 /// Upgrades `store` to the current format and records `peer` as its owner. Fails if another peer already owns it.
 pub(super) fn make_ready(store: &dyn Datastore, path: &Path, peer: &PeerId) -> Result<(), StateError> {
     format::ensure(store, path)?;
+    cluster_consensus::crdt::upgrade(store)?;
     match format::bind_peer(store, &peer.to_bytes())? {
         // Give the pinset's change feed a random ID, so that clients resuming from a previous store's feed
         // can tell that they missed changes.

@@ -16,12 +16,9 @@ use crate::prepared::Prepared;
 use cluster_consensus::raft;
 use cluster_core::{
     pinset::format,
-    ports::datastore::{Batch, Durability, StoreError, Tree},
+    ports::datastore::{BULK_BYTES, Batch, Durability, StoreError, Tree},
 };
 use cluster_datastore::{BuildPurpose, Generations};
-
-/// Target size of each write batch, in bytes.
-const BATCH: usize = 1 << 20;
 
 /// Estimated overhead per row in addition to its key and value, in bytes.
 const ROW: usize = 32;
@@ -53,7 +50,7 @@ pub(super) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         }
         bytes += key.len() + value.len() + ROW;
         batch.put(tree, key, value);
-        if bytes >= BATCH {
+        if bytes >= BULK_BYTES {
             bytes = 0;
             store.commit(std::mem::take(&mut batch), Durability::Lazy)?;
         }
@@ -61,6 +58,7 @@ pub(super) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     })?;
     store.commit(batch, Durability::Lazy)?;
     make_ready(&*store, &path, &peer)?;
+    format::forget_releases(&*store)?;
     if was_member {
         raft::create_cluster(&*store, peer)?;
         tracing::warn!(

@@ -92,3 +92,35 @@ pub(super) fn closed(fixture: &mut dyn Fixture) {
     drop(store);
     assert_eq!(get(&*fixture.open(), TREE, &0_u32.to_be_bytes()), Some(vec![3; 300]));
 }
+
+pub(super) fn large_batch(fixture: &mut dyn Fixture) {
+    const TREES: [Tree; 4] = [Tree::Pins, Tree::ByStatus, Tree::ByNextAttempt, Tree::Meta];
+    let row = |store: &dyn Datastore, tree, number: u32| get(store, tree, &number.to_be_bytes());
+    let store = fixture.open();
+    for (tree, number) in TREES.into_iter().flat_map(|tree| [(tree, 0u32), (tree, 1)]) {
+        put(&*store, tree, &number.to_be_bytes(), b"before", Durability::Lazy);
+    }
+    let (before, mut batch) = (store.snapshot().unwrap(), Batch::new());
+    for tree in TREES {
+        batch.delete(tree, 0u32.to_be_bytes());
+        (1..400u32).for_each(|number| batch.put(tree, number.to_be_bytes(), [7; 4000]));
+    }
+    store.commit(batch, Durability::Flushed).unwrap();
+    assert_eq!(before.prefix(Tree::Pins, b"", 10).unwrap().len(), 2);
+    drop(before);
+    put(&*store, Tree::Pins, &2u32.to_be_bytes(), b"after", Durability::Flushed);
+    let check = |store: &dyn Datastore| {
+        for tree in TREES {
+            let found = [0, 1, 399].map(|number| row(store, tree, number));
+            assert!(found == [None, Some(vec![7; 4000]), Some(vec![7; 4000])], "{tree:?}");
+        }
+        assert_eq!(row(store, Tree::Pins, 2), Some(b"after".to_vec()));
+    };
+    check(&*store);
+    if fixture.crash(store) {
+        let store = fixture.open();
+        check(&*store);
+        store.shrink().unwrap();
+        check(&*store);
+    }
+}

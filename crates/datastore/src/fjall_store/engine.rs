@@ -3,6 +3,7 @@
 use super::MemoryBudget;
 use super::commit_marker::CommitMarker;
 use super::failure::{BACKGROUND_FAILURE, translate};
+use super::large_batch;
 use super::latest_rows::LatestRows;
 use super::layout::Space;
 use super::merger::Merger;
@@ -101,6 +102,7 @@ impl Engine {
                 ),
             });
         }
+        let last = large_batch::complete(&engine, folder.parent().unwrap_or(folder), last)?;
         Ok((engine, last))
     }
 

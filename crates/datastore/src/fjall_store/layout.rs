@@ -39,6 +39,7 @@ impl Space {
             | Tree::Counters
             | Tree::Requests
             | Tree::Fingerprint
+            | Tree::Ranges
             | Tree::Heads
             | Tree::Merged
             | Tree::Frontier

@@ -1,9 +1,9 @@
 //! Converts a `Batch` into the sorted, deduplicated rows that are written to fjall.
 
-use super::layout::Space;
+use super::{engine::Engine, layout::Space};
 use crate::stored_key::KeyForm;
 use cluster_core::ports::datastore::{Batch, StoreError};
-use fjall::Slice;
+use fjall::{OwnedWriteBatch, Slice};
 use std::io;
 use std::path::Path;
 
@@ -11,10 +11,20 @@ use std::path::Path;
 const LONGEST_KEY: usize = u16::MAX as usize;
 
 /// A row to write, or to delete if it has no value.
+#[derive(Clone)]
 pub(super) struct StoredRow {
     pub(super) space: Space,
     pub(super) key: Slice,
     pub(super) value: Option<Slice>,
+}
+
+impl StoredRow {
+    pub(super) fn add_to(self, batch: &mut OwnedWriteBatch, engine: &Engine) {
+        match self.value {
+            Some(value) => batch.insert(engine.space(self.space), self.key, value),
+            None => batch.remove(engine.space(self.space), self.key),
+        }
+    }
 }
 
 /// Sorts the writes by key, and keeps only the last write to each key. The engine gives all rows of a batch the same

@@ -134,6 +134,10 @@ impl PeerCalls for Peer {
         Box::pin(async move { self.operator.answer(from, &question).await })
     }
 
+    fn reconcile(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(async move { Ok(self.heads.reconcile(from, question).await) })
+    }
+
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         Box::pin(async move { Ok(self.heads.exchange_heads(from, payload).await) })
     }

@@ -114,6 +114,7 @@ methods! {
     MonitorLatestMetrics = "PeerMonitor" "LatestMetrics" Unary,
     MonitorMetricNames = "PeerMonitor" "MetricNames" Unary,
     CrdtExchangeHeads = "Crdt" "ExchangeHeads" Unary,
+    CrdtReconcile = "Crdt" "Reconcile" Unary,
 }
 
 impl Method {
@@ -130,7 +131,8 @@ impl Method {
             | Self::ClusterPeerAdd
             | Self::ClusterVersion
             | Self::TrackerConfirm
-            | Self::CrdtExchangeHeads => Policy::Open,
+            | Self::CrdtExchangeHeads
+            | Self::CrdtReconcile => Policy::Open,
             Self::ClusterRepoGcLocal if follower => Policy::Closed,
             Self::ClusterHoldings
             | Self::ClusterPeerRemove
@@ -194,6 +196,7 @@ impl Method {
         matches!(
             self,
             Self::CrdtExchangeHeads
+                | Self::CrdtReconcile
                 | Self::ClusterAsk
                 | Self::ClusterExchangeFacts
                 | Self::ClusterHoldings
@@ -236,7 +239,7 @@ impl Method {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
             Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
             Self::IpfsBlockStream => Limits::BLOCK,
-            Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
+            Self::CrdtReconcile | Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,
         }
     }

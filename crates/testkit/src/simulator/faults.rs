@@ -31,6 +31,12 @@ pub(super) struct Faults {
     pub(super) slow_fetches: u32,
     /// Number of requests, one after the other, that move a pin which is never removed.
     pub(super) moves: u64,
+    /// With how many others each replica may reconcile. With none, it merges blocks alone, as Go peers do.
+    pub(super) partners: usize,
+    /// How often a replica prunes the history. It asks nobody, which must be just as safe.
+    pub(super) prunings: u64,
+    /// How often a replica is backed up, and restored from that backup later.
+    pub(super) restores: u64,
     /// Whether all faults have ended. Then all content can be had from outside the cluster.
     pub(super) is_over: bool,
 }
@@ -45,7 +51,11 @@ impl Faults {
         let (corrupt, unanswered, failed_commits, failed_jobs) = (rate(60), rate(200), rate(40), rate(300));
         let (slow_answers, slow_fetches) = (rate(700), rate(1500));
         let replicas = 5 + chance.index(3);
+        let reconciles = chance.permille(500);
         Self {
+            partners: if reconciles { replicas } else { 0 },
+            prunings: if reconciles { chance.within(0..7) } else { 0 },
+            restores: if reconciles { chance.within(0..3) } else { 0 },
             replicas,
             keys: 2 + chance.index(6),
             duration: chance.within(20_000..120_000),
@@ -64,6 +74,26 @@ impl Faults {
             slow_fetches,
             moves: chance.within(0..50),
             is_over: false,
+        }
+    }
+
+    /// Makes the settings of a large cluster without faults, which gets a few requests in ten minutes.
+    pub(super) fn crowd(replicas: usize, chance: &mut Chance) -> Self {
+        let mut faults = Self::of(chance);
+        faults.end();
+        let (duration, requests, partners) = (600_000, 10, 8);
+        Self {
+            replicas,
+            duration,
+            requests,
+            partners,
+            crashes: 0,
+            partitions: 0,
+            late: 0,
+            moves: 0,
+            prunings: 0,
+            restores: 0,
+            ..faults
         }
     }
 
@@ -100,5 +130,8 @@ pub(super) fn engine_config(chance: &mut Chance) -> EngineConfig {
         fetch_timeout: millis(8000),
         retries: Backoff { first: millis(200), max: millis(4000) },
         stall_timeout: millis(6000),
+        far_behind: chance.within(1..20),
+        stuck_after: millis(3000),
+        keeps_history: true,
     }
 }

@@ -12,5 +12,5 @@ mod walks;
 
 pub(super) use block::{BlockContent, Name};
 pub(super) use copies::Copies;
-pub(super) use model::Model;
+pub(super) use model::{Claims, Model};
 pub(super) use rules::tag;

@@ -1,6 +1,6 @@
 //! The queue of scheduled events, ordered by virtual time.
 
-use cluster_consensus::crdt::{BlockId, CrdtInput};
+use cluster_consensus::crdt::{BlockId, CrdtInput, EngineInput, reconcile::Question};
 use cluster_core::{
     PeerId, PinKey, UnixMillis,
     pinset::TrackerInput,
@@ -39,6 +39,16 @@ pub(super) enum Happening {
     Stage { life: u32, input: CrdtInput },
     /// An input from the tracker reaches the pinset writer.
     Transition { life: u32, input: TrackerInput },
+    /// A question of this replica reaches `source`.
+    Question { life: u32, source: Peer, number: u64, question: Box<Question> },
+    /// Something other than a block reaches the CRDT engine.
+    Engine { life: u32, input: Box<EngineInput> },
+    /// The replica prunes the history.
+    Prune,
+    /// The replica's store is backed up.
+    Backup,
+    /// The replica stops, and its last backup is restored.
+    Restore,
     /// The pinset writer commits its batch.
     Commit { life: u32 },
     /// The CRDT engine's timer fires.

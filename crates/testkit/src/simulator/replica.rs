@@ -19,8 +19,14 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 /// An input that the writer has added to the current batch.
 #[derive(Debug)]
 pub(super) enum Item {
-    Request { ticket: Ticket, request: Request, at: UnixMillis },
+    Request {
+        ticket: Ticket,
+        request: Request,
+        at: UnixMillis,
+    },
     Block(Name),
+    /// A step of a reconciliation or a pruning. It has its batch to itself.
+    History,
 }
 
 /// A running request to the IPFS daemon.
@@ -65,6 +71,11 @@ pub(super) struct Replica {
     /// A batch that reached the disk even though its commit returned an error. Its writes become visible once the store
     /// recovers or the replica restarts after a power failure.
     pub(super) survivor: Option<Vec<Item>>,
+    /// How often a commit has failed.
+    pub(super) failures: u32,
+    pub(super) backup: Option<(MemoryStore, Model)>,
+    /// Whether a backup was restored. The IPFS daemon may then have pins of which the store knows nothing.
+    pub(super) was_restored: bool,
 }
 
 impl Replica {
@@ -82,11 +93,15 @@ impl Replica {
             process: None,
             armed: None,
             survivor: None,
+            failures: 0,
+            backup: None,
+            was_restored: false,
         })
     }
 
-    /// Starts the replica's simulated process from the current contents of its store.
-    pub(super) fn start(&mut self, now: UnixMillis) -> Result<()> {
+    /// Starts the replica's simulated process from the current contents of its store. Without a `run`, it writes blocks as
+    /// Go peers and earlier releases do.
+    pub(super) fn start(&mut self, now: UnixMillis, run: Option<u64>) -> Result<()> {
         let engine = CrdtEngine::new(self.config.clone());
         let config = WriterConfig {
             local: self.local,
@@ -94,7 +109,8 @@ impl Replica {
             lanes: LaneRule { max_age: Duration::from_secs(5), max_retries: 2 },
             applied_on: AppliedOn::Local,
         };
-        let writer = Writer::open(self.store.clone(), CrdtBackend::new(engine.packing()), config)?;
+        let backend = run.into_iter().fold(CrdtBackend::new(engine.packing()), CrdtBackend::in_run);
+        let writer = Writer::open(self.store.clone(), backend, config)?;
         let tracker = Tracker::new(TrackerConfig {
             concurrent_pins: 3,
             concurrent_unpins: 2,

@@ -27,6 +27,18 @@ pub struct Summary {
     pub released: u64,
     /// Pin requests that failed for lack of space or of a source.
     pub refused_fetches: u64,
+    /// Announcements of heads that were sent.
+    pub announcements: u64,
+    /// Questions to partners.
+    pub questions: u64,
+    /// Reconciliations that were completed.
+    pub reconciled: u64,
+    /// Reconciliations that were given up, not counting those that a power failure ended.
+    pub cut: u64,
+    /// Prunings that a replica began.
+    pub prunings: u64,
+    /// Backups that were restored.
+    pub restores: u64,
     /// Checks of a replica's counters and other derived rows against recomputed values.
     pub audits: u64,
     /// Virtual time, in milliseconds.
@@ -46,6 +58,12 @@ impl AddAssign for Summary {
         self.lost_messages += other.lost_messages;
         self.released += other.released;
         self.refused_fetches += other.refused_fetches;
+        self.announcements += other.announcements;
+        self.questions += other.questions;
+        self.reconciled += other.reconciled;
+        self.cut += other.cut;
+        self.prunings += other.prunings;
+        self.restores += other.restores;
         self.audits += other.audits;
         self.millis += other.millis;
     }
@@ -55,7 +73,7 @@ impl std::fmt::Display for Summary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "{} operations acknowledged, {} refused, {} unknown, {} recognised as repeated; {} blocks written, {} merged; {} power failures, {} failed commits, {} messages lost; {} surplus copies released, {} fetches without space or source; {} recounts; {:.1} hours of virtual time",
+            "{} operations acknowledged, {} refused, {} unknown, {} recognised as repeated; {} blocks written, {} merged; {} power failures, {} failed commits, {} messages lost; {} surplus copies released, {} fetches without space or source; {} announcements, {} questions; {} reconciliations completed, {} cut; {} prunings, {} backups restored; {} recounts; {:.1} hours of virtual time",
             self.acknowledged,
             self.rejected,
             self.unknown,
@@ -67,6 +85,12 @@ impl std::fmt::Display for Summary {
             self.lost_messages,
             self.released,
             self.refused_fetches,
+            self.announcements,
+            self.questions,
+            self.reconciled,
+            self.cut,
+            self.prunings,
+            self.restores,
             self.audits,
             self.millis as f64 / 3_600_000.0
         )

@@ -5,7 +5,7 @@ use super::{
     replica::Replica,
 };
 use anyhow::{Context, Result, bail, ensure};
-use cluster_consensus::crdt::{self, rows::ElementRow};
+use cluster_consensus::crdt::{self, Floor, read_past, rows::ElementRow};
 use cluster_core::{
     Pin, PinKey, PinMode,
     pinset::{self, ChangeKind, EventBatch, TrackedState, TrackerRow, read, stored_pin},
@@ -13,7 +13,7 @@ use cluster_core::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-fn rows(replica: &Replica, tree: Tree) -> Result<Vec<Row>> {
+pub(super) fn rows(replica: &Replica, tree: Tree) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
     let mut cursor = Cursor::all(tree);
     while !cursor.is_done() {
@@ -22,9 +22,11 @@ fn rows(replica: &Replica, tree: Tree) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Returns why the cluster has not converged yet, or `None` if it has.
-pub(super) fn unrest(replicas: &[Replica]) -> Result<Option<String>> {
-    let mut heads: Option<Vec<Row>> = None;
+/// Returns why the cluster has not converged yet, or `None` if it has. `reconciles` says whether the replicas have
+/// partners.
+pub(super) fn unrest(replicas: &[Replica], reconciles: bool) -> Result<Option<String>> {
+    let (mut common, mut floor) = (None, None);
+    let has_lost_blocks = replicas.iter().any(|replica| replica.was_restored);
     for (peer, replica) in replicas.iter().enumerate() {
         let Some(process) = &replica.process else { return Ok(Some(format!("replica {peer} is down"))) };
         if process.broken || !process.items.is_empty() || process.writer.deadline().is_some() {
@@ -47,9 +49,27 @@ pub(super) fn unrest(replicas: &[Replica]) -> Result<Option<String>> {
                 return Ok(Some(format!("replica {peer} has {key:?} in {:?}", row.state)));
             }
         }
-        let own = rows(replica, Tree::Heads)?;
-        if heads.get_or_insert_with(|| own.clone()) != &own {
-            return Ok(Some(format!("replica {peer} has other heads")));
+        let (view, holds) = (replica.store.snapshot()?, replica.ipfs.pinned());
+        for (key, row) in rows(replica, Tree::Tracker)?.iter().filter(|_| replica.was_restored) {
+            let is_pinned = TrackerRow::decode(row).is_some_and(|row| row.state == TrackedState::Pinned);
+            if is_pinned && !holds.contains_key(&PinKey::from_bytes(key)?) {
+                return Ok(Some(format!("replica {peer} has yet to notice that {key:?} is not pinned")));
+            }
+        }
+        let (past, own_floor) = (read_past(&*view)?, Floor::read(&*view)?);
+        if past.is_pruning || *floor.get_or_insert_with(|| own_floor.clone()) != own_floor {
+            return Ok(Some(format!("replica {peer} has yet to prune")));
+        }
+        if past.block_ids > 0 && !own_floor.exists() && !has_lost_blocks {
+            return Ok(Some(format!("replica {peer} lacks blocks of a history that was never pruned")));
+        }
+        // A reconciliation that was cut can leave a needless head, until the next block links to it.
+        let own = rows(replica, if reconciles { Tree::Elements } else { Tree::Heads })?;
+        let written = replicas.iter().flat_map(|other| &other.model.written);
+        if *common.get_or_insert_with(|| own.clone()) != own
+            || (!has_lost_blocks && !written.into_iter().all(|block| replica.model.known().contains(block)))
+        {
+            return Ok(Some(format!("replica {peer} has another state")));
         }
     }
     Ok(None)
@@ -72,12 +92,18 @@ pub(super) fn judge(
     replicas: &[Replica],
     blocks: &BTreeMap<Name, BlockContent>,
     keys: &[PinKey],
+    reconciles: bool,
 ) -> Result<()> {
-    let all: BTreeSet<Name> = blocks.keys().copied().collect();
+    let kept = BTreeSet::from_iter(replicas.iter().flat_map(|replica| replica.model.written.iter().copied()));
     for (peer, replica) in replicas.iter().enumerate() {
-        judge_one(replica, &all, keys).with_context(|| format!("replica {peer} at the end"))?;
+        let history =
+            if reconciles { judge_survivors(replica, blocks, &kept) } else { judge_history(replica, &kept) };
+        history
+            .and_then(|()| judge_one(replica, keys))
+            .with_context(|| format!("replica {peer} at the end"))?;
     }
-    for tree in [Tree::Pins, Tree::Elements, Tree::Tombstones, Tree::Heads] {
+    let trees = [Tree::Pins, Tree::Elements, Tree::Tombstones, Tree::Heads];
+    for tree in trees.into_iter().take(if reconciles { 2 } else { 4 }) {
         for pair in replicas.windows(2) {
             if let [left, right] = pair {
                 ensure!(rows(left, tree)? == rows(right, tree)?, "two replicas differ in {tree:?}");
@@ -87,12 +113,30 @@ pub(super) fn judge(
     Ok(())
 }
 
-fn judge_one(replica: &Replica, all: &BTreeSet<Name>, keys: &[PinKey]) -> Result<()> {
+/// Checks that the replica has every element that nobody removed, and none that somebody did. A block that is not `kept`
+/// by its author, because a backup was restored, may or may not count.
+fn judge_survivors(
+    replica: &Replica,
+    blocks: &BTreeMap<Name, BlockContent>,
+    kept: &BTreeSet<Name>,
+) -> Result<()> {
+    let held = BTreeSet::from_iter(replica.model.adds().map(|(key, block, _)| (key.clone(), *block)));
+    let removed = BTreeSet::from_iter(blocks.values().flat_map(|block| &block.tombstones));
+    for (name, block) in blocks.iter().filter(|(name, _)| kept.contains(*name)) {
+        for element in block.elements.keys().map(|key| (key.clone(), *name)) {
+            ensure!(held.contains(&element) || removed.contains(&element), "has lost {:?}", element.0);
+        }
+        for element in &block.tombstones {
+            ensure!(!held.contains(element), "has brought back {:?}", element.0);
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the replica has `all` blocks, and their tombstones.
+fn judge_history(replica: &Replica, all: &BTreeSet<Name>) -> Result<()> {
     let model = &replica.model;
     ensure!(model.known() == all, "has {} of {} blocks", model.known().len(), all.len());
-    ensure!(!model.waits(), "an acknowledged operation is in no block");
-    recount(replica)?;
-
     let merged: BTreeSet<Name> =
         rows(replica, Tree::Merged)?.iter().filter_map(|(key, _)| key.as_slice().try_into().ok()).collect();
     ensure!(merged == *all, "the rows of merged blocks do not match the blocks");
@@ -101,6 +145,13 @@ fn judge_one(replica: &Replica, all: &BTreeSet<Name>, keys: &[PinKey]) -> Result
     let stored: BTreeSet<Vec<u8>> =
         rows(replica, Tree::Tombstones)?.into_iter().map(|(key, _)| key).collect();
     ensure!(stored == tombstones, "the stored tombstones differ from those in the blocks");
+    Ok(())
+}
+
+fn judge_one(replica: &Replica, keys: &[PinKey]) -> Result<()> {
+    let model = &replica.model;
+    ensure!(!model.waits(), "an acknowledged operation is in no block");
+    recount(replica)?;
     judge_elements(replica)?;
 
     let mut shown = BTreeMap::new();
@@ -124,7 +175,7 @@ fn judge_elements(replica: &Replica) -> Result<()> {
         let row = ElementRow::decode(&row).context("the row of an element cannot be decoded")?;
         let kept = row.value.or(replica.model.shown(key)).unwrap_or_default();
         ensure!(
-            row.priority == *priority && kept == *value,
+            row.stamp.priority == *priority && kept == *value,
             "the row of an addition has a wrong priority or value"
         );
     }
@@ -147,7 +198,7 @@ fn judge_tracker(replica: &Replica, shown: &BTreeMap<Vec<u8>, Vec<u8>>) -> Resul
         }
     }
     ensure!(
-        *replica.ipfs.pinned() == expected,
+        replica.was_restored || *replica.ipfs.pinned() == expected,
         "the IPFS daemon holds {:?}, but should hold {expected:?}",
         replica.ipfs.pinned()
     );
@@ -164,7 +215,9 @@ fn judge_tracker(replica: &Replica, shown: &BTreeMap<Vec<u8>, Vec<u8>>) -> Resul
 /// mode.
 pub(super) fn judge_row(replica: &Replica, key: &PinKey) -> Result<()> {
     let view = replica.store.snapshot()?;
-    if read::tracker_row(&*view, key)?.is_none_or(|row| row.state != TrackedState::Pinned) {
+    if replica.was_restored
+        || read::tracker_row(&*view, key)?.is_none_or(|row| row.state != TrackedState::Pinned)
+    {
         return Ok(());
     }
     let (pin, _) = read::pin(&*view, key)?.context("a tracked pin is not in the pinset")?;

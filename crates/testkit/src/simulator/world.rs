@@ -2,6 +2,7 @@
 
 mod commits;
 mod content;
+mod history;
 mod jobs;
 mod network;
 
@@ -17,7 +18,7 @@ use super::{
 };
 use crate::simulation::{Trace, peer_id};
 use anyhow::{Context, Result, bail, ensure};
-use cluster_consensus::crdt::{BlockId, Broadcast, CrdtInput, EngineInput, EngineOutput};
+use cluster_consensus::crdt::{BlockId, Broadcast, CrdtInput, EngineConfig, EngineInput, EngineOutput};
 use cluster_core::{
     UnixMillis,
     pinset::Input,
@@ -35,8 +36,8 @@ const BEGIN: UnixMillis = UnixMillis(1_700_000_000_000);
 /// How long the cluster may take to converge after the faults have ended, in virtual time.
 const QUIET_LIMIT: Duration = Duration::from_secs(900);
 
-/// Maximum number of events per run. A run that exceeds it is assumed to be in an endless loop, and fails.
-const MAX_EVENTS: u64 = 2_000_000;
+/// Maximum number of events for each replica. A run that exceeds it is assumed to be in an endless loop, and fails.
+const MAX_EVENTS: u64 = 300_000;
 
 /// A simulated cluster.
 pub(super) struct World {
@@ -62,10 +63,25 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Result<Self> {
         let mut chance = Chance::new(seed);
-        let faults = Faults::of(&mut chance);
+        Self::with(seed, trace, Faults::of(&mut chance), engine_config, chance)
+    }
+
+    /// Makes a cluster without faults, with the settings of real peers.
+    pub(super) fn crowd(replicas: usize) -> Result<Self> {
+        let mut chance = Chance::new(0);
+        Self::with(0, Trace::Off, Faults::crowd(replicas, &mut chance), |_| EngineConfig::default(), chance)
+    }
+
+    fn with(
+        seed: u64,
+        trace: Trace,
+        faults: Faults,
+        config: fn(&mut Chance) -> EngineConfig,
+        mut chance: Chance,
+    ) -> Result<Self> {
         let mut replicas = Vec::new();
         for number in 0..faults.replicas {
-            let (config, look_up_each) = (engine_config(&mut chance), chance.within(0..3));
+            let (config, look_up_each) = (config(&mut chance), chance.within(0..3));
             let space = if chance.permille(300) { 1 + chance.index(3) } else { usize::MAX };
             replicas.push(Replica::new(peer_id(number)?, config, look_up_each, space)?);
         }
@@ -110,10 +126,11 @@ impl World {
         let limit = self.now.plus(QUIET_LIMIT);
         loop {
             self.run_until(self.now.plus(Duration::from_millis(500)))?;
-            match verdict::unrest(&self.replicas)? {
+            let reconciles = self.faults.partners > 0;
+            match verdict::unrest(&self.replicas, reconciles)? {
                 None => {
                     self.summary.audits += self.replicas.len() as u64;
-                    return verdict::judge(&self.replicas, &self.blocks, &self.keys());
+                    return verdict::judge(&self.replicas, &self.blocks, &self.keys(), reconciles);
                 }
                 Some(reason) if self.now > limit => bail!("the cluster does not settle: {reason}"),
                 Some(_) => {}
@@ -156,6 +173,7 @@ impl World {
             let until = at + self.chance.within(1000..40_000);
             self.plan_in(until, 0, Happening::Join);
         }
+        self.plan_history();
         for _ in 0..6 {
             let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
             self.plan_in(at, peer, Happening::Audit);
@@ -183,7 +201,10 @@ impl World {
             let Some((at, peer, happening)) = self.queue.next() else { break };
             self.now = self.now.max(at);
             self.events += 1;
-            ensure!(self.events < MAX_EVENTS, "too many events: probably an endless loop");
+            ensure!(
+                self.events < MAX_EVENTS * self.replicas.len() as u64,
+                "too many events: probably an endless loop"
+            );
             self.happen(peer, happening).with_context(|| format!("replica {peer}"))?;
         }
         self.now = end;
@@ -207,6 +228,16 @@ impl World {
             },
             Happening::Stage { life, input } if alive(life) => self.on_stage(peer, input),
             Happening::Transition { life, input } if alive(life) => self.on_transition(peer, input),
+            Happening::Question { life, source, number, question } if alive(life) => {
+                self.on_question(peer, source, number, &question)
+            }
+            Happening::Engine { life, input } if alive(life) => self.run_engine(peer, *input),
+            Happening::Prune => self.on_prune(peer),
+            Happening::Backup => {
+                self.on_backup(peer);
+                Ok(())
+            }
+            Happening::Restore => self.on_restore(peer),
             Happening::Commit { life } if alive(life) => self.on_commit(peer),
             Happening::EngineTick { life } if alive(life) => self.on_engine_tick(peer),
             Happening::TrackerTick { life } if alive(life) => self.on_tracker_tick(peer),
@@ -279,9 +310,14 @@ impl World {
     }
 
     fn on_stage(&mut self, peer: Peer, input: CrdtInput) -> Result<()> {
+        if let CrdtInput::History(number, input) = input {
+            return self.on_history(peer, number, input);
+        }
         let now = self.now;
         let Some(process) = self.replicas[peer].working() else { return Ok(()) };
-        if let CrdtInput::Block { id, .. } = &input {
+        if let CrdtInput::Block { id, .. } = &input
+            && process.writer.backend().takes_blocks()
+        {
             process.items.push(Item::Block(id.0));
         }
         process.writer.stage(Input::Backend(input), now);
@@ -310,6 +346,10 @@ impl World {
                     self.plan_in(wait, peer, Happening::BlockRequest { life, id });
                 }
                 EngineOutput::Announce(heads) => self.announce(peer, heads)?,
+                EngineOutput::Ask { peer: source, number, question } => {
+                    self.ask(peer, source, number, question)?
+                }
+                EngineOutput::Shrink { .. } => self.tell_engine(peer, EngineInput::Shrunk),
             }
         }
         self.plan_engine_tick(peer);
@@ -366,14 +406,16 @@ impl World {
     fn on_start(&mut self, peer: Peer) -> Result<()> {
         self.say(peer, || "starts".to_owned());
         let (now, random) = (self.now, self.chance.any());
-        self.replicas[peer].start(now)?;
+        let run = self.chance.permille(750).then(|| self.chance.any());
+        self.replicas[peer].start(now, run)?;
         self.compare_shown(peer).context("after a start")?;
         let life = self.replicas[peer].life;
         self.plan_in(1, peer, Happening::TrackerTick { life });
         self.run_tracker(peer, vec![TrackerEvent::Resync])?;
         self.run_engine(peer, EngineInput::Start { random })?;
+        self.connect(peer)?;
         // If the engine is configured to throttle its deltas for slow peers, pretend that such a peer is connected.
-        let slow = !self.replicas[peer].config.slow_delta_time.is_zero();
+        let slow = self.replicas[peer].config.slow_delta_time >= Duration::from_millis(500);
         self.run_engine(peer, EngineInput::SlowPeers(slow))
     }
 

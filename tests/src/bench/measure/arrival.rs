@@ -32,7 +32,7 @@ const BUFFER: usize = 16 * 1024;
 pub(super) struct Arrival {
     /// Time until `GET /allocations` listed any pin.
     pub(super) first: Duration,
-    /// Time until the daemon had all sampled pins.
+    /// Time until the daemon had all sampled pins, and did not say that it lacks any.
     pub(super) sample: Duration,
     /// Time until the end of the first `GET /allocations` response that listed all pins.
     pub(super) all: Duration,
@@ -69,6 +69,11 @@ pub(super) async fn watch(daemon: &mut Daemon, api: SocketAddr, seed: u64, count
             tokio::time::sleep(LOOK_PAUSE).await;
         }
     }
+    // Pins that arrive in the order of their keys could leave out the last sixtieth unnoticed.
+    while is_dirty(daemon).await? {
+        check(daemon, "the end of the sync")?;
+        tokio::time::sleep(LOOK_PAUSE * 5).await;
+    }
     let sample = daemon.age();
     loop {
         let found = lines(api, "/allocations", LIMIT, |_| ()).await?.lines;
@@ -81,6 +86,12 @@ pub(super) async fn watch(daemon: &mut Daemon, api: SocketAddr, seed: u64, count
         check(daemon, &format!("{count} pins; {found} have arrived"))?;
         tokio::time::sleep(LIST_PAUSE).await;
     }
+}
+
+/// Returns whether the peer says that its pinset is incomplete. A Go peer never does.
+async fn is_dirty(daemon: &Daemon) -> Result<bool> {
+    let (_, body) = daemon.fetch("/health/crdt", LIMIT).await?;
+    Ok(memchr::memmem::find(&body, b"\"dirty\":true").is_some())
 }
 
 /// Returns the indexes of the pins to poll, spread evenly over `0..count`.

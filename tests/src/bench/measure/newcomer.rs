@@ -47,6 +47,14 @@ pub(super) async fn chained(stage: &Stage<'_>, results: &mut Results) -> Result<
 
 /// Measures how fast a new peer syncs the large pinset.
 pub(super) async fn large(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
+    let (seconds, peak) = join_large(stage, results).await?;
+    results.record(stage.suite.side, Figure::SyncAll, seconds);
+    results.record(stage.suite.side, Figure::SyncRss, peak);
+    Ok(())
+}
+
+/// Returns the seconds that a new peer takes for the large pinset, and its peak memory in MiB.
+pub(super) async fn join_large(stage: &mut Stage<'_>, results: &mut Results) -> Result<(f64, f64)> {
     let side = stage.suite.side;
     let (daemon, _) = stage.start_large(results).await?;
     daemon.stop().await?;
@@ -56,8 +64,6 @@ pub(super) async fn large(stage: &mut Stage<'_>, results: &mut Results) -> Resul
     let mut holder = large.peer.start()?;
     holder.first_answer(&cids::text(stage.settings.seed, 0), 200).await?;
     let (arrival, cpu, peak) = newcomer(&cluster, stage, &large.peer, large.count).await?;
-    results.record(side, Figure::SyncAll, arrival.sample.as_secs_f64());
-    results.record(side, Figure::SyncRss, peak);
     let listed = arrival.all.as_secs_f64();
     results.note(
         side,
@@ -65,7 +71,7 @@ pub(super) async fn large(stage: &mut Stage<'_>, results: &mut Results) -> Resul
     );
     holder.stop().await?;
     stage.large = Some(large);
-    Ok(())
+    Ok((arrival.sample.as_secs_f64(), peak))
 }
 
 async fn run(stage: &Stage<'_>, results: &mut Results, task: &Task) -> Result<()> {

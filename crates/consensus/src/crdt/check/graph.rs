@@ -3,9 +3,16 @@
 use super::Checker;
 use crate::crdt::{
     BlockId,
+    chore::Chore,
     rows::{OpenRemovalRow, WalkRow, decode_height},
 };
-use cluster_core::ports::datastore::{StoreError, Tree};
+use cluster_core::{
+    pinset::counters::{Counter, Counters},
+    ports::{
+        datastore::{StoreError, Tree},
+        history::UNFINISHED_KEY,
+    },
+};
 use std::collections::BTreeMap;
 
 impl Checker<'_> {
@@ -29,7 +36,7 @@ impl Checker<'_> {
                 (None, _) => c.report.add(Tree::Heads, key, "the head is not merged"),
                 (Some(_), None) => c.report.add(Tree::Heads, key, "the row cannot be read"),
                 (Some(merged), Some(height)) => {
-                    if merged.priority != height {
+                    if merged.stamp.priority != height {
                         c.report.add(Tree::Heads, key, "the height differs from the block's priority");
                     }
                     if c.walks.contains_key(&merged.walk) {
@@ -43,6 +50,9 @@ impl Checker<'_> {
 
     /// Checks that each block recorded as missing is unmerged and is assigned to a walk (a DAG fetch) in progress.
     pub(super) fn check_frontier(&mut self) -> Result<(), StoreError> {
+        if Chore::read(self.snapshot)?.is_some_and(|chore| chore.drops_walks()) {
+            return Ok(());
+        }
         let mut missing: BTreeMap<u64, u64> = BTreeMap::new();
         self.each(Tree::Frontier, |c, key, row| {
             let is_open_removal =
@@ -58,7 +68,7 @@ impl Checker<'_> {
                     }
                     *missing.entry(owner.unwrap_or(0)).or_default() += 1;
                 }
-                None if is_open_removal || key.starts_with(WalkRow::PREFIX) => {}
+                None if is_open_removal || key == UNFINISHED_KEY || key.starts_with(WalkRow::PREFIX) => {}
                 None => c.report.add(Tree::Frontier, key, "the row is of an unknown kind"),
             }
             Ok(())
@@ -94,21 +104,28 @@ impl Checker<'_> {
 
     pub(super) fn check_merged(&mut self) -> Result<(), StoreError> {
         let mut highest: Option<(u64, Vec<u8>)> = None;
+        let mut absent = 0;
         self.each(Tree::Merged, |c, key, _| {
-            match c.merged(key)? {
+            let merged = c.merged(key)?;
+            match merged {
                 None => c.report.add(Tree::Merged, key, "the row cannot be read"),
                 Some(merged) if !c.walks.contains_key(&merged.walk) => {
-                    highest = highest.take().max(Some((merged.priority, key.to_vec())));
+                    highest = highest.take().max(Some((merged.stamp.priority, key.to_vec())));
                 }
                 Some(_) => {}
             }
-            if !c.has(Tree::Blocks, key)? {
+            if merged.is_some_and(|merged| merged.is_absent) {
+                absent += 1;
+            } else if !c.has(Tree::Blocks, key)? {
                 c.report.add(Tree::Merged, key, "the block is merged, but its bytes are missing");
             }
             Ok(())
         })?;
+        if absent != Counters::read(self.snapshot, Counter::AbsentBlocks)? {
+            self.report.add(Tree::Counters, &[], "the count of blocks without bytes is wrong");
+        }
         // Links always point to blocks of lower priority, so the block with the highest priority must be a head.
-        if let Some((_, block)) = highest
+        if let Some((_, block)) = highest.filter(|_| self.has_all_blocks)
             && !self.has(Tree::Heads, &block)?
         {
             self.report.add(Tree::Heads, &block, "the block has the greatest priority, but is not a head");

@@ -3,7 +3,7 @@
 use super::{Checker, PAGE};
 use crate::crdt::{
     Block, BlockId,
-    rows::{ElementRow, PendingRow},
+    rows::{ElementRow, PendingRow, Stamp},
 };
 use cluster_core::{
     PinKey,
@@ -31,10 +31,12 @@ impl Checker<'_> {
                 c.report.add(Tree::Blocks, key, "the block is stored, but not merged");
                 return Ok(());
             };
-            if merged.priority != block.delta.priority {
-                c.report.add(Tree::Merged, key, "the priority differs from the block's");
+            if merged.stamp != (Stamp { priority: block.delta.priority, run: block.delta.run }) {
+                c.report.add(Tree::Merged, key, "the priority or the run differs from the block's");
             }
-            c.check_links(&id, merged.walk, &block.links)?;
+            if c.has_all_blocks {
+                c.check_links(&id, merged.walk, &block.links)?;
+            }
             if !block.delta.dag_name.is_empty() {
                 return Ok(());
             }
@@ -43,7 +45,8 @@ impl Checker<'_> {
                     (PinKey::from_datastore_key(&tombstone.key), BlockId::from_datastore_key(&tombstone.id));
                 if let (Ok(pin), Ok(removed)) = names {
                     let row = ElementRow::key(&pin, &removed);
-                    if !c.has(Tree::Tombstones, &row)? {
+                    let may_be_pruned = !c.has_all_blocks && !c.has(Tree::Elements, &row)?;
+                    if !may_be_pruned && !c.has(Tree::Tombstones, &row)? {
                         c.report.add(Tree::Tombstones, &row, "the tombstone of a merged block is missing");
                     }
                 }
@@ -56,20 +59,20 @@ impl Checker<'_> {
                 }
             }
             for (pin, value) in values {
-                live += u64::from(c.check_element(&pin, &id, merged.priority, value)?);
+                live += u64::from(c.check_element(&pin, &id, merged.stamp, value)?);
             }
             Ok(())
         })?;
         Ok(live)
     }
 
-    /// Checks that the stored [`ElementRow`] for `pin` matches the `priority` and `value` found in block `id`. Returns
+    /// Checks that the stored [`ElementRow`] for `pin` matches the `stamp` and `value` found in block `id`. Returns
     /// `false`, without checking, if the element has a tombstone.
     fn check_element(
         &mut self,
         pin: &PinKey,
         id: &BlockId,
-        priority: u64,
+        stamp: Stamp,
         value: &[u8],
     ) -> Result<bool, StoreError> {
         let key = ElementRow::key(pin, id);
@@ -78,8 +81,8 @@ impl Checker<'_> {
         }
         let row = self.snapshot.get(Tree::Elements, &key)?;
         let fits = match row.as_deref().and_then(ElementRow::decode) {
-            None => false,
-            Some(row) if row.priority != priority => false,
+            None => !self.has_all_blocks,
+            Some(row) if row.stamp != stamp => false,
             Some(ElementRow { value: Some(kept), .. }) => kept == value,
             Some(ElementRow { value: None, .. }) => {
                 let shown = self.snapshot.get(Tree::Pins, pin.as_bytes())?;
@@ -121,7 +124,7 @@ impl Checker<'_> {
         if let Some((done, elements)) = current {
             self.check_key(&done, &elements)?;
         }
-        if rows != in_blocks {
+        if self.has_all_blocks && rows != in_blocks {
             self.report.add(
                 Tree::Elements,
                 &[],
@@ -171,7 +174,9 @@ impl Checker<'_> {
             Some(PendingRow::Remove { observed, .. }) => {
                 for block in &observed {
                     let row_key = ElementRow::key(pin, block);
-                    if !self.has(Tree::Elements, &row_key)? && !self.has(Tree::Tombstones, &row_key)? {
+                    let is_known =
+                        self.has(Tree::Elements, &row_key)? || self.has(Tree::Tombstones, &row_key)?;
+                    if !is_known && !self.floor.exists() {
                         self.report.add(
                             Tree::Pending,
                             key,
@@ -186,7 +191,7 @@ impl Checker<'_> {
         let mut best: Option<(u64, &[u8], BlockId)> = None;
         for (block, row) in elements.iter().filter(|(block, _)| !hidden.contains(block)) {
             let value = row.value.as_deref().or(shown).unwrap_or_default();
-            best = best.max(Some((row.priority, value, *block)));
+            best = best.max(Some((row.stamp.priority, value, *block)));
         }
         match (best, shown) {
             (None, None) if bare.is_empty() => {}

@@ -43,6 +43,12 @@ pub struct EngineConfig {
     /// How long the initial fetch of the DAG may go without receiving a block. After that, pending operations are
     /// packed without waiting for the fetch to finish.
     pub stall_timeout: Duration,
+    /// A peer that lacks this many rows or blocks reconciles, instead of fetching the blocks.
+    pub far_behind: u64,
+    /// So does a peer that has waited this long for a block, if a partner has what it waits for.
+    pub stuck_after: Duration,
+    /// Whether the peer fetches the blocks too after a reconciliation, as long as the history was never pruned.
+    pub keeps_history: bool,
 }
 
 impl Default for EngineConfig {
@@ -57,6 +63,9 @@ impl Default for EngineConfig {
             fetch_timeout: Duration::from_secs(30),
             retries: Backoff { first: Duration::from_secs(1), max: Duration::from_secs(120) },
             stall_timeout: Duration::from_secs(60),
+            far_behind: 5000,
+            stuck_after: Duration::from_secs(5),
+            keeps_history: true,
         }
     }
 }

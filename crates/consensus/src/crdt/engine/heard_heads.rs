@@ -83,6 +83,24 @@ impl HeardHeads {
         self.requests.contains_key(id) || self.known.contains(id)
     }
 
+    /// Lists the heads that were requested long ago, or not for the first time.
+    pub(super) fn stuck(&self, config: &EngineConfig, now: UnixMillis) -> Vec<BlockId> {
+        let is_stuck =
+            |request: &Request| request.attempts > 1 || now.since(request.since) >= config.stuck_after;
+        self.requests.iter().filter(|(_, request)| is_stuck(request)).map(|(id, _)| *id).collect()
+    }
+
+    /// Stops tracking all heads, and returns them by author.
+    pub(super) fn clear(&mut self) -> BTreeMap<PeerId, Vec<BlockId>> {
+        let old = std::mem::replace(self, Self { dropped: self.dropped, ..Self::default() });
+        let mut heads: BTreeMap<PeerId, Vec<BlockId>> = BTreeMap::new();
+        old.requests.iter().for_each(|(id, request)| heads.entry(request.author).or_default().push(*id));
+        for (author, queue) in old.waiting {
+            heads.entry(author).or_default().extend(queue.iter().map(|(id, _)| *id));
+        }
+        heads
+    }
+
     /// Stops tracking a head whose block has arrived. Returns the peer that announced the head.
     pub(super) fn take(&mut self, id: &BlockId) -> Option<PeerId> {
         if let Some(request) = self.requests.remove(id) {

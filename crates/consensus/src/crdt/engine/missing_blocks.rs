@@ -2,7 +2,10 @@
 //! merged but its bytes are lost, or if a merged block links to it but it was never fetched. Possible causes are a
 //! damaged disk, a bug, or another program writing to the store.
 
-use crate::crdt::{Block, BlockId, CrdtInput, Mark, rows::WalkRow};
+use crate::crdt::{
+    Block, BlockId, CrdtInput, Floor, Mark,
+    rows::{MergedRow, WalkRow},
+};
 use cluster_core::{
     UnixMillis,
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
@@ -73,12 +76,19 @@ impl MissingBlocksScan {
             return Ok(Vec::new());
         }
         self.next = Some(now.plus(self.interval.map_or(STEP_PAUSE, |interval| interval.min(STEP_PAUSE))));
+        // The blocks of a pruned history link to blocks that nobody has.
+        if Floor::read(view)?.exists() {
+            return Ok(Vec::from_iter(self.end_pass(now)));
+        }
         let pass = self.pass.get_or_insert_with(|| Cursor::all(Tree::Merged));
         let (mut lost, mut holes) = (Vec::new(), Vec::new());
         let (mut blocks, mut bytes) = (0, 0);
         while blocks < TURN_BLOCKS && bytes < TURN_BYTES && !pass.is_done() {
-            for (key, _) in pass.next_page_of(view, PAGE)? {
+            for (key, row) in pass.next_page_of(view, PAGE)? {
                 blocks += 1;
+                if MergedRow::decode(&row).is_some_and(|row| row.is_absent) {
+                    continue;
+                }
                 let Some(id) = BlockId::from_slice(&key) else { continue };
                 let stored = view.get(Tree::Blocks, &key)?;
                 bytes += stored.as_ref().map_or(0, Vec::len);

@@ -186,6 +186,12 @@ impl Wants {
         }
     }
 
+    /// Returns whether a block was requested long ago, or in vain.
+    pub(super) fn is_stuck(&self, config: &EngineConfig, now: UnixMillis) -> bool {
+        let is_stuck = |want: &Want| matches!(want, Want::Requested { since, attempts, .. } if *attempts > 0 || now.since(*since) >= config.stuck_after);
+        !self.retries.is_empty() || self.wants.values().any(is_stuck)
+    }
+
     /// Returns `true` if there are no known missing blocks left to fetch.
     pub(super) fn is_idle(&self) -> bool {
         self.wants.is_empty() && self.retries.is_empty() && self.ahead.is_empty() && self.sweep.is_none()

@@ -15,13 +15,16 @@ use super::{
 };
 use cluster_core::{
     pinset::Input,
-    ports::datastore::{Datastore, StoreError},
+    ports::datastore::{BULK_BYTES, Datastore, StoreError},
 };
 use std::{ops::Bound, sync::Arc};
 
-/// Maximum number of local rows compared with the snapshot in one batch. A chunk is split if its key range contains
+/// Maximum number of local rows compared with one chunk. A chunk is split if its key range contains
 /// more local rows.
 const OWN_ROWS: usize = 1024;
+
+/// About how many bytes the rows of indexes, the tracker and the change feed add to a pin in a batch.
+const DERIVED_BYTES: usize = 300;
 
 impl RaftStateMachine {
     /// Writes the `installing` marker. Call this after storing the snapshot's chunks and before changing any pin. No
@@ -39,6 +42,8 @@ impl RaftStateMachine {
         mut spool: HeldSpool,
     ) -> Result<(), StateMachineError> {
         let mut parts = Parts::default();
+        // The chunks come in key order, so many of them in one batch are written as whole tables.
+        let (mut batch, mut bytes) = (Vec::new(), 0);
         loop {
             let store = self.shared.store.clone();
             let read = blocking(move || {
@@ -49,14 +54,22 @@ impl RaftStateMachine {
             (parts, next) = read.await?;
             let Some((mut chunk, _)) = next else { break };
             loop {
-                let (cut, first) = cut(self.shared.store.clone(), chunk).await?;
-                self.send_inputs([RaftInput::Install(Box::new(first))]).await?;
+                let (cut, first, own_rows) = cut(self.shared.store.clone(), chunk).await?;
+                bytes +=
+                    first.rows.iter().map(|(key, row)| key.len() + row.len() + DERIVED_BYTES).sum::<usize>();
+                bytes += own_rows * DERIVED_BYTES;
+                batch.push(RaftInput::Install(Box::new(first)));
+                if bytes >= BULK_BYTES {
+                    self.send_inputs(std::mem::take(&mut batch)).await?;
+                    bytes = 0;
+                }
                 match cut {
                     Some(rest) => chunk = rest,
                     None => break,
                 }
             }
         }
+        self.send_inputs(batch).await?;
         self.send_inputs([RaftInput::Installed]).await?;
         let store = self.shared.store.clone();
         // Flush before acknowledging the snapshot, because the leader then assumes that it is durable.
@@ -84,21 +97,22 @@ impl RaftStateMachine {
     }
 }
 
-/// Splits `chunk` if installing it would touch too many rows for one store batch. Returns `(remainder, first_part)`.
+/// Splits `chunk` if installing it would touch too many rows at once. Returns the remainder, the first
+/// part, and the number of local rows in that part.
 async fn cut(
     store: Arc<dyn Datastore>,
     mut chunk: Chunk,
-) -> Result<(Option<Chunk>, Chunk), StateMachineError> {
+) -> Result<(Option<Chunk>, Chunk, usize), StateMachineError> {
     blocking(move || {
-        let rest = last_of_batch(&*store, &chunk)?.map(|key| chunk.split_behind(&key));
-        Ok((rest, chunk))
+        let (last, own_rows) = last_of_batch(&*store, &chunk)?;
+        Ok((last.map(|key| chunk.split_behind(&key)), chunk, own_rows))
     })
     .await
 }
 
-/// Returns the key at which to split `chunk` so that the first part overlaps about [`OWN_ROWS`] local rows, the limit
-/// for one batch. Returns `None` if no split is needed.
-fn last_of_batch(store: &dyn Datastore, chunk: &Chunk) -> Result<Option<Vec<u8>>, StoreError> {
+/// Returns the key at which to split `chunk` so that the first part overlaps about [`OWN_ROWS`] local rows, or `None`
+/// if no split is needed. Also returns how many it overlaps.
+fn last_of_batch(store: &dyn Datastore, chunk: &Chunk) -> Result<(Option<Vec<u8>>, usize), StoreError> {
     let view = store.snapshot()?;
     let to = chunk.upto.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
     let mut from = match chunk.place.after.as_slice() {
@@ -116,12 +130,12 @@ fn last_of_batch(store: &dyn Datastore, chunk: &Chunk) -> Result<Option<Vec<u8>>
         let is_last = page.len() < OWN_ROWS / 16;
         if let Some((key, _)) = page.into_iter().next_back() {
             if seen >= OWN_ROWS && !is_last {
-                return Ok(Some(key));
+                return Ok((Some(key), seen));
             }
             from = Bound::Excluded(key);
         }
         if is_last {
-            return Ok(None);
+            return Ok((None, seen));
         }
     }
 }

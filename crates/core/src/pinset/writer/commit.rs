@@ -102,13 +102,16 @@ impl<B: Backend> Writer<B> {
         if self.staged.is_empty() && self.changes.is_empty() {
             return Ok((outputs, true));
         }
-        self.position.batch += 1;
+        let first_number = self.position.batch + 1;
+        self.position.batch += self.changes.len().div_ceil(events::ROW_CHANGES).max(1) as u64;
         self.newly_queued.seal(&mut self.staged, &mut self.position, self.changes.len());
         if !self.changes.is_empty() {
-            let changes = std::mem::take(&mut self.changes);
-            self.counters.add(Counter::Changes, changes.len() as u64);
-            let row = EventBatch { time: now, changes }.encode();
-            self.staged.put(Tree::Events, events::key(self.position.batch), row);
+            self.counters.add(Counter::Changes, self.changes.len() as u64);
+            let mut all = self.changes.drain(..);
+            for number in first_number..=self.position.batch {
+                let row = EventBatch { time: now, changes: all.by_ref().take(events::ROW_CHANGES).collect() };
+                self.staged.put(Tree::Events, events::key(number), row.encode());
+            }
             let total = self.counters.get(Counter::Changes);
             if total > events::MAX_CHANGES || self.position.batch.is_multiple_of(1024) {
                 let (oldest, newest) = (&mut self.oldest_event, self.position.indexed);
@@ -123,7 +126,7 @@ impl<B: Backend> Writer<B> {
             self.counters.sub(Counter::Requests, gone);
         }
         self.counters.stage(&mut self.staged)?;
-        self.fingerprint.stage(&mut self.staged);
+        self.fingerprint.stage(&mut self.staged)?;
         self.position.stage(&mut self.staged);
         let batch = self.staged.take();
         let is_synced = self.write(batch, synced)?;

@@ -38,7 +38,8 @@ pub enum Tree {
     Fingerprint = 13,
     /// `PinKey` ‖ block → the CRDT element's priority, plus its value unless that is already stored in `Pins`.
     Elements = 14,
-    /// CRDT tombstones, which mark removed pin versions. Keys are `PinKey` ‖ block ID; values are empty.
+    /// CRDT tombstones, which mark removed pin versions. Keys are `PinKey` ‖ block ID; a value may hold the
+    /// element's stamp.
     Tombstones = 15,
     /// The current heads of the CRDT DAG: block ID → height.
     Heads = 16,
@@ -46,7 +47,8 @@ pub enum Tree {
     Merged = 17,
     /// The blocks of the CRDT DAG: block ID → raw block.
     Blocks = 18,
-    /// DAG blocks still to be fetched, and the unfinished walks (traversals from a head) that need them.
+    /// DAG blocks still to be fetched, and the unfinished walks (traversals from a head) that need them. Also the row of
+    /// an unfinished reconciliation.
     Frontier = 19,
     /// `PinKey` → local operation not yet packed into a CRDT delta.
     Pending = 20,
@@ -54,11 +56,13 @@ pub enum Tree {
     RaftLog = 21,
     /// Raft: vote, applied index, snapshot position.
     RaftState = 22,
+    /// The beginning of a `PinKey` → digests of the CRDT elements and tombstones whose keys begin so.
+    Ranges = 23,
 }
 
 impl Tree {
     /// All trees, ordered by discriminant.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 24] = [
         Self::Meta,
         Self::Pins,
         Self::ByPeer,
@@ -82,6 +86,7 @@ impl Tree {
         Self::Pending,
         Self::RaftLog,
         Self::RaftState,
+        Self::Ranges,
     ];
 
     /// Returns the number that identifies this tree on disk. These numbers must never change.

@@ -365,6 +365,10 @@ impl PeerCalls for RemotePeer {
         self.call(Call::new(Method::ClusterAsk, |to| question.write(to)), ANSWER_LIMIT).boxed()
     }
 
+    fn reconcile(&self, _: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        self.call(Call::new(Method::CrdtReconcile, |to| question.write(to)), ANSWER_LIMIT).boxed()
+    }
+
     fn exchange_heads(&self, _: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         self.call(Call::new(Method::CrdtExchangeHeads, |to| payload.write(to)), ANSWER_LIMIT).boxed()
     }

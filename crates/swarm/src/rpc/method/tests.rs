@@ -96,7 +96,8 @@ fn kinds_and_policies_match_the_reference() {
             &Method::TrackerConfirm,
             &Method::TrackerStatusAllAfter,
             &Method::TrackerStatusOf,
-            &Method::CrdtExchangeHeads
+            &Method::CrdtExchangeHeads,
+            &Method::CrdtReconcile
         ]
     );
     assert!(unlisted.iter().all(|method| method.is_own()));

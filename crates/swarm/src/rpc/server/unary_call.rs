@@ -33,6 +33,7 @@ pub(super) enum UnaryCall {
     ExchangeFacts(Facts),
     CollectGarbage,
     ExchangeHeads(Vec<u8>),
+    Reconcile(Vec<u8>),
     Ask(Vec<u8>),
 }
 
@@ -61,6 +62,7 @@ impl UnaryCall {
             Method::ClusterHoldings => |_| Ok(Self::Holdings),
             Method::ClusterExchangeFacts => |value| Ok(Self::ExchangeFacts(Wire::read(value)?)),
             Method::CrdtExchangeHeads => |value| Ok(Self::ExchangeHeads(Wire::read(value)?)),
+            Method::CrdtReconcile => |value| Ok(Self::Reconcile(Wire::read(value)?)),
             Method::ClusterAsk => |value| Ok(Self::Ask(Wire::read(value)?)),
             _ => return None,
         })
@@ -87,6 +89,7 @@ impl UnaryCall {
             Self::RepoStat => calls.repo_stat().await.map(encoded),
             Self::Holdings => calls.holdings().await.map(encoded),
             Self::ExchangeFacts(facts) => calls.exchange_facts(caller, facts).await.map(encoded),
+            Self::Reconcile(question) => calls.reconcile(caller, question).await.map(encoded),
             Self::Ask(question) => calls.ask(caller, question).await.map(encoded),
             Self::CollectGarbage => calls.collect_garbage().await.map(encoded),
             Self::ExchangeHeads(payload) => calls.exchange_heads(caller, payload).await.map(encoded),

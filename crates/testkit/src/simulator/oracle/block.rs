@@ -16,6 +16,7 @@ pub(in crate::simulator) struct BlockContent {
     /// The pin versions that this block removes, as `(binary CID, ID of the block that added the version)`.
     pub(in crate::simulator) tombstones: Vec<(Vec<u8>, Name)>,
     pub(in crate::simulator) priority: u64,
+    pub(in crate::simulator) run: Option<u64>,
 }
 
 impl BlockContent {
@@ -59,6 +60,7 @@ impl BlockContent {
                     other => bail!("a tombstone has unexpected fields ({} in total)", other.len()),
                 },
                 Part::Number(3, priority) => content.priority = priority,
+                Part::Number(100, run) => content.run = Some(run),
                 _ => bail!("a delta has an unknown field"),
             }
         }
@@ -80,6 +82,11 @@ fn split(mut bytes: &[u8]) -> Result<Vec<Part<'_>>> {
         let tag = number(&mut bytes)?;
         match tag & 7 {
             0 => parts.push(Part::Number(tag >> 3, number(&mut bytes)?)),
+            1 => {
+                let (fixed, rest) = bytes.split_first_chunk().context("a number is cut off")?;
+                parts.push(Part::Number(tag >> 3, u64::from_le_bytes(*fixed)));
+                bytes = rest;
+            }
             2 => {
                 let len = usize::try_from(number(&mut bytes)?)?;
                 let (body, rest) = bytes.split_at_checked(len).context("a field is cut off")?;

@@ -1,5 +1,9 @@
 //! The oracle's model of one replica.
 
+mod adopting;
+
+pub(in crate::simulator) use adopting::Claims;
+
 use super::{BlockContent, Name, walks::Walks};
 use anyhow::{Result, bail, ensure};
 use cluster_core::ports::consensus::{OperationKind, Precondition};
@@ -36,9 +40,11 @@ pub(super) struct Past {
 }
 
 /// The expected durable state of one replica.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::simulator) struct Model {
     known: BTreeSet<Name>,
+    /// The blocks that this replica has written. A restored backup forgets the later ones.
+    pub(in crate::simulator) written: BTreeSet<Name>,
     /// The highest priority among the blocks merged so far.
     highest: u64,
     /// The live (not tombstoned) additions of each key, indexed by the block that made them.
@@ -198,6 +204,7 @@ impl Model {
             ensure!(blocks == observed, "a block removes {key:?}, but not exactly what was observed");
         }
         self.take(name, block);
+        self.written.insert(name);
         self.walks.on_own_head();
         Ok(())
     }

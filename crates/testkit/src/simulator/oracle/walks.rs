@@ -14,7 +14,7 @@ struct Walk {
 
 /// The DAG walks of one replica. They are tracked only until its initial fetch has finished, because later
 /// walks do not affect the expected state.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Walks {
     has_heads: bool,
     open: BTreeMap<u64, Walk>,
@@ -26,6 +26,11 @@ pub(super) struct Walks {
 }
 
 impl Walks {
+    /// Makes the model of a replica that has no open walk.
+    pub(super) fn none(has_heads: bool) -> Self {
+        Self { has_heads, ..Self::default() }
+    }
+
     /// Records the arrival of a new block. If the walk that found it is part of the initial fetch, returns
     /// the walk's root.
     pub(super) fn find(&mut self, name: Name, links: &[Name], known: &BTreeSet<Name>) -> Option<Name> {

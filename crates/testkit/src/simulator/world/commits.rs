@@ -4,7 +4,7 @@ use super::super::verdict;
 use super::{
     BlockContent, Context, Datastore, EngineInput, Happening, Item, Name, Peer, Result, Tree, World, ensure,
 };
-use cluster_consensus::crdt::CrdtOutput;
+use cluster_consensus::crdt::{CrdtOutput, rows::MergedRow};
 use cluster_core::{
     pinset::{Outcome, Ticket, stored_pin},
     ports::{consensus::SubmitError, datastore::Cursor},
@@ -71,6 +71,7 @@ impl World {
         self.summary.failed_commits += 1;
         let replica = &mut self.replicas[peer];
         let mode = replica.armed.take();
+        replica.failures += 1;
         let text = format!("fails to commit {} inputs: {mode:?}", items.len());
         let life = replica.life;
         if let Some(process) = &mut replica.process {
@@ -124,10 +125,11 @@ impl World {
         let mut own = Vec::new();
         let mut cursor = Cursor::all(Tree::Merged);
         while !cursor.is_done() {
-            for (key, _) in cursor.next_page(&*replica.store, 1024)? {
+            for (key, row) in cursor.next_page(&*replica.store, 1024)? {
                 let name: Name = key.as_slice().try_into()?;
                 let staged = items.iter().any(|item| matches!(item, Item::Block(block) if *block == name));
-                if !staged && !replica.model.known().contains(&name) {
+                let is_own = MergedRow::decode(&row).is_some_and(|row| row.walk == 0 && !row.is_absent);
+                if is_own && !staged && !replica.model.known().contains(&name) {
                     own.push(name);
                 }
             }
@@ -144,8 +146,10 @@ impl World {
         outcomes: &mut BTreeMap<Ticket, Outcome>,
         own: Vec<Name>,
     ) -> Result<()> {
+        let is_history = items.iter().any(|item| matches!(item, Item::History));
         for item in items {
             match item {
+                Item::History => {}
                 Item::Request { ticket, request, at } => {
                     let expected = self.replicas[peer].model.operate(&request.operation, at);
                     let Some(Outcome::Submit(answer)) = outcomes.remove(&ticket) else { continue };
@@ -181,6 +185,9 @@ impl World {
             self.replicas[peer].model.publish(name, &block)?;
             self.summary.blocks += 1;
             self.blocks.insert(name, block);
+        }
+        if is_history {
+            self.adopt(peer)?;
         }
         let replica = &mut self.replicas[peer];
         for key in replica.model.empty_removals() {

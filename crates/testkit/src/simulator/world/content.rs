@@ -9,7 +9,7 @@ use cluster_core::{
 };
 
 impl World {
-    fn reaches(&self, from: Peer, to: Peer) -> bool {
+    pub(super) fn reaches(&self, from: Peer, to: Peer) -> bool {
         from != to && self.parts[from] == self.parts[to] && self.replicas[to].process.is_some()
     }
 

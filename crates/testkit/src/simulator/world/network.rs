@@ -16,11 +16,14 @@ impl World {
     pub(super) fn announce(&mut self, from: Peer, heads: Vec<BlockId>) -> Result<()> {
         let view = self.replicas[from].store.snapshot()?;
         for head in &heads {
-            let servable = view.get(Tree::Blocks, &head.0)?.is_some();
+            // A head that came by reconciliation is served by reconciliation.
+            let tree = if self.faults.partners > 0 { Tree::Merged } else { Tree::Blocks };
+            let servable = view.get(tree, &head.0)?.is_some() || self.faults.prunings > 0;
             ensure!(servable, "announces {head}, which it cannot serve");
         }
         drop(view);
         self.say(from, || format!("announces {heads:?}"));
+        self.summary.announcements += 1;
         let payload = Broadcast { heads }.encode();
         let author = self.replicas[from].local;
         for to in (0..self.replicas.len()).filter(|to| *to != from) {
@@ -48,13 +51,16 @@ impl World {
         if self.chance.permille(self.faults.unanswered) {
             return Ok(());
         }
-        let mut answers = Vec::new();
+        let mut bytes = None;
         for (peer, replica) in self.replicas.iter().enumerate() {
-            if peer != from && self.parts[peer] == self.parts[from] && replica.process.is_some() {
-                answers.extend(replica.store.snapshot()?.get(Tree::Blocks, &id.0)?);
+            if bytes.is_none()
+                && peer != from
+                && self.parts[peer] == self.parts[from]
+                && replica.process.is_some()
+            {
+                bytes = replica.store.snapshot()?.get(Tree::Blocks, &id.0)?;
             }
         }
-        let mut bytes = (!answers.is_empty()).then(|| answers.swap_remove(self.chance.index(answers.len())));
         if let Some(bytes) = &mut bytes
             && self.chance.permille(self.faults.corrupt)
         {

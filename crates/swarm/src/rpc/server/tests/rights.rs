@@ -18,7 +18,7 @@ fn good_argument(method: Method) -> Option<&'static str> {
         | Method::ConsensusRmPeer => Some("da0026<B>"),
         Method::ClusterRecoverLocal | Method::TrackerRecover | Method::TrackerStatus => Some("da0024<C1>"),
         Method::ConsensusLogPin | Method::ConsensusLogUnpin => Some("82a163da0024<C1>a17402"),
-        Method::ClusterAsk | Method::CrdtExchangeHeads => Some("a3010203"),
+        Method::ClusterAsk | Method::CrdtExchangeHeads | Method::CrdtReconcile => Some("a3010203"),
         Method::ClusterExchangeFacts => Some("a101"),
         // These methods have an empty argument, or are refused before the argument is read.
         _ => Some("80"),

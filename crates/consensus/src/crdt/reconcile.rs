@@ -1,0 +1,24 @@
+//! Reconciliation: a peer takes the state of another, the *source*, instead of replaying its blocks
+//! (reference/history.md#catching-up).
+//!
+//! `partners` decides when to reconcile and with whom. A `session` compares the two stores by `ranges` of keys, and
+//! fetches the rows that differ. `answering` is the source's side, which remembers nothing between two questions.
+//! `taking` merges the rows into the pinset.
+
+mod answering;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
+mod messages;
+mod partners;
+mod ranges;
+mod session;
+mod taking;
+
+pub use answering::{Source, status_question};
+pub use messages::{
+    Answer, Asked, Checked, Compared, Comparison, Entries, Entry, FloorMark, Listed, Part, Question, Range,
+    Ranges, Said, Status, StatusQuestion,
+};
+pub(super) use partners::Reconciler;
+pub use taking::HistoryInput;
+pub(super) use taking::{Unfinished, has_reconciled};

@@ -1,0 +1,203 @@
+//! The source's side of a reconciliation. Each answer comes from one snapshot, and takes a bounded number of reads.
+
+use super::{
+    Unfinished,
+    messages::{
+        Answer, Asked, Checked, Compared, Comparison, Entry, FloorMark, Listed, Part, Question, Range, Said,
+        Status, StatusQuestion,
+    },
+    ranges::{MAX_READ, PAGE, Rows, total},
+};
+use crate::crdt::{
+    BlockId, Cut, Floor,
+    chore::Chore,
+    rows::{ElementRow, MergedRow},
+};
+use cluster_core::{
+    pinset::{
+        counters::{Counter, Counters},
+        fingerprint::Fingerprint,
+        stored_pin,
+    },
+    ports::datastore::{MAX_PAGE, Snapshot, StoreError, Tree},
+};
+
+/// An answer that lists rows ends once it has this many bytes.
+const LISTED_BYTES: usize = 1024 * 1024;
+
+/// Maximum number of ranges in a question. Further ones get no answer.
+pub(super) const MAX_RANGES: usize = 256;
+
+/// Maximum number of elements or blocks in a question. Further ones get no answer.
+pub(super) const MAX_ENTRIES: usize = 4096;
+
+/// A peer that answers questions about its state.
+#[derive(Debug, Clone, Copy)]
+pub struct Source {
+    /// A number that is another one after each start of the peer, and after each failure of its store.
+    pub life: u64,
+    /// A follower gives no rows away: nobody vouches for them but their sender.
+    pub is_follower: bool,
+}
+
+impl Source {
+    /// Answers a question.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn answer(self, view: &dyn Snapshot, question: &Question) -> Result<Answer, StoreError> {
+        let state = State::read(view)?;
+        let serves = !self.is_follower && !Chore::read(view)?.is_some_and(|chore| chore.deletes());
+        let mut rows = Rows { view, part: question.part(), cut: Some(&question.cut), read: 0 };
+        let said = match &question.asked {
+            Some(Asked::Status(asked)) => Some(Said::Status(Box::new(state.status(asked)?))),
+            Some(Asked::Compare(asked)) if serves => Some(Said::Compared(compare(&mut rows, &asked.ranges)?)),
+            Some(Asked::List(asked)) if serves => Some(Said::Listed(list(&mut rows, &asked.ranges)?)),
+            Some(Asked::Check(asked)) if serves => {
+                let answers =
+                    asked.entries.iter().take(MAX_ENTRIES).map(|element| state.has_removed(element));
+                Some(Said::Checked(Checked { is_removed: answers.collect::<Result<_, _>>()? }))
+            }
+            _ => None,
+        };
+        Ok(Answer { token: serves.then(|| self.life ^ state.floor.digest()), said })
+    }
+}
+
+/// Makes the question how far another peer is, and whether it has this peer's heads. Returns these heads too.
+///
+/// # Errors
+/// When the store fails.
+pub fn status_question(view: &dyn Snapshot) -> Result<(Question, Vec<BlockId>), StoreError> {
+    let state = State::read(view)?;
+    let heads = state.heads()?;
+    let ids = heads.iter().filter_map(Entry::block).collect();
+    Ok((state.question(heads, false), ids))
+}
+
+/// What a peer has seen.
+pub(super) struct State<'a> {
+    view: &'a dyn Snapshot,
+    pub(super) floor: Floor,
+    pub(super) cut: Cut,
+}
+
+impl<'a> State<'a> {
+    pub(super) fn read(view: &'a dyn Snapshot) -> Result<Self, StoreError> {
+        Ok(Self { view, floor: Floor::read(view)?, cut: Cut::read(view)? })
+    }
+
+    fn merged(&self, id: &[u8]) -> Result<Option<MergedRow>, StoreError> {
+        Ok(self.view.get(Tree::Merged, id)?.as_deref().and_then(MergedRow::decode))
+    }
+
+    /// Describes a block, with its stamp if it is merged.
+    pub(super) fn block(&self, id: &[u8]) -> Result<Entry, StoreError> {
+        Ok(Entry::new(id.to_vec(), self.merged(id)?.unwrap_or_default().stamp))
+    }
+
+    pub(super) fn heads(&self) -> Result<Vec<Entry>, StoreError> {
+        self.view.prefix(Tree::Heads, &[], MAX_PAGE)?.iter().map(|(id, _)| self.block(id)).collect()
+    }
+
+    /// Returns whether the pinset has the changes of `block` and of all its ancestors.
+    pub(super) fn has(&self, block: &Entry) -> Result<bool, StoreError> {
+        Ok(self.floor.covers(block.stamp())
+            || self.merged(&block.key)?.is_some_and(|row| self.cut.includes(&row)))
+    }
+
+    /// Returns whether `element` is known to be removed, rather than not known at all.
+    fn has_removed(&self, element: &Entry) -> Result<bool, StoreError> {
+        let Some(block) = element.block() else { return Ok(false) };
+        let has_row = |tree, key: &[u8]| self.view.get(tree, key).map(|row| row.is_some());
+        Ok(!has_row(Tree::Elements, &element.key)?
+            && (self.floor.covers(element.stamp())
+                || has_row(Tree::Merged, &block.0)?
+                || has_row(Tree::Tombstones, &element.key)?))
+    }
+
+    pub(super) fn question(&self, blocks: Vec<Entry>, wants_floor: bool) -> Question {
+        let asked = StatusQuestion { floor: FloorMark::of(&self.floor), blocks, wants_floor };
+        Question { asked: Some(Asked::Status(asked)), ..Question::default() }
+    }
+
+    pub(super) fn status(&self, asked: &StatusQuestion) -> Result<Status, StoreError> {
+        let count = |counter| Counters::read(self.view, counter);
+        Ok(Status {
+            mark: FloorMark::of(&self.floor),
+            floor: if asked.wants_floor { self.floor.clone() } else { Floor::default() },
+            heads: self.heads()?,
+            cut: self.cut.clone(),
+            has: asked
+                .blocks
+                .iter()
+                .take(MAX_ENTRIES)
+                .map(|block| self.has(block))
+                .collect::<Result<_, _>>()?,
+            rows: count(Counter::Elements)? + count(Counter::Tombstones)?,
+            blocks: count(Counter::Merged)?,
+            digest: Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
+            is_unfinished: Unfinished::read(self.view)?.is_some(),
+            has_chore: Chore::read(self.view)?.is_some(),
+        })
+    }
+}
+
+fn compare(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Compared, StoreError> {
+    let mut compared = Compared::default();
+    for range in ranges.iter().take(MAX_RANGES) {
+        compared.ranges.push(match rows.parts(&range.prefix)? {
+            None => Comparison { is_too_large: true, ..Comparison::default() },
+            Some(parts) if Some(total(&parts).sum) == range.sum => {
+                Comparison { is_same: true, counts: vec![total(&parts).count], ..Comparison::default() }
+            }
+            Some(parts) => Comparison {
+                names: parts.keys().copied().collect(),
+                counts: parts.values().map(|part| part.count).collect(),
+                sums: parts.values().map(|part| part.sum).collect(),
+                ..Comparison::default()
+            },
+        });
+        if rows.read > MAX_READ {
+            break;
+        }
+    }
+    Ok(compared)
+}
+
+fn list(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Listed, StoreError> {
+    let (mut listed, mut bytes) = (Listed::default(), 0);
+    for range in ranges.iter().take(MAX_RANGES) {
+        let mut cursor = rows.cursor(range);
+        while !cursor.is_done() {
+            for (key, row) in cursor.next_page_of(rows.view, PAGE)? {
+                if bytes >= LISTED_BYTES || rows.read > MAX_READ {
+                    return Ok(listed);
+                }
+                rows.read += 1;
+                listed.after.clone_from(&key);
+                let Some(mut entry) = rows.entry(key, &row) else { continue };
+                if rows.part == Part::Elements {
+                    entry.value = value_of(rows.view, &entry.key, &row)?;
+                }
+                bytes += entry.key.len() + entry.value.len();
+                listed.entries.push(entry);
+            }
+        }
+        listed.finished += 1;
+        listed.after.clear();
+    }
+    Ok(listed)
+}
+
+/// Reads the encoded pin of an element. That of a winning element is in [`Tree::Pins`].
+fn value_of(view: &dyn Snapshot, key: &[u8], row: &[u8]) -> Result<Vec<u8>, StoreError> {
+    if let Some(value) = ElementRow::decode(row).and_then(|row| row.value) {
+        return Ok(value);
+    }
+    let pin = view.get(Tree::Pins, &key[..key.len().saturating_sub(size_of::<BlockId>())])?;
+    // An empty pin would replace the intact ones on other peers.
+    let missing =
+        || StoreError::Damaged { path: "the pinset".into(), detail: "an element has no pin".to_owned() };
+    Ok(stored_pin::value(&pin.ok_or_else(missing)?).to_vec())
+}

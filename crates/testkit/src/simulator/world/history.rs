@@ -1,0 +1,151 @@
+//! Simulates reconciliations, prunings and backups.
+
+use super::super::{oracle::Claims, verdict::rows};
+use super::{
+    Context, CrdtInput, Datastore, EngineInput, Happening, Input, Item, Name, Peer, Result, Tree, World,
+};
+use cluster_consensus::crdt::{
+    Cut, Floor,
+    reconcile::{HistoryInput, Question, Source, status_question},
+};
+use cluster_core::{PeerId, pinset::format};
+use std::sync::Arc;
+
+impl World {
+    pub(super) fn plan_history(&mut self) {
+        let (peers, duration) = (self.faults.replicas, self.faults.duration);
+        for _ in 0..self.faults.prunings {
+            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            self.plan_in(at, peer, Happening::Prune);
+        }
+        for _ in 0..self.faults.restores {
+            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            self.plan_in(at, peer, Happening::Backup);
+            let later = self.chance.within(at..duration);
+            self.plan_in(later, peer, Happening::Restore);
+        }
+    }
+
+    /// Makes a replica that has started and its running neighbours partners of each other.
+    pub(super) fn connect(&mut self, peer: Peer) -> Result<()> {
+        let count = self.replicas.len();
+        let is_near = |other: &Peer| {
+            let distance = peer.abs_diff(*other);
+            (1..=self.faults.partners / 2).contains(&distance.min(count - distance))
+        };
+        for other in Vec::from_iter((0..count).filter(is_near)) {
+            if self.replicas[other].process.is_some() {
+                self.run_engine(peer, EngineInput::Partner(self.replicas[other].local))?;
+                self.run_engine(other, EngineInput::Partner(self.replicas[peer].local))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn tell_engine(&mut self, peer: Peer, input: EngineInput) {
+        let (life, wait) = (self.replicas[peer].life, self.delay());
+        self.plan_in(wait, peer, Happening::Engine { life, input: Box::new(input) });
+    }
+
+    pub(super) fn ask(
+        &mut self,
+        peer: Peer,
+        source: PeerId,
+        number: u64,
+        question: Box<Question>,
+    ) -> Result<()> {
+        let source =
+            self.replicas.iter().position(|replica| replica.local == source).context("asks a stranger")?;
+        let (life, wait) = (self.replicas[peer].life, self.delay());
+        self.summary.questions += 1;
+        self.plan_in(wait, peer, Happening::Question { life, source, number, question });
+        Ok(())
+    }
+
+    pub(super) fn on_question(
+        &mut self,
+        peer: Peer,
+        source: Peer,
+        number: u64,
+        question: &Question,
+    ) -> Result<()> {
+        let mut answer = None;
+        if self.reaches(peer, source) && !self.chance.permille(self.faults.unanswered / 2) {
+            let replica = &self.replicas[source];
+            let life = u64::from(replica.life) << 32 | u64::from(replica.failures);
+            answer = Some(Source { life, is_follower: false }.answer(&*replica.store.snapshot()?, question)?);
+        }
+        self.say(peer, || format!("asks {source} {question:?}: {answer:?}"));
+        self.tell_engine(peer, EngineInput::Answered(number, answer));
+        Ok(())
+    }
+
+    /// Commits a step of a reconciliation or a pruning in a batch of its own, so that the oracle can judge it.
+    pub(super) fn on_history(&mut self, peer: Peer, number: u64, input: Box<HistoryInput>) -> Result<()> {
+        self.on_commit(peer)?;
+        self.say(peer, || format!("takes {input:?}"));
+        let now = self.now;
+        let Some(process) = self.replicas[peer].working() else { return Ok(()) };
+        match *input {
+            HistoryInput::Finish { .. } => self.summary.reconciled += 1,
+            HistoryInput::Abort => self.summary.cut += 1,
+            HistoryInput::Prune { .. } => self.summary.prunings += 1,
+            _ => {}
+        }
+        process.items.push(Item::History);
+        process.writer.stage(Input::Backend(CrdtInput::History(number, input)), now);
+        self.on_commit(peer)
+    }
+
+    pub(super) fn on_prune(&mut self, peer: Peer) -> Result<()> {
+        let replica = &self.replicas[peer];
+        let view = replica.store.snapshot()?;
+        let (cut, (_, heads)) = (Cut::read(&*view)?, status_question(&*view)?);
+        if replica.process.as_ref().is_some_and(|process| !process.broken) && !heads.is_empty() {
+            let floor = Floor::over(&cut, &*replica.store, self.now)?;
+            let (life, input) =
+                (replica.life, CrdtInput::History(0, Box::new(HistoryInput::Prune { floor, heads })));
+            // A real peer waits for the others to confirm.
+            let wait = self.chance.within(0..3000);
+            self.plan_in(wait, peer, Happening::Stage { life, input });
+        }
+        Ok(())
+    }
+
+    pub(super) fn on_backup(&mut self, peer: Peer) {
+        let replica = &mut self.replicas[peer];
+        if replica.working().is_some() {
+            replica.backup = Some((replica.store.power_cut(), replica.model.clone()));
+        }
+    }
+
+    pub(super) fn on_restore(&mut self, peer: Peer) -> Result<()> {
+        let Some((store, model)) = self.replicas[peer].backup.take() else { return Ok(()) };
+        self.on_crash(peer)?;
+        self.say(peer, || "gets its old backup".to_owned());
+        format::forget_releases(&store)?;
+        let replica = &mut self.replicas[peer];
+        (replica.store, replica.model, replica.was_restored) = (Arc::new(store), model, true);
+        self.summary.restores += 1;
+        Ok(())
+    }
+
+    /// Has the oracle judge the store after a step of a reconciliation or a pruning.
+    pub(super) fn adopt(&mut self, peer: Peer) -> Result<()> {
+        let replica = &mut self.replicas[peer];
+        let names = |tree| -> Result<Vec<(Vec<u8>, Name)>> {
+            let split = |key: &[u8]| key.split_last_chunk().map(|(pin, block)| (pin.to_vec(), *block));
+            rows(replica, tree)?.iter().map(|(key, _)| split(key).context("a key names no block")).collect()
+        };
+        let view = replica.store.snapshot()?;
+        let claims = Claims {
+            elements: names(Tree::Elements)?.into_iter().collect(),
+            tombstones: names(Tree::Tombstones)?.into_iter().collect(),
+            merged: names(Tree::Merged)?.into_iter().map(|(_, block)| block).collect(),
+            pruned: Floor::read(&*view)?.runs,
+            has_walks: !Cut::read(&*view)?.open_walks.is_empty(),
+            has_heads: !names(Tree::Heads)?.is_empty(),
+        };
+        replica.model.adopt(claims, &self.blocks)
+    }
+}
