@@ -8,10 +8,7 @@ use crate::{
 use cluster_daemon::{
     Environment,
     config::ConfigFormat,
-    follow::{
-        self, DEFAULT_GATEWAY, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState,
-        StopAnswer,
-    },
+    follow::{self, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState, StopAnswer},
 };
 use std::{
     io::{self, BufWriter, Write},
@@ -82,7 +79,6 @@ fn init(
     let gateway = gateway.or_else(|| environment.text("IPFS_GATEWAY").map(str::to_owned));
     // Scripts that invoke this binary as `ipfs-cluster-follow` expect a `service.json`.
     let format = if follower.program() == GO_NAME { ConfigFormat::Json } else { ConfigFormat::Toml };
-    let gateway = gateway.unwrap_or_else(|| DEFAULT_GATEWAY.to_owned());
     follow::init(follower, &InitFollower { url, gateway, format, ipfs, public }, environment)
 }
 

@@ -21,6 +21,7 @@ mod node_upkeep;
 mod numbers;
 mod opened_content;
 mod public;
+mod public_file;
 mod raft_member;
 mod raft_numbers;
 mod running_peer;
@@ -31,6 +32,7 @@ mod traces;
 pub(crate) use counts::Counts;
 pub use error::DaemonError;
 pub use joining::Bootstrap;
+pub(crate) use public_file::PublicFile;
 pub use raft_member::Membership;
 pub use running_peer::RunningPeer;
 

@@ -17,7 +17,6 @@ mod time_left;
 
 pub use error::FollowError;
 pub use figures::SyncFigures;
-pub use gateway::DEFAULT_GATEWAY;
 pub use info::{Info, SourceState, info};
 pub use init::{InitFollower, init};
 pub use list::{line, list_stored};

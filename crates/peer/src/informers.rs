@@ -11,7 +11,7 @@ use crate::PeerReport;
 use cluster_core::{
     Metric,
     metric::{FREE_SPACE, UnixNanos},
-    ports::swarm::PeerEvent,
+    ports::{PeerSet, swarm::PeerEvent},
 };
 use cluster_runtime::now;
 use gauge::{Gauge, Reading};
@@ -30,6 +30,10 @@ use tokio::{
 /// Minimum interval between bursts (unscheduled broadcasts of all metrics) of one kind. Requests made during the
 /// interval are coalesced into one burst at its end.
 const BURST_GAP: Duration = Duration::from_secs(2);
+
+/// The gap between bursts for new listeners grows by [`BURST_GAP`] for each this many members. Every new connection asks
+/// for a burst, and every burst reaches all members, so that a large cluster would do little else.
+const MEMBERS_PER_GAP: usize = 50;
 
 /// A handle for requesting a *burst*: an unscheduled broadcast of all metrics. Its methods never block, and all clones
 /// notify the same worker.
@@ -188,11 +192,12 @@ impl InformersWorker {
                     gauge.pause_after_failure()
                 }
             };
+            let gaps = 1 + self.parts.board.members().len() / MEMBERS_PER_GAP;
             tokio::select! {
                 () = sleep(pause) => {}
-                () = bursts.next() => {}
-                () = greetings.next() => {}
-                () = reports.next(), if matches!(gauge, Gauge::Ping { .. }) => {}
+                () = bursts.next(BURST_GAP) => {}
+                () = greetings.next(BURST_GAP * gaps as u32) => {}
+                () = reports.next(BURST_GAP), if matches!(gauge, Gauge::Ping { .. }) => {}
             }
         }
     }
@@ -227,12 +232,12 @@ impl<T> Requests<T> {
         Self { receiver: sender.subscribe(), not_before: Instant::now() }
     }
 
-    /// Waits for a request, and until [`BURST_GAP`] has passed since the last one was granted.
-    async fn next(&mut self) {
+    /// Waits for a request, and for the end of the last one's gap. The next one is granted after `gap` at the earliest.
+    async fn next(&mut self, gap: Duration) {
         // This never fails, because the worker itself holds a sender.
         if self.receiver.changed().await.is_ok() {
             sleep_until(self.not_before).await;
         }
-        self.not_before = Instant::now() + BURST_GAP;
+        self.not_before = Instant::now() + gap;
     }
 }

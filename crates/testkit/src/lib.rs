@@ -9,6 +9,7 @@ pub mod dice;
 pub mod failing_disk;
 pub mod file_server;
 #[cfg(feature = "hostile")]
+pub mod home_router;
 pub mod hostile;
 pub mod kubo;
 #[cfg(feature = "many-peers")]

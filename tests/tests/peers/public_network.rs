@@ -5,14 +5,16 @@ mod closed_network;
 mod gateway;
 mod hostile;
 mod named_addresses;
+mod reach;
 mod speed;
 
 use closed_network::{ClosedNetwork, QUIC, TCP, gauge, public_id, until};
-use cluster_testkit::{content::random_bytes, file_server::FileServer, kubo::Kubo};
+use cluster_testkit::{content::random_bytes, kubo::Kubo};
 use cluster_tests::{
     content_peer::{ContentPeer, Holder},
     follower::{Follower, NAME, published_by},
 };
+use serde_json::json;
 use std::fs;
 
 /// Adds a file of three blocks, and returns its CID once it is pinned.
@@ -32,9 +34,13 @@ fn provide_folder(stranger: &Kubo) -> (String, u64) {
     }
     let path = folder.path().to_str().unwrap();
     let cid = stranger.ipfs(&["add", "-rQ", "--cid-version=0", "--raw-leaves", path]).unwrap();
-    until("the stranger has announced its folder", || stranger.ipfs(&["routing", "provide", &cid]).is_ok());
+    provide(stranger, &cid);
     let blocks = 1 + stranger.ipfs(&["refs", "-ru", &cid]).unwrap().lines().count();
     (cid, blocks as u64)
+}
+
+fn provide(stranger: &Kubo, cid: &str) {
+    until("the stranger has announced it", || stranger.ipfs(&["routing", "provide", cid]).is_ok());
 }
 
 fn fetch(stranger: &Kubo, cid: &str) {
@@ -112,15 +118,21 @@ fn content_comes_from_outside_once() {
 }
 
 #[test]
-fn a_peer_without_a_public_address_is_reached_through_a_relay() {
-    let test = "a_peer_without_a_public_address_is_reached_through_a_relay";
+fn a_folder_comes_from_several_providers_of_which_none_has_all() {
+    let test = "a_folder_comes_from_several_providers_of_which_none_has_all";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
-    let peer =
-        network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/4001")]);
-    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
-    until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
-    assert!(closed_network::public_address(&peer).contains("/p2p-circuit/"));
-    fetch(&reader, &file);
+    let (peer, holders) = (network.peer(None, &[]), [&network.stranger(), &network.servers[0]]);
+    let files = holders.map(|holder| holder.add_random(2 << 20).unwrap());
+    let links = json!(files.each_ref().map(|file| json!({"/": file})));
+    fs::write(peer.path("links"), links.to_string()).unwrap();
+    let root = holders[0].ipfs(&["dag", "put", peer.path("links").to_str().unwrap()]).unwrap();
+    provide(holders[0], &root);
+    provide(holders[1], &files[1]);
+    peer.ctl(&["pin", "add", "--no-status", &root]).unwrap();
+    peer.until_pinned(&root).unwrap();
+    for (holder, file) in holders.iter().zip(&files) {
+        assert!(peer.get(&format!("/ipfs/{file}"), &[]).unwrap().body == holder.read_offline(file).unwrap());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -131,13 +143,18 @@ async fn a_follower_needs_no_kubo() {
     let holder = network.stranger();
     let (folder, _) = provide_folder(&holder);
     publisher.ctl(&["pin", "add", "--no-status", &folder]).unwrap();
-    let template = FileServer::start(&published_by(&publisher.peer).unwrap()).unwrap();
-    let (mut follower, url) = (Follower::alone().unwrap(), template.url("/service.toml"));
+    let template = publisher.path("service.toml");
+    fs::write(&template, published_by(&publisher.peer).unwrap()).unwrap();
+    let published = holder.ipfs(&["add", "-Qw", template.to_str().unwrap()]).unwrap();
+    provide(&holder, &published);
+    let url = format!("/ipns/{}/service.toml", holder.ipfs(&["name", "publish", "-Q", &published]).unwrap());
+    let mut follower = Follower::alone().unwrap();
     network.variables().iter().for_each(|(name, value)| follower.set_variable(name, value));
     assert!(follower.refused(&[NAME, "init", "--public", &url]).await.unwrap().contains("--ipfs embedded"));
     let said = follower.said(&[NAME, "init", "--ipfs", "embedded", "--public", &url]).await.unwrap();
     assert!(said.contains("all its content becomes public"), "{said}");
     let mut running = follower.start(&[NAME, "run"]).unwrap();
     follower.until_listed(&mut running, "the pin", |list| list.starts_with("pinned ")).await.unwrap();
-    assert!(follower.said(&[NAME, "info"]).await.unwrap().contains("IPFS peer online: true"));
+    let info = follower.said(&[NAME, "info"]).await.unwrap();
+    assert!(info.contains("IPFS peer online: true") && info.contains("Available (ipns://"), "{info}");
 }

@@ -84,8 +84,9 @@ pub enum IpfsError {
     MissingBlock(Box<LongCid>),
     /// Nobody sent a block that a pin or path needs.
     #[error(
-        "no peer of the cluster has the block {0}, and no gateway in ipfs_connector.embedded.gateways sent it; add \
-         the content, or name a gateway that has it"
+        "no peer of the cluster has the block {0}, and nobody outside sent it; add the content, name a gateway that \
+         has it in ipfs_connector.embedded.gateways, or see to it that ipfs_connector.embedded.public is on and \
+         somebody provides it"
     )]
     NobodyHas(Box<LongCid>),
     /// A block of a pin cannot be read from the daemon, or does not match its CID.

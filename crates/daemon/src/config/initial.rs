@@ -19,9 +19,10 @@ impl Config {
         environment: &Environment,
     ) -> Result<Self, ConfigError> {
         let mut document = Document::without_file(EngineKind::Fjall, ConsensusKind::Crdt);
-        document.become_follower(socket);
+        Self::become_follower(&mut document, base, socket)?;
         document.overlay(environment);
-        document.check(base).map_err(of_environment)
+        let fixed_links = environment.text("IPFS_NS_MAP").unwrap_or_default().to_owned();
+        Ok(Self { fixed_links, ..document.check(base).map_err(of_environment)? })
     }
 
     /// Builds the configuration that `init` starts from. It has default settings, trusts every peer and has no secret,

@@ -112,7 +112,13 @@ impl Config {
         role: Role<'_>,
         lookup: Lookup,
     ) -> Result<(Loaded, String), ConfigError> {
-        let (text, sourced) = source::read(url, base, lookup)?;
+        let own = match role {
+            Role::Follower { socket } if url.in_ipfs().is_some() => {
+                Some(Self::initial_follower(base, socket, environment)?)
+            }
+            _ => None,
+        };
+        let (text, sourced) = source::read(url, base, own.as_ref(), lookup)?;
         let (place, format) = (sourced.url.to_string(), ConfigFormat::of_text(&text));
         let entries = read_entries(&text, &place, format)?;
         let mut loaded = Self::from_entries(&entries, &place, format, base, environment, role)?;
@@ -167,6 +173,22 @@ impl Config {
         Self::from_entries(&entries, &place, format, base, environment, Role::Peer)
     }
 
+    /// Gives `document` the API and the node of the follower in `base`.
+    pub(super) fn become_follower(
+        document: &mut Document,
+        base: &Path,
+        socket: &str,
+    ) -> Result<(), ConfigError> {
+        document.become_follower(socket);
+        let path = base.join(FOLLOWER_NODE);
+        if !path.exists() {
+            return Ok(());
+        }
+        let place = path.display().to_string();
+        let entries = read_entries(&Self::read(&path)?, &place, ConfigFormat::Toml)?;
+        document.take_node_from(&entries).map_err(|mistakes| ConfigError::Mistakes { place, mistakes })
+    }
+
     fn from_entries(
         entries: &[Entry],
         place: &str,
@@ -180,15 +202,7 @@ impl Config {
         }
         let mut document = Document::of_file(entries, format);
         if let Role::Follower { socket } = role {
-            document.become_follower(socket);
-            let path = base.join(FOLLOWER_NODE);
-            if path.exists() {
-                let place = path.display().to_string();
-                let entries = read_entries(&Self::read(&path)?, &place, ConfigFormat::Toml)?;
-                document
-                    .take_node_from(&entries)
-                    .map_err(|mistakes| ConfigError::Mistakes { place, mistakes })?;
-            }
+            Self::become_follower(&mut document, base, socket)?;
         }
         document.overlay(environment);
         let refuse = |mistakes| ConfigError::Mistakes { place: place.to_owned(), mistakes };

@@ -9,6 +9,7 @@ pub use fetch::FetchError;
 pub use url::{SourceUrl, SourceUrlError};
 
 use super::{
+    Config,
     format::ConfigFormat,
     mistake::{Mistake, Origin, wrong},
     syntax::Entry,
@@ -75,7 +76,7 @@ pub(crate) enum Lookup {
 pub(super) fn find(entries: &[Entry]) -> Option<Result<(SourceUrl, Vec<Mistake>), Mistake>> {
     let entry = entries.iter().find(|entry| entry.path == KEY && entry.value != "")?;
     let url = match entry.value.as_str() {
-        Some(text) => SourceUrl::parse(text).map_err(|error| error.to_string()),
+        Some(text) => SourceUrl::parse_or_in_ipfs(text).map_err(|error| error.to_string()),
         None => Err("not a text".to_owned()),
     };
     let url = url.map_err(|reason| {
@@ -89,10 +90,12 @@ pub(super) fn find(entries: &[Entry]) -> Option<Result<(SourceUrl, Vec<Mistake>)
     Some(url.map(|url| (url, others.collect())))
 }
 
-/// Fetches the configuration from `url`, or reads the copy cached in `base`.
+/// Fetches the configuration from `url`, or reads the copy cached in `base`. `own` has the settings that a follower has
+/// without it.
 pub(super) fn read(
     url: SourceUrl,
     base: &Path,
+    own: Option<&Config>,
     lookup: Lookup,
 ) -> Result<(Zeroizing<String>, Sourced), SourceError> {
     let copy = KeptCopy::in_folder(base);
@@ -101,7 +104,7 @@ pub(super) fn read(
     {
         return Ok((text, Sourced { url, unavailable: None }));
     }
-    let why = match fetch::get(&url) {
+    let why = match fetch::get(&url, own, base) {
         Ok(text) => return Ok((text, Sourced { url, unavailable: None })),
         Err(why) => why,
     };

@@ -138,7 +138,7 @@ impl Assembly {
             informers.report_public_node();
         }
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
-        let names = names::resolver(prepared, routing.clone())?;
+        let names = names::resolver(&prepared.config, &prepared.base, routing.clone())?;
         if let Some(node) = &content.node {
             node_pins::await_next_second(node).await;
         }

@@ -1,21 +1,22 @@
 //! Gives the resolver of names its sources.
 
 use super::DaemonError;
-use crate::prepared::Prepared;
+use crate::Config;
 use cluster_core::ports::{BoxFuture, content::SourceError};
 use cluster_names::{Dns, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 /// The folder of the IPNS records, below the peer's.
 const RECORDS_FOLDER: &str = "ipns-records";
 
 pub(super) fn resolver(
-    prepared: &Prepared,
+    config: &Config,
+    base: &Path,
     public: Option<Arc<dyn PublicRouting>>,
 ) -> Result<Resolver, DaemonError> {
-    let path = prepared.base.join(RECORDS_FOLDER);
+    let path = base.join(RECORDS_FOLDER);
     let records = RecordStore::open(path.clone()).map_err(|cause| DaemonError::Records { path, cause })?;
-    let fixed = prepared.config.fixed_links.parse()?;
+    let fixed = config.fixed_links.parse()?;
     Ok(Resolver::new(NameSources { records, fixed, dns: Arc::new(SystemDns), public }))
 }
 

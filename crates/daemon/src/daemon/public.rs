@@ -1,7 +1,7 @@
 //! Ties the embedded node to the public IPFS network.
 
 use super::{DaemonError, node_numbers, settings};
-use crate::{config::EmbeddedConfig, prepared::Prepared};
+use crate::{Config, config::EmbeddedConfig, prepared::Prepared};
 use cluster_core::{
     Cid, PeerId,
     ports::{
@@ -54,7 +54,7 @@ impl Public {
             stop: stop.clone(),
         };
         let stop = stop.drop_guard();
-        let (network, thread) = PublicNetwork::start(config(prepared, embedded), parts).await?;
+        let (network, thread) = PublicNetwork::start(config(&prepared.config, embedded), parts).await?;
         node_numbers::register_public(numbers, &network)?;
         let face = Arc::new(Face { network, keys });
         node.go_public(Arc::<Face>::downgrade(&face));
@@ -78,17 +78,17 @@ impl Public {
     }
 }
 
-fn config(prepared: &Prepared, embedded: &EmbeddedConfig) -> PublicConfig {
+pub(super) fn config(config: &Config, embedded: &EmbeddedConfig) -> PublicConfig {
     PublicConfig {
         listen: embedded.public_listen_multiaddress.clone(),
         announce: embedded.public_announce_multiaddress.clone(),
         bootstrap: embedded.public_bootstrap.clone(),
         routers: embedded.public_routers.clone(),
         max_connections: embedded.public_max_connections,
-        memory_bytes: prepared.config.cluster.resource_manager.memory_limit_bytes.unwrap_or(0),
-        store_bytes: prepared.config.datastore.memory_budget.bytes(),
+        memory_bytes: config.cluster.resource_manager.memory_limit_bytes.unwrap_or(0),
+        store_bytes: config.datastore.memory_budget.bytes(),
         upload_max: NonZeroU64::new(embedded.public_upload_max.bytes()),
-        port_mapping: prepared.config.cluster.enable_port_mapping,
+        port_mapping: config.cluster.enable_port_mapping,
         agent: settings::AGENT.to_owned(),
     }
 }

@@ -1,11 +1,11 @@
-//! Finds the URL of a configuration. Users may also give a name or path in IPFS, which is fetched through a gateway
+//! Finds the URL of a configuration. Users may also give a name or path in IPFS, which is fetched through a gateway or by a public node
 //! (reference/cluster-follow.md#init).
 
 use super::FollowError;
 use crate::config::{SourceUrl, SourceUrlError};
 
 /// The gateway of an IPFS daemon on this machine.
-pub const DEFAULT_GATEWAY: &str = "http://127.0.0.1:8080";
+const DEFAULT_GATEWAY: &str = "http://127.0.0.1:8080";
 
 /// Where a configuration is fetched from.
 #[derive(Debug, PartialEq)]
@@ -17,7 +17,8 @@ pub(super) struct ConfigLocation {
 
 /// Resolves `text` to the URL of a configuration. Accepts an HTTP URL, an IPNS name with an optional path
 /// (`example.org`, `/ipns/example.org`, `ipns://example.org`), or an IPFS path (`/ipfs/…`, `ipfs://…`).
-pub(super) fn resolve(text: &str, gateway: &str) -> Result<ConfigLocation, FollowError> {
+/// Without a gateway, the URL has the scheme `ipns` or `ipfs`.
+pub(super) fn resolve(text: &str, gateway: Option<&str>) -> Result<ConfigLocation, FollowError> {
     let text = text.trim();
     if text.is_empty() {
         return Err(FollowError::NoUrl);
@@ -33,6 +34,10 @@ pub(super) fn resolve(text: &str, gateway: &str) -> Result<ConfigLocation, Follo
         Some((scheme, _)) => return Err(refused(SourceUrlError::Scheme { scheme: scheme.to_owned() })),
         None if text.starts_with("/ipns/") || text.starts_with("/ipfs/") => text.to_owned(),
         None => format!("/ipns/{}", text.trim_start_matches('/')),
+    };
+    let Some(gateway) = gateway else {
+        let url = SourceUrl::parse_or_in_ipfs(&path[1..].replacen('/', "://", 1)).map_err(refused)?;
+        return Ok(ConfigLocation { url, by_gateway: false });
     };
     let gateway = match gateway.trim() {
         "" => DEFAULT_GATEWAY.to_owned(),
@@ -64,17 +69,18 @@ mod tests {
             ("ipfs://bafkqaaa/x", "http://gate", "http://gate/ipfs/bafkqaaa/x"),
             ("/ipfs/bafkqaaa", "http://gate", "http://gate/ipfs/bafkqaaa"),
         ] {
-            let place = resolve(text, gateway).unwrap();
+            let place = resolve(text, Some(gateway)).unwrap();
             assert_eq!(place.url.expose(), expected, "{text}");
             assert_eq!(place.by_gateway, !text.starts_with("http"), "{text}");
         }
-        assert!(matches!(resolve(" ", ""), Err(FollowError::NoUrl)));
+        assert_eq!(resolve("example.org/a", None).unwrap().url.in_ipfs(), Some(("ipns", "example.org", "a")));
+        assert!(matches!(resolve(" ", None), Err(FollowError::NoUrl)));
         for (text, gateway, what) in [
             ("ftp://example.org", "", "the configuration's URL"),
             ("http://", "", "the configuration's URL"),
             ("example.org", "ftp://gate", "the gateway"),
         ] {
-            let error = resolve(text, gateway).unwrap_err().to_string();
+            let error = resolve(text, Some(gateway)).unwrap_err().to_string();
             assert!(error.starts_with(what), "{error}");
         }
     }

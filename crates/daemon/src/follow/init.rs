@@ -18,8 +18,8 @@ use std::{
 pub struct InitFollower {
     /// The URL of the configuration, or an IPNS name or IPFS path to fetch through `gateway`.
     pub url: Option<String>,
-    /// URL of the IPFS gateway that resolves names (`--gateway`).
-    pub gateway: String,
+    /// URL of the IPFS gateway that resolves names (`--gateway`). Without it, a public node does, or the local gateway.
+    pub gateway: Option<String>,
     /// Format of the configuration file to write.
     pub format: ConfigFormat,
     /// What holds the content (`--ipfs`).
@@ -41,7 +41,8 @@ pub fn init(
     if options.public && options.ipfs != IpfsKind::Embedded {
         return Err(FollowError::PublicKubo);
     }
-    let place = gateway::resolve(options.url.as_deref().unwrap_or_default(), &options.gateway)?;
+    let gateway = options.gateway.as_deref().or((!options.public).then_some(""));
+    let place = gateway::resolve(options.url.as_deref().unwrap_or_default(), gateway)?;
     let base = follower.base();
     if fs::symlink_metadata(base).is_ok() {
         return Err(FollowError::Exists { path: base.to_owned() });

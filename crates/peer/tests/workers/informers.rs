@@ -397,6 +397,17 @@ async fn a_new_listener_gets_all_metrics_and_many_listeners_share_a_burst() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_large_cluster_greets_new_listeners_less_often() {
+    let mut r = Running::start(only_ping(), 0);
+    (0..200).for_each(|_| r.board.count_as_member(PeerId::random(), TTL));
+    r.next(PING).await;
+    for at in [0, 10_000] {
+        r.informers.on_peer(PeerEvent::ListensToMetrics(PeerId::random()));
+        assert_eq!(r.times(PING, 1).await, [at]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_burst_that_nobody_heard_does_not_delay_the_one_for_a_new_listener() {
     let mut r = Running::start(only_ping(), 0);
     r.next(PING).await;

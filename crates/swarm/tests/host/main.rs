@@ -14,4 +14,3 @@ mod peers_file;
 mod port_mapping;
 mod raft;
 mod relaying;
-mod router;

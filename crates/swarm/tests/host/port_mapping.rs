@@ -3,18 +3,22 @@
 use crate::{
     harness::{Host, config},
     namespaces::{Lines, MACHINE, command},
-    router::{self, OTHER_PORT, OUTSIDE},
 };
 use cluster_core::{Multiaddr, ports::Network};
+use cluster_testkit::home_router::{self, OTHER_PORT};
 use cluster_testkit::two_sides::TwoSides;
 use cluster_testkit::waiting::eventually;
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 use std::{
     env,
+    net::Ipv4Addr,
     process::{Command, Stdio},
     time::Duration,
 };
 use tokio::process::Child;
+
+/// The router's external address.
+const OUTSIDE: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
 
 const PEER: u8 = 0;
 const ROUTER: u8 = 1;
@@ -65,7 +69,7 @@ async fn peer_child() {
 fn router_child() {
     if let Ok(speaks) = env::var(SPEAKS) {
         let (protocol, inside) = speaks.split_once(' ').unwrap();
-        router::run(protocol, inside.parse().unwrap());
+        home_router::run(protocol, inside.parse().unwrap(), OUTSIDE);
     }
 }
 

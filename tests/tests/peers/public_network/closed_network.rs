@@ -50,10 +50,7 @@ impl ClosedNetwork {
     pub(super) fn new_ip(&self) -> String {
         self.machines.set(self.machines.get() + 1);
         let ip = format!("3fff:{}::1", self.machines.get());
-        let added = Command::new("ip")
-            .args(["-6", "addr", "add", &format!("{ip}/128"), "dev", "lo", "nodad"])
-            .status();
-        assert!(added.unwrap().success());
+        run(&format!("ip -6 addr add {ip}/128 dev lo nodad"));
         ip
     }
 
@@ -75,6 +72,7 @@ impl ClosedNetwork {
             // Kubo's sweep loses keys on so small a network, and to its limits all callers seem to have one address.
             config["Provide"]["DHT"]["SweepEnabled"] = false.into();
             config["Swarm"]["ResourceMgr"]["Enabled"] = false.into();
+            config["AutoNAT"]["ServiceMode"] = "enabled".into();
             config["Internal"]["Libp2pForceReachability"] = "public".into();
         };
         Kubo::start_with(&self.binary, edit).unwrap()
@@ -117,6 +115,10 @@ impl ClosedNetwork {
 
 const METRICS: &str = "CLUSTER_METRICS_PROMETHEUSENDPOINT";
 
+pub(super) fn run(command: &str) {
+    assert!(Command::new("sh").args(["-c", command]).status().unwrap().success(), "{command}");
+}
+
 pub(super) fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + LIMIT;
     while !holds() {
@@ -137,8 +139,12 @@ pub(super) fn public_id(peer: &ContentPeer) -> String {
     ipfs_of(peer)["id"].as_str().unwrap().to_owned()
 }
 
+pub(super) fn public_addresses(peer: &ContentPeer) -> Vec<String> {
+    serde_json::from_value(ipfs_of(peer)["addresses"].take()).unwrap()
+}
+
 pub(super) fn public_address(peer: &ContentPeer) -> String {
-    ipfs_of(peer)["addresses"][0].as_str().unwrap().to_owned()
+    public_addresses(peer).swap_remove(0)
 }
 
 /// Reads the metric `ipfscluster_public_<name>`.

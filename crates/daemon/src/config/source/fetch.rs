@@ -1,6 +1,7 @@
-//! Fetches a configuration with an HTTP GET, subject to a timeout and a size limit.
+//! Fetches a configuration with an HTTP GET or from the public IPFS network, subject to a timeout and a size limit.
 
 use super::url::SourceUrl;
+use crate::{Config, daemon::PublicFile};
 use cluster_core::{
     is_reached_directly,
     text::{self, NotText},
@@ -15,6 +16,7 @@ use std::{
     error::Error,
     io::Read,
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    path::Path,
     sync::Arc,
     time::Duration,
 };
@@ -74,10 +76,21 @@ pub enum FetchError {
     Thread(std::io::Error),
 }
 
-pub(super) fn get(url: &SourceUrl) -> Result<Zeroizing<String>, FetchError> {
+pub(super) fn get(
+    url: &SourceUrl,
+    own: Option<&Config>,
+    base: &Path,
+) -> Result<Zeroizing<String>, FetchError> {
+    let fetch = async || {
+        let Some((namespace, root, path)) = url.in_ipfs() else { return request(url.url()).await };
+        let file = PublicFile { namespace, root, path, limit: LARGEST as u64 + 1 };
+        let body =
+            Box::pin(file.read(own, base)).await.map_err(|error| FetchError::Transport(error.to_string()))?;
+        if body.len() > LARGEST { Err(FetchError::TooLarge) } else { to_text(Zeroizing::new(body)) }
+    };
     let work = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let within = async { tokio::time::timeout(LIMIT, request(url.url())).await };
+        let within = async { tokio::time::timeout(LIMIT, fetch()).await };
         runtime.map_err(FetchError::Thread)?.block_on(within).unwrap_or(Err(FetchError::TooLate))
     };
     // Fetch on a separate thread: the caller may be inside a tokio runtime, and runtimes cannot be nested.
@@ -115,8 +128,11 @@ async fn request(url: &Url) -> Result<Zeroizing<String>, FetchError> {
         encoding if matches!(&*encoding, "" | "identity" | "gzip" | "x-gzip") => {}
         encoding => return Err(FetchError::Compressed { encoding }),
     }
-    let body = unpack(body)?;
-    Ok(Zeroizing::new(text::decode(&body)?.into_owned()))
+    to_text(body)
+}
+
+fn to_text(body: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, FetchError> {
+    Ok(Zeroizing::new(text::decode(&unpack(body)?)?.into_owned()))
 }
 
 /// Decompresses `body` if it starts with the gzip magic number. Some object stores serve a gzipped upload as is,

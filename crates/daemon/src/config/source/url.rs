@@ -3,7 +3,7 @@
 use reqwest::Url;
 use std::fmt;
 
-/// The HTTP(S) URL of a remote configuration. Formatting it redacts the password and the query string, which may hold a
+/// The URL of a remote configuration. Formatting it redacts the password and the query string, which may hold a
 /// token.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SourceUrl {
@@ -31,12 +31,29 @@ impl SourceUrl {
     /// # Errors
     /// It is not a URL, or its scheme is neither `http` nor `https`.
     pub fn parse(text: &str) -> Result<Self, SourceUrlError> {
+        Self::parse_among(text, &["http", "https"])
+    }
+
+    /// Reads a URL that may also name a file in IPFS.
+    pub(crate) fn parse_or_in_ipfs(text: &str) -> Result<Self, SourceUrlError> {
+        Self::parse_among(text, &["http", "https", "ipfs", "ipns"])
+    }
+
+    fn parse_among(text: &str, schemes: &[&str]) -> Result<Self, SourceUrlError> {
         let text = text.trim().to_owned();
         let url = Url::parse(&text).map_err(|error| SourceUrlError::Form(error.to_string()))?;
         match url.scheme() {
-            "http" | "https" => Ok(Self { text, url }),
+            scheme if schemes.contains(&scheme) => Ok(Self { text, url }),
             scheme => Err(SourceUrlError::Scheme { scheme: scheme.to_owned() }),
         }
+    }
+
+    /// Returns the scheme, the root and the path of a file in IPFS.
+    pub(crate) fn in_ipfs(&self) -> Option<(&str, &str, &str)> {
+        let scheme = Some(self.url.scheme()).filter(|scheme| matches!(*scheme, "ipfs" | "ipns"))?;
+        let rest = self.text[scheme.len()..].trim_start_matches([':', '/']);
+        let (root, path) = rest.split_once('/').unwrap_or((rest, ""));
+        Some((scheme, root, path))
     }
 
     /// Returns the original, unredacted URL. It may be written to the configuration file and the cached copy, but must

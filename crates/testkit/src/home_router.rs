@@ -1,4 +1,5 @@
 //! A fake home router that speaks PCP, NAT-PMP or UPnP, and prints the requested ports to stdout.
+#![expect(clippy::unwrap_used, reason = "a panic fails the test that runs the router")]
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -6,11 +7,8 @@ use std::{
     thread,
 };
 
-/// The router's external address.
-pub(crate) const OUTSIDE: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
-
 /// The external port that the router grants over PCP, as if the requested one were taken.
-pub(crate) const OTHER_PORT: u16 = 4001;
+pub const OTHER_PORT: u16 = 4001;
 
 /// For how many seconds the router grants a port. The peer renews the mapping after half of that.
 const LIFETIME: u32 = 2;
@@ -24,15 +22,18 @@ fn number(bytes: &[u8]) -> u16 {
 }
 
 /// Runs the fake router forever, answering port mapping requests in the given protocol.
-pub(crate) fn run(protocol: &str, inside: Ipv4Addr) {
+///
+/// # Panics
+/// When its port is taken, or a request is wrong.
+pub fn run(protocol: &str, inside: Ipv4Addr, outside: Ipv4Addr) {
     match protocol {
-        "upnp" => upnp(inside),
-        direct => pcp_or_nat_pmp(direct == "pcp"),
+        "upnp" => upnp(inside, outside),
+        direct => pcp_or_nat_pmp(direct == "pcp", outside),
     }
 }
 
 /// Serves PCP (RFC 6887) if `knows_pcp` is set. Otherwise rejects PCP and serves its predecessor, NAT-PMP (RFC 6886).
-fn pcp_or_nat_pmp(knows_pcp: bool) {
+fn pcp_or_nat_pmp(knows_pcp: bool, address: Ipv4Addr) {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 5351)).unwrap();
     println!("\nready");
     let mut packet = [0; 1100];
@@ -42,18 +43,18 @@ fn pcp_or_nat_pmp(knows_pcp: bool) {
         let answer = match (request[0], request[1]) {
             (2, 1) if knows_pcp => {
                 let lifetime = u32::from_be_bytes(request[4..8].try_into().unwrap()).min(LIFETIME);
-                assert_eq!(request[36], 6, "TCP");
+                assert!(matches!(request[36], 6 | 17), "TCP or UDP");
                 print_port(number(&request[40..]), lifetime);
                 let mut answer = vec![2, 0x81, 0, 0];
                 answer.extend(lifetime.to_be_bytes());
                 answer.extend([0; 16]);
                 answer.extend(&request[24..42]);
                 answer.extend(OTHER_PORT.to_be_bytes());
-                answer.extend(OUTSIDE.to_ipv6_mapped().octets());
+                answer.extend(address.to_ipv6_mapped().octets());
                 answer
             }
             (2, operation) => vec![0, operation | 0x80, 0, 1, 0, 0, 0, 0],
-            (_, 0) => [&[0, 128, 0, 0, 0, 0, 0, 0][..], &OUTSIDE.octets()].concat(),
+            (_, 0) => [&[0, 128, 0, 0, 0, 0, 0, 0][..], &address.octets()].concat(),
             (_, 2) => {
                 let lifetime = u32::from_be_bytes(request[8..12].try_into().unwrap()).min(LIFETIME);
                 print_port(number(&request[4..]), lifetime);
@@ -67,7 +68,7 @@ fn pcp_or_nat_pmp(knows_pcp: bool) {
 }
 
 /// Serves UPnP: answers multicast discovery, and handles mapping requests over HTTP.
-fn upnp(inside: Ipv4Addr) {
+fn upnp(inside: Ipv4Addr, outside: Ipv4Addr) {
     let http = TcpListener::bind((inside, 0)).unwrap();
     let place = http.local_addr().unwrap();
     let search = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 1900)).unwrap();
@@ -82,7 +83,7 @@ fn upnp(inside: Ipv4Addr) {
     });
     println!("\nready");
     for stream in http.incoming() {
-        answer_http(stream.unwrap());
+        answer_http(stream.unwrap(), outside);
     }
 }
 
@@ -112,7 +113,7 @@ fn actions() -> String {
     format!("<scpd><actionList>{add}{delete}</actionList></scpd>")
 }
 
-fn answer_http(stream: TcpStream) {
+fn answer_http(stream: TcpStream, outside: Ipv4Addr) {
     let mut reader = BufReader::new(stream);
     let (mut first, mut length) = (String::new(), 0);
     reader.read_line(&mut first).unwrap();
@@ -140,7 +141,7 @@ fn answer_http(stream: TcpStream) {
     } else if first.contains("/actions.xml") {
         actions()
     } else if body.contains("GetExternalIPAddress") {
-        done("GetExternalIPAddress", &format!("<NewExternalIPAddress>{OUTSIDE}</NewExternalIPAddress>"))
+        done("GetExternalIPAddress", &format!("<NewExternalIPAddress>{outside}</NewExternalIPAddress>"))
     } else if body.contains("AddPortMapping") {
         assert_eq!(value("NewProtocol"), "TCP");
         assert_eq!(value("NewExternalPort"), value("NewInternalPort"));

@@ -1,0 +1,75 @@
+//! How strangers reach a peer that does not listen on a public address.
+
+use super::{
+    add,
+    closed_network::{ClosedNetwork, TCP, public_address, public_addresses, public_id, run, until},
+    fetch,
+};
+use cluster_testkit::home_router;
+use std::{net::Ipv4Addr, process::Command};
+
+const LISTEN: &str = "CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS";
+
+#[test]
+fn a_peer_without_a_public_address_is_reached_through_a_relay() {
+    let test = "reach::a_peer_without_a_public_address_is_reached_through_a_relay";
+    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let peer = network.peer(None, &[(LISTEN, "/ip4/127.0.0.1/tcp/4001")]);
+    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+    until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
+    assert!(public_address(&peer).contains("/p2p-circuit/"));
+    fetch(&reader, &file);
+}
+
+#[test]
+fn autonat_finds_a_forwarded_port_and_a_firewall() {
+    let test = "reach::autonat_finds_a_forwarded_port_and_a_firewall";
+    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
+    let (router, walled) = (network.new_ip(), network.new_ip());
+    run("ip -6 addr add fd00::2/128 dev lo nodad");
+    let rules = format!(
+        "table ip6 home {{
+            chain forwarded {{ type nat hook output priority -100; ip6 daddr {router} tcp dport 4002 dnat to fd00::2; }}
+            chain outgoing {{
+                type nat hook postrouting priority 100;
+                tcp sport 4002 snat to {router};
+                tcp sport 4003 snat to {walled};
+            }}
+            chain firewall {{ type filter hook input priority 0; tcp dport 4003 ct state new reject with tcp reset; }}
+        }}"
+    );
+    let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
+    if !Command::new("nft").env("PATH", path).arg(rules).status().is_ok_and(|status| status.success()) {
+        return println!("skipped: nft cannot translate addresses here");
+    }
+    let forwarded = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
+    let unreachable = network.peer(None, &[(LISTEN, &format!("/ip6/{walled}/tcp/4003"))]);
+    until("the forwarded port is announced", || {
+        public_address(&forwarded).starts_with(&format!("/ip6/{router}/tcp/4002/"))
+    });
+    until("the peer behind the firewall has a relay", || {
+        public_address(&unreachable).contains("/p2p-circuit/")
+    });
+    let reader = network.stranger();
+    reader.ipfs(&["swarm", "connect", &public_address(&forwarded)]).unwrap();
+    fetch(&reader, &add(&forwarded, 1).0);
+}
+
+#[test]
+fn the_ports_that_a_router_maps_are_announced() {
+    let test = "reach::the_ports_that_a_router_maps_are_announced";
+    let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };
+    // The route leads to loopback, so the router's address, which must not be a reserved one, stays in the namespace.
+    let (inside, outside) = (Ipv4Addr::new(10, 9, 0, 1), Ipv4Addr::new(192, 175, 48, 7));
+    run("ip addr add 10.9.0.1/24 dev lo");
+    run("ip route add default via 10.9.0.1 dev lo");
+    std::thread::spawn(move || home_router::run("pcp", inside, outside));
+    let listen = "/ip4/0.0.0.0/tcp/4100,/ip4/0.0.0.0/udp/4100/quic-v1";
+    let peer = network.peer(None, &[(LISTEN, listen), ("CLUSTER_ENABLEPORTMAPPING", "true")]);
+    for transport in ["tcp", "udp"] {
+        let mapped = format!("/ip4/{outside}/{transport}/{}/", home_router::OTHER_PORT);
+        until("the mapped port is announced", || {
+            public_addresses(&peer).iter().any(|one| one.starts_with(&mapped))
+        });
+    }
+}
