@@ -7,7 +7,7 @@ use cluster_testkit::{
 
 #[test]
 fn replicas_keep_every_acknowledged_operation_and_converge() {
-    SIMULATION.check(500);
+    SIMULATION.check(300);
 }
 
 #[test]

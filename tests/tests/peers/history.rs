@@ -34,6 +34,7 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
         let look = async |member: &cluster_tests::cluster::Member| {
             let (pins, mut held) =
                 (Vec::from_iter(pinset(&member.client).await?.into_keys()), member.ipfs.pins("recursive")?);
+            held.retain(|cid| [kept, removed, own].iter().any(|ours| ours.to_string() == *cid));
             held.sort();
             Ok((pins == wanted && held == wanted, format!("{pins:?}, {held:?}")))
         };
@@ -87,7 +88,7 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned() {
     let peers = Peers::new();
-    let mut first = peers.imported("first", 6000).await;
+    let mut first = peers.imported("first", 6000, 0).await;
     change(&first.client, BulkAction::Unpin, 0..500).await;
     let second = peers.joined("second", &first).await;
     until_same(&[&first.client, &second.client]).await;
@@ -108,7 +109,7 @@ async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_half_done_reconciliation_unpins_nothing() {
     let peers = Peers::new();
-    let (mut first, removed) = (peers.imported("first", 0).await, made_up_cid(u64::MAX).unwrap());
+    let (mut first, removed) = (peers.imported("first", 0, 0).await, made_up_cid(u64::MAX).unwrap());
     let mut second = peers.joined("second", &first).await;
     first.client.pin(&ipfs_path(&removed).unwrap(), &PinOptions::default()).await.unwrap();
     eventually("it is pinned", || second.ipfs.pinned(&removed) == Some(PinnedAs::Recursive)).await;
@@ -140,7 +141,7 @@ async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
         return println!("skipped: CLUSTER_BEFORE_BIN does not name a folder with an earlier release");
     };
     let peers = Peers::new();
-    let mut first = peers.imported("first", 6000).await;
+    let mut first = peers.imported("first", 6000, 0).await;
     let second = peers.joined("second", &first).await;
     peers::until(&second, |history| {
         history.blocks > 0 && history.block_ids == 0 && history.reconciling.is_none()

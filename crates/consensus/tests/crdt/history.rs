@@ -101,7 +101,8 @@ fn a_newcomer_resumes_after_a_cut_and_a_returning_peer_gets_the_difference() {
     assert_eq!(progress.done, other.rows(Tree::Pins).len() as u64);
     assert!((15_000..30_000).contains(&progress.done) && progress.total > 30_000, "{progress:?}");
     let rest = reconcile(&source, false, &mut other, usize::MAX);
-    assert!(rest < first / 2, "{rest} bytes after {first}");
+    let lacking = (30_000 - progress.done) as f64 / progress.done as f64;
+    assert!((rest as f64) < 1.2 * lacking * first as f64, "{rest} bytes after {first}, at {progress:?}");
     assert_same(&source, &other);
 
     change(&mut source, 30_000..30_015, 0..15);

@@ -43,12 +43,12 @@ pub enum Counter {
     Elements,
     /// Number of CRDT tombstones.
     Tombstones,
+    /// The sizes of the stored CRDT blocks, added up. Only for display: one that was lost and fetched again may count twice.
+    BlockBytes,
     /// Number of CRDT blocks merged into the pinset.
     Merged,
     /// How many of them the store knows only by their IDs.
     AbsentBlocks,
-    /// The sizes of the others, added up. A block that was lost and fetched again may count twice.
-    BlockBytes,
 }
 
 impl Counter {

@@ -14,7 +14,8 @@ use cluster_tests::{
     cluster::random_secret,
     one_peer::{client_of, made_up_cid},
 };
-use std::{fs, ops::Range, path::Path};
+use serde_json::json;
+use std::{collections::BTreeMap, fs, ops::Range, path::Path};
 
 pub(super) struct Peers {
     secret: String,
@@ -53,11 +54,13 @@ impl Peers {
         One { client: client_of(&peer).await.unwrap(), peer, ipfs }
     }
 
-    /// Starts a peer with so many pins. Their long names make few of them fill a large batch.
-    pub(super) async fn imported(&self, name: &str, pins: u64) -> One {
+    /// Starts a peer with so many pins, each with so many `labels` in its metadata.
+    pub(super) async fn imported(&self, name: &str, pins: u64, labels: u8) -> One {
         let mut one = self.of(name, &Programs::build().unwrap().service, None).await;
-        let line =
-            |number| format!("{{\"cid\":\"{}\",\"name\":\"{number:0200}\"}}\n", made_up_cid(number).unwrap());
+        let metadata = BTreeMap::from_iter((0..labels).map(|label| (label, "x")));
+        let line = |number| {
+            format!("{}\n", json!({"cid": made_up_cid(number).unwrap().to_string(), "metadata": metadata}))
+        };
         let file = self.folder.path().join("pins.json");
         fs::write(&file, String::from_iter((0..pins).map(line))).unwrap();
         one.peer.run(&["state", "import", "--force", file.to_str().unwrap()]).unwrap();

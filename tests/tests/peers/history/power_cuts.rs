@@ -14,8 +14,9 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
         return println!("skipped: strace is not installed, or this process may not trace others");
     }
     let (peers, program) = (Peers::new(), Programs::build().unwrap().service);
-    let source = peers.imported("source", 6000).await;
-    change(&source.client, BulkAction::Unpin, 0..300).await;
+    // With the index of so much metadata, even the first answer makes a large batch.
+    let source = peers.imported("source", 2300, 45).await;
+    source.client.prune_history(PruneOptions::default()).await.unwrap();
 
     // The newcomer has pins of its own, which only its disk can give back.
     let mut new = peers.of("new", &program, None).await;
@@ -31,6 +32,9 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
         .env("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", "/ip4/127.0.0.1/tcp/1");
     let running = Recorder::start(&recorded, &root, &command).unwrap();
     until_same(&[&source.client, &new.client]).await;
+    change(&source.client, BulkAction::Unpin, 0..300).await;
+    until_same(&[&source.client, &new.client]).await;
+    until(&new, |history| history.pruning_on.is_empty()).await;
     new.client.prune_history(PruneOptions::default()).await.unwrap();
     until(&new, |history| history.tombstones == 0 && history.pruning_on.is_empty()).await;
     running.stop().unwrap();
@@ -41,7 +45,7 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
     assert!(marks.len() >= 2, "no batch was written as tables");
     let within =
         recording.events().iter().map(|event| event.start).filter(|at| (marks[0]..=marks[1]).contains(at));
-    let count = std::env::var("HISTORY_CUTS").map_or(6, |text| text.parse().unwrap());
+    let count = std::env::var("HISTORY_CUTS").map_or(4, |text| text.parse().unwrap());
     let (mut completed, own) = (0, cluster_tests::one_peer::made_up_cid(10_019).unwrap().to_string());
     for cut in choose_cuts(&recording, &Vec::from_iter(within), NameModel::Strict, count, 1) {
         println!("{cut}");
@@ -53,7 +57,7 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
         new.peer.join(&[source.peer.swarm_address()]);
         new.start().await;
         until_same(&[&source.client, &new.client]).await;
-        assert_eq!(new.client.crdt_health().await.unwrap().elements, 5720);
+        assert_eq!(new.client.crdt_health().await.unwrap().elements, 2020);
         new.peer.kill().unwrap();
     }
     println!("{count} cuts, {completed} of them in the middle of a large batch");

@@ -21,38 +21,45 @@ fn a_peer_without_a_public_address_is_reached_through_a_relay() {
     fetch(&reader, &file);
 }
 
-#[test]
-fn autonat_finds_a_forwarded_port_and_a_firewall() {
-    let test = "reach::autonat_finds_a_forwarded_port_and_a_firewall";
-    let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
-    let (router, walled) = (network.new_ip(), network.new_ip());
-    run("ip -6 addr add fd00::2/128 dev lo nodad");
-    let rules = format!(
-        "table ip6 home {{
-            chain forwarded {{ type nat hook output priority -100; ip6 daddr {router} tcp dport 4002 dnat to fd00::2; }}
-            chain outgoing {{
-                type nat hook postrouting priority 100;
-                tcp sport 4002 snat to {router};
-                tcp sport 4003 snat to {walled};
-            }}
-            chain firewall {{ type filter hook input priority 0; tcp dport 4003 ct state new reject with tcp reset; }}
-        }}"
-    );
+/// Has the servers see all callers at the address `outside`, and adds `chain` to these rules. Returns whether it could.
+fn behind_router(outside: &str, chain: &str) -> bool {
+    let nat = format!("type nat hook postrouting priority 100; tcp dport 4001 snat to {outside};");
+    let rules = format!("table ip6 home {{ chain outgoing {{ {nat} }}; chain incoming {{ {chain} }}; }}");
     let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
-    if !Command::new("nft").env("PATH", path).arg(rules).status().is_ok_and(|status| status.success()) {
-        return println!("skipped: nft cannot translate addresses here");
+    let is_set =
+        Command::new("nft").env("PATH", path).arg(rules).status().is_ok_and(|status| status.success());
+    if !is_set {
+        println!("skipped: nft cannot translate addresses here");
     }
-    let forwarded = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
-    let unreachable = network.peer(None, &[(LISTEN, &format!("/ip6/{walled}/tcp/4003"))]);
-    until("the forwarded port is announced", || {
-        public_address(&forwarded).starts_with(&format!("/ip6/{router}/tcp/4002/"))
-    });
-    until("the peer behind the firewall has a relay", || {
-        public_address(&unreachable).contains("/p2p-circuit/")
-    });
-    let reader = network.stranger();
-    reader.ipfs(&["swarm", "connect", &public_address(&forwarded)]).unwrap();
-    fetch(&reader, &add(&forwarded, 1).0);
+    is_set
+}
+
+#[test]
+fn autonat_finds_a_forwarded_port() {
+    let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_forwarded_port", TCP, 1) else { return };
+    let router = network.new_ip();
+    run("ip -6 addr add fd00::2/128 dev lo nodad");
+    let forward =
+        format!("type nat hook output priority -100; ip6 daddr {router} tcp dport 4002 dnat to fd00::2;");
+    if behind_router(&router, &forward) {
+        let peer = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
+        until("the port is announced", || {
+            public_address(&peer).starts_with(&format!("/ip6/{router}/tcp/4002/"))
+        });
+        let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+        reader.ipfs(&["swarm", "connect", &public_address(&peer)]).unwrap();
+        fetch(&reader, &file);
+    }
+}
+
+#[test]
+fn autonat_finds_a_firewall() {
+    let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_firewall", TCP, 1) else { return };
+    let own = network.new_ip();
+    if behind_router(&own, "type filter hook input priority 0; tcp dport 4002 ct state new drop;") {
+        let peer = network.peer(None, &[(LISTEN, &format!("/ip6/{own}/tcp/4002"))]);
+        until("the peer has a relay", || public_address(&peer).contains("/p2p-circuit/"));
+    }
 }
 
 #[test]

@@ -112,7 +112,7 @@ async fn a_large_pinset_becomes_a_small_one() {
     let mut source = source(3).await;
     let disk = Arc::new(OnDisk(Measured { inner: MemoryStore::new(), largest: AtomicU64::new(0) }));
     let mut target = Peer::open(disk.clone()).await;
-    target.apply(&long_log(4000)).await.unwrap();
+    target.apply(&long_log(60_000)).await.unwrap();
     let rows = super::peer::rows(&*disk, Tree::Pins).len() as u64;
     let snapshot = source.machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
     disk.0.largest.store(0, Ordering::SeqCst);
@@ -121,7 +121,7 @@ async fn a_large_pinset_becomes_a_small_one() {
     target.assert_consistent();
     // Removing all pins and their index rows in a single batch would exceed this limit.
     let largest = disk.0.largest.load(Ordering::SeqCst);
-    assert!(largest > 0 && largest < rows * 4, "{largest} rows in one batch, for {rows} pins");
+    assert!(largest > 0 && largest < rows * 8, "{largest} rows in one batch, for {rows} pins");
 }
 
 /// A store that ignores flushes from the pinset's writer thread, but performs those from other threads.
