@@ -22,11 +22,11 @@ use crate::gate::Gate;
 use crate::stored_key::KeyForm;
 use crate::sync_failure::{self, SyncFailure};
 use crate::{EngineKind, OpenError, durable_file, engine_marker};
-use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree};
+use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree, Write};
 use commit_marker::CommitMarker;
 use deletion_markers::DeletionMarkers;
 use engine::Engine;
-use fjall::{OwnedWriteBatch, PersistMode};
+use fjall::{OwnedWriteBatch, PersistMode, Slice};
 use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use parking_lot::{Mutex, MutexGuard};
@@ -239,30 +239,42 @@ impl Datastore for FjallStore {
                 Durability::Lazy => Ok(()),
             };
         }
-        let rows = rows::deduplicated(batch, engine.keys, &self.folder)?;
+        let writes = rows::deduplicated(batch);
+        rows::check(&writes, &self.folder)?;
         engine
             .hand_over_full_buffers()
             .and_then(|()| engine.wait_for_room())
             .map_err(|error| self.fail(error))?;
         let marker = CommitMarker { number: writer.number + 1, synced: writer.synced };
-        let deleted = rows.iter().filter(|row| row.space == Space::Indexes && row.value.is_none()).count();
-        for row in rows.iter().filter(|row| row.space.is_read_soon()) {
-            // If the commit fails, no view of this engine ever gets its number.
-            engine.latest.note(marker.number, row.key.clone(), row.value.clone());
-        }
-        let is_large = large_batch::is_large(&rows);
+        let deletes_index = |write: &&Write| Space::of(write.tree) == Space::Indexes && write.value.is_none();
+        let (deleted, is_large) =
+            (writes.iter().filter(deletes_index).count(), large_batch::is_large(&writes));
         let durability = if is_large { Durability::Flushed } else { durability };
         let written = if is_large {
-            large_batch::commit(&engine, &self.folder, rows, marker.number)
+            engine.latest.clear();
+            large_batch::commit(&engine, &self.folder, writes, marker.number)
         } else {
             let mode = match durability {
                 Durability::Flushed => PersistMode::SyncData,
                 Durability::Lazy => PersistMode::Buffer,
             };
-            let mut prepared = OwnedWriteBatch::with_capacity(engine.database.clone(), rows.len() + 1)
+            let mut prepared = OwnedWriteBatch::with_capacity(engine.database.clone(), writes.len() + 1)
                 .durability(Some(mode));
             prepared.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
-            rows.into_iter().for_each(|row| row.add_to(&mut prepared, &engine));
+            let mut key = Vec::new();
+            for write in writes {
+                engine.keys.write_key(write.tree, &write.key, &mut key);
+                let (space, key, value) =
+                    (Space::of(write.tree), Slice::from(&key[..]), write.value.map(Slice::from));
+                if space.is_read_soon() {
+                    // If the commit fails, no view of this engine ever gets its number.
+                    engine.latest.note(marker.number, key.clone(), value.clone());
+                }
+                match value {
+                    Some(value) => prepared.insert(engine.space(space), key, value),
+                    None => prepared.remove(engine.space(space), key),
+                }
+            }
             prepared.commit().map_err(|error| failure::translate(error, "write", &self.folder))
         };
         written.map_err(|error| self.fail(error))?;

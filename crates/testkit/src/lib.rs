@@ -8,8 +8,8 @@ pub mod dice;
 #[cfg(target_os = "linux")]
 pub mod failing_disk;
 pub mod file_server;
-#[cfg(feature = "hostile")]
 pub mod home_router;
+#[cfg(feature = "hostile")]
 pub mod hostile;
 pub mod kubo;
 #[cfg(feature = "many-peers")]

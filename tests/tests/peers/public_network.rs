@@ -117,6 +117,22 @@ fn content_comes_from_outside_once() {
     assert!(received[0] == 0 && (blocks..blocks + 3).contains(&received[1]), "{received:?} of {blocks}");
 }
 
+/// Kubo sends them on hundreds of streams at once.
+#[test]
+fn no_block_of_many_small_files_is_lost_on_its_way() {
+    let Some(network) = ClosedNetwork::enter("no_block_of_many_small_files_is_lost_on_its_way", TCP, 0)
+    else {
+        return;
+    };
+    let (peer, holder) = (network.peer(None, &[]), network.stranger());
+    crate::add_speed::fill(&peer.path("files"), 1500, 16 << 10);
+    let cid = holder.ipfs(&["add", "-rQ", peer.path("files").to_str().unwrap()]).unwrap();
+    peer.rest("POST", &format!("/pins/{cid}?origins={}", closed_network::address_of(&holder))).unwrap();
+    peer.until_pinned(&cid).unwrap();
+    let all_arrived = format!("blocks sent: {}\n", gauge(&peer, "blocks_received"));
+    until(&all_arrived, || holder.ipfs(&["bitswap", "stat"]).unwrap().contains(&all_arrived));
+}
+
 #[test]
 fn a_folder_comes_from_several_providers_of_which_none_has_all() {
     let test = "a_folder_comes_from_several_providers_of_which_none_has_all";

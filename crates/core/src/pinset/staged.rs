@@ -2,12 +2,36 @@
 
 use crate::ports::datastore::{Batch, Row, Snapshot, StoreError, Tree, prefix_end};
 use std::{
+    borrow::Borrow,
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
     path::{Path, PathBuf},
 };
 
-type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+type Writes = BTreeMap<Key, Option<Vec<u8>>>;
+
+/// A key that is ordered like its bytes. The first of them stand beside the pointer to all, and decide most comparisons.
+/// Following that pointer took a quarter of the time of a large batch.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    first: (u64, u64),
+    bytes: Vec<u8>,
+}
+
+impl From<Vec<u8>> for Key {
+    fn from(bytes: Vec<u8>) -> Self {
+        let (mut first, length) = ([0; 16], bytes.len().min(16));
+        first[..length].copy_from_slice(&bytes[..length]);
+        let first = u128::from_be_bytes(first);
+        Self { first: ((first >> 64) as u64, first as u64), bytes }
+    }
+}
+
+impl Borrow<[u8]> for Key {
+    fn borrow(&self) -> &[u8] {
+        &self.bytes
+    }
+}
 
 /// An in-memory overlay of uncommitted (*staged*) writes on a store snapshot. Reads include the staged writes.
 pub struct Staged {
@@ -77,7 +101,10 @@ impl Staged {
     /// # Errors
     /// When the store fails.
     pub fn get(&self, tree: Tree, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        match self.writes(tree).get(key) {
+        let writes = self.writes(tree);
+        // Rows that come in key order need no search.
+        let is_new = writes.last_key_value().is_none_or(|(last, _)| *last.bytes < *key);
+        match if is_new { None } else { writes.get(key) } {
             Some(staged) => Ok(staged.clone()),
             None => self.base.get(tree, key),
         }
@@ -129,7 +156,11 @@ impl Staged {
         // Merge the snapshot's rows with the staged writes, in key order. A staged write shadows a stored row with the
         // same key.
         let mut from = Bound::Included(start.to_vec());
-        let mut staged = self.writes(tree).range::<[u8], _>((Bound::Included(start), to)).peekable();
+        let mut staged = self
+            .writes(tree)
+            .range::<[u8], _>((Bound::Included(start), to))
+            .map(|(key, value)| (&key.bytes, value))
+            .peekable();
         let mut rows = Vec::new();
         loop {
             let want = limit.saturating_sub(rows.len()).saturating_add(1).clamp(16, 1024);
@@ -165,7 +196,7 @@ impl Staged {
 
     /// Adds a row that does not exist, and that the same batch may well remove. Then the store never learns of it.
     pub fn put_transient(&mut self, tree: Tree, key: Vec<u8>, value: Vec<u8>) {
-        if !self.writes(tree).contains_key(&key) {
+        if !self.writes(tree).contains_key(&key[..]) {
             self.transient.insert((tree, key.clone()));
         }
         self.put(tree, key, value);
@@ -175,7 +206,7 @@ impl Staged {
     pub fn delete(&mut self, tree: Tree, key: Vec<u8>) {
         let row = (tree, key);
         if self.transient.remove(&row) {
-            self.trees[usize::from(tree.number())].remove(&row.1);
+            self.trees[usize::from(tree.number())].remove(&row.1[..]);
         } else {
             self.write(tree, row.1, None);
         }
@@ -183,7 +214,7 @@ impl Staged {
 
     fn write(&mut self, tree: Tree, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.bytes += key.len() + value.as_ref().map_or(0, Vec::len);
-        self.trees[usize::from(tree.number())].insert(key, value);
+        self.trees[usize::from(tree.number())].insert(key.into(), value);
     }
 
     /// Counts the staged rows.
@@ -205,7 +236,7 @@ impl Staged {
     pub fn take(&mut self) -> Batch {
         let mut batch = Batch::with_capacity(self.len());
         for (tree, writes) in Tree::ALL.into_iter().zip(&mut self.trees) {
-            for (key, value) in std::mem::take(writes) {
+            for (Key { bytes: key, .. }, value) in std::mem::take(writes) {
                 match value {
                     Some(value) => batch.put(tree, key, value),
                     None => batch.delete(tree, key),
@@ -220,7 +251,7 @@ impl Staged {
     /// Removes the staged writes to `tree`, and returns the rows that they would have added.
     pub fn take_rows(&mut self, tree: Tree) -> Vec<Row> {
         let writes = std::mem::take(&mut self.trees[usize::from(tree.number())]);
-        writes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+        writes.into_iter().filter_map(|(key, value)| Some((key.bytes, value?))).collect()
     }
 
     /// Drops the snapshot and all staged writes, since the storage engine cannot reopen its files while a snapshot is

@@ -4,21 +4,22 @@
 //! fjall adds tables to one keyspace at a time. So that the batch is still atomic, its rows first go into the file
 //! `BATCH`. From then on the batch counts as committed: whoever opens the store and finds the file writes them again.
 
-use super::{
-    commit_marker::CommitMarker, engine::Engine, failure::translate, layout::Space, rows::StoredRow,
-};
-use crate::durable_file;
+use super::{commit_marker::CommitMarker, engine::Engine, failure::translate, layout::Space};
+use crate::{durable_file, stored_key::KeyForm};
 use cluster_core::{
     pinset::{RowReader, RowWriter},
-    ports::datastore::StoreError,
+    ports::datastore::{StoreError, Write},
 };
-use fjall::PersistMode;
+use fjall::{Keyspace, PersistMode};
+use parking_lot::RwLock;
 use std::{
     fs::{self, File},
     io::{self, Write as _},
     path::Path,
+    sync::mpsc,
+    thread,
 };
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 const FILE: &str = "BATCH";
 const UNFINISHED_FILE: &str = "BATCH.new";
@@ -30,35 +31,25 @@ const LARGE_BATCH: usize = 4 * 1024 * 1024;
 /// A keyspace gets a table if a large batch has this many bytes for it.
 const SMALLEST_TABLE: usize = 256 * 1024;
 
-fn bytes(rows: &[StoredRow]) -> usize {
-    rows.iter().map(|row| row.key.len() + row.value.as_ref().map_or(0, |value| value.len())).sum()
+pub(super) fn is_large(writes: &[Write]) -> bool {
+    let bytes = writes.iter().map(|write| write.key.len() + write.value.as_ref().map_or(0, Vec::len));
+    bytes.sum::<usize>() >= LARGE_BATCH
 }
 
-pub(super) fn is_large(rows: &[StoredRow]) -> bool {
-    bytes(rows) >= LARGE_BATCH
-}
-
-/// Commits `rows` durably, with all commits before them. `folder` is that of the store.
+/// Commits `writes`, which are deduplicated, durably and with all commits before them. `folder` is that of the store.
 pub(super) fn commit(
     engine: &Engine,
     folder: &Path,
-    mut rows: Vec<StoredRow>,
+    writes: Vec<Write>,
     number: u64,
 ) -> Result<(), StoreError> {
-    rows.sort_by(|a, b| (a.space as usize, &*a.key).cmp(&(b.space as usize, &*b.key)));
+    let spaces = encode(writes, engine.keys);
+    let spaces = spaces.each_ref().map(Vec::as_slice);
     engine.database.persist(PersistMode::SyncData).map_err(|error| translate(error, "sync", folder))?;
-    write(engine, folder, &rows, number, || {
-        let path = folder.join(UNFINISHED_FILE);
-        let written = File::create(&path).and_then(|mut file| {
-            file.write_all(&encode(&rows, number))?;
-            file.sync_all()
-        });
-        written.map_err(|error| {
-            _ = fs::remove_file(&path);
-            StoreError::io("write", &path, error)
-        })?;
-        durable_file::rename(&path, FILE)
-    })
+    let path = folder.join(UNFINISHED_FILE);
+    let save = || save(&path, spaces, number).map_err(|error| StoreError::io("write", &path, error));
+    let written = write(engine, folder, spaces, number, save, || durable_file::rename(&path, FILE));
+    written.inspect_err(|_| _ = fs::remove_file(&path))
 }
 
 /// Completes a large batch that a crash or a failed write has interrupted. Returns the last commit.
@@ -75,79 +66,144 @@ pub(super) fn complete(
     };
     match decode(&content) {
         Some((_, number)) if number <= last.number => durable_file::remove(&path).map(|()| last),
-        Some((rows, number)) if number == last.number + 1 => {
-            write(engine, folder, &rows, number, || Ok(())).map(|()| CommitMarker { number, synced: number })
+        Some((spaces, number)) if number == last.number + 1 => {
+            write(engine, folder, spaces, number, || Ok(()), || Ok(()))?;
+            Ok(CommitMarker { number, synced: number })
         }
         _ => Err(StoreError::Damaged { path, detail: "it is not the store's next batch".to_owned() }),
     }
 }
 
-/// Writes `rows`, which are sorted by keyspace and key. Calls `before_changing` before the store shows any of them. The
-/// tables are written by then, so a full disk almost always stops the batch before it counts.
+/// Writes the rows, and calls `meanwhile`. Calls `before_changing` before the store shows any of them. The tables are
+/// written by then, so a full disk almost always stops the batch before it counts.
 fn write(
     engine: &Engine,
     folder: &Path,
-    rows: &[StoredRow],
+    spaces: Spaces<&[u8]>,
     number: u64,
+    meanwhile: impl FnOnce() -> Result<(), StoreError>,
     before_changing: impl FnOnce() -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
     let fail = |error| translate(error, "write", folder);
     let mut rest = engine.database.batch().durability(Some(PersistMode::SyncData));
     let marker = CommitMarker { number, synced: number - 1 };
     rest.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
-    let mut tables = Vec::new();
-    for rows in rows.chunk_by(|a, b| a.space == b.space) {
-        let space = rows[0].space;
-        // The rows of `Small` are mostly replaced soon, which costs least in a memtable.
-        if space == Space::Small || bytes(rows) < SMALLEST_TABLE {
-            rows.iter().for_each(|row| row.clone().add_to(&mut rest, engine));
-            continue;
-        }
-        let mut table = engine.space(space).start_ingestion().map_err(fail)?;
-        for StoredRow { key, value, .. } in rows {
-            match value {
-                Some(value) => table.write(key.clone(), value.clone()),
-                None => table.write_tombstone(key.clone()),
+    let counts = &RwLock::new(false);
+    thread::scope(|scope| {
+        let (mut verdict, (written, all_written), mut threads) =
+            (counts.write(), mpsc::channel(), Vec::new());
+        for (space, encoded) in Space::ALL.into_iter().zip(spaces) {
+            let (keyspace, written) = (engine.space(space), written.clone());
+            // The rows of `Small` are mostly replaced soon, which costs least in a memtable.
+            if space == Space::Small || encoded.len() < SMALLEST_TABLE {
+                rows(encoded).for_each(|(key, value)| match value {
+                    Some(value) => rest.insert(keyspace, key, value),
+                    None => rest.remove(keyspace, key),
+                });
+            } else {
+                let thread = thread::Builder::new().name("table".to_owned());
+                let thread =
+                    thread.spawn_scoped(scope, move || add_table(keyspace, encoded, written, counts));
+                threads.push(thread.map_err(|error| StoreError::io("start a thread for", folder, error))?);
             }
-            .map_err(fail)?;
         }
-        tables.push(table);
-    }
-    before_changing()?;
-    tables.into_iter().try_for_each(|table| table.finish()).map_err(fail)?;
+        drop(written);
+        meanwhile()?;
+        if all_written.iter().count() == threads.len() {
+            before_changing()?;
+            *verdict = true;
+        }
+        drop(verdict);
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().unwrap_or(Err(fjall::Error::Poisoned)).map_err(fail))
+    })?;
     rest.commit().map_err(fail)?;
     durable_file::remove(&folder.join(FILE))
 }
 
-fn encode(rows: &[StoredRow], number: u64) -> Vec<u8> {
-    let add = |to: RowWriter, row: &StoredRow| {
-        let to = to.byte(row.space as u8).bytes(&row.key);
-        match &row.value {
-            Some(value) => to.byte(1).bytes(value),
-            None => to.byte(0),
-        }
-    };
-    let mut content = rows.iter().fold(RowWriter::new(VERSION).int(number), add).finish();
-    content.extend(xxh3_64(&content).to_le_bytes());
-    content
+/// Writes a table, and says so. Then waits for whether the batch `counts`, and if so adds the table to its keyspace.
+fn add_table(
+    keyspace: &Keyspace,
+    encoded: &[u8],
+    written: mpsc::Sender<()>,
+    counts: &RwLock<bool>,
+) -> fjall::Result<()> {
+    let mut table = keyspace.start_ingestion()?;
+    rows(encoded).try_for_each(|(key, value)| match value {
+        Some(value) => table.write(key, value),
+        None => table.write_tombstone(key),
+    })?;
+    _ = written.send(());
+    drop(written);
+    if *counts.read() { table.finish() } else { Ok(()) }
 }
 
-fn decode(content: &[u8]) -> Option<(Vec<StoredRow>, u64)> {
+/// Something for each keyspace, in the order of [`Space::ALL`].
+type Spaces<T> = [T; Space::ALL.len()];
+
+/// Puts the rows of each keyspace into one buffer, in the order of their stored keys. Every later step then reads memory
+/// in a row, which takes a fraction of the time that rows with an allocation each do.
+fn encode(writes: Vec<Write>, keys: KeyForm) -> Spaces<Vec<u8>> {
+    let (mut trees, mut key) = (Vec::new(), Vec::new());
+    let mut writes = writes.into_iter().peekable();
+    while let Some(tree) = writes.peek().map(|write| write.tree) {
+        let mut encoded = RowWriter::new(VERSION);
+        while let Some(write) = writes.next_if(|write| write.tree == tree) {
+            keys.write_key(tree, &write.key, &mut key);
+            encoded = match &write.value {
+                Some(value) => encoded.bytes(&key).byte(1).bytes(value),
+                None => encoded.bytes(&key).byte(0),
+            };
+        }
+        trees.push((key[0], Space::of(tree), encoded.finish()));
+    }
+    trees.sort_by_key(|(first_byte, ..)| *first_byte);
+    let mut spaces = Spaces::<Vec<u8>>::default();
+    for (_, space, encoded) in trees {
+        match &mut spaces[space as usize] {
+            empty if empty.is_empty() => *empty = encoded,
+            before => before.extend_from_slice(&encoded[1..]),
+        }
+    }
+    spaces
+}
+
+/// Lists the keys in the buffer of a keyspace, each with its value unless it is to be deleted.
+fn rows(encoded: &[u8]) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+    let mut reader = RowReader::new(encoded, VERSION);
+    std::iter::from_fn(move || {
+        let reader = reader.as_mut()?;
+        Some((reader.bytes()?, if reader.byte()? == 0 { None } else { Some(reader.bytes()?) }))
+    })
+}
+
+/// Writes the number of the batch, the lengths of the buffers, the buffers, and a checksum.
+fn save(path: &Path, spaces: Spaces<&[u8]>, number: u64) -> io::Result<()> {
+    let head =
+        spaces.iter().fold(RowWriter::new(VERSION).int(number), |head, rows| head.int(rows.len() as u64));
+    let (mut file, mut sum) = (File::create(path)?, Xxh3::new());
+    for piece in [&head.finish()[..]].into_iter().chain(spaces) {
+        sum.update(piece);
+        file.write_all(piece)?;
+    }
+    file.write_all(&sum.digest().to_le_bytes())?;
+    file.sync_all()
+}
+
+fn decode(content: &[u8]) -> Option<(Spaces<&[u8]>, u64)> {
     let (content, _) = content.split_last_chunk().filter(|(all, sum)| xxh3_64(all).to_le_bytes() == **sum)?;
     let mut from = RowReader::new(content, VERSION)?;
-    let (number, mut rows) = (from.int()?, Vec::new());
-    while !from.is_empty() {
-        let (space, key) = (*Space::ALL.get(usize::from(from.byte()?))?, from.bytes()?.into());
-        let value = if from.byte()? == 0 { None } else { Some(from.bytes()?.into()) };
-        rows.push(StoredRow { space, key, value });
-    }
-    Some((rows, number))
+    let (number, lengths) = (from.int()?, Space::ALL.map(|_| from.int()));
+    let spaces: Option<Vec<_>> =
+        lengths.into_iter().map(|length| from.fixed(length?.try_into().ok()?)).collect();
+    Some((spaces?.try_into().ok()?, number))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{FjallStore, fjall_store::rows::deduplicated, stored_key::KeyForm};
+    use crate::FjallStore;
     use cluster_core::ports::datastore::{Batch, Datastore, Durability, Tree};
 
     /// Leaves the file of a batch with this number in a store that has one commit, and opens the store.
@@ -161,7 +217,9 @@ mod tests {
         let store = FjallStore::open(folder.path(), 0).unwrap();
         store.commit(batch(b"1"), Durability::Flushed).and_then(|()| store.close()).unwrap();
         drop(store);
-        let mut content = encode(&deduplicated(batch(b"2"), KeyForm::Short, folder.path()).unwrap(), number);
+        let spaces = encode(batch(b"2").into_writes(), KeyForm::Short);
+        save(&folder.path().join(FILE), spaces.each_ref().map(Vec::as_slice), number).unwrap();
+        let mut content = fs::read(folder.path().join(FILE)).unwrap();
         damage(&mut content);
         fs::write(folder.path().join(FILE), content).unwrap();
         let store = FjallStore::open(folder.path(), 0).map_err(|error| error.to_string())?;

@@ -34,6 +34,11 @@ impl LatestRows {
         *slot = value.filter(|value| value.len() <= MAX_VALUE).map(|value| LatestRow { commit, key, value });
     }
 
+    /// Forgets all rows, in place of noting each of a large batch.
+    pub(super) fn clear(&self) {
+        self.0.iter().for_each(|slot| *slot.lock() = None);
+    }
+
     /// Returns the value that `key` had after the commit with the number `commit`, if it is cached.
     pub(super) fn get(&self, commit: u64, key: &[u8]) -> Option<Vec<u8>> {
         let slot = self.slot(key);

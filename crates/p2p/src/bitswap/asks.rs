@@ -15,9 +15,10 @@ use std::{
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 /// The most blocks in one request.
-pub const MAX_ASKED: usize = 256;
+pub const MAX_ASKED: usize = 64;
 
-/// The most wants that are open at one peer. Kubo drops those beyond 1,024.
+/// The most wants that are open at one peer. Kubo may answer each on a stream of its own, all at once, and a block is lost
+/// if its stream is refused. So every limit on inbound streams must be above this.
 pub(super) const MAX_OPEN: usize = 3 * MAX_ASKED;
 
 /// Once a request has brought this many bytes, its other blocks are dropped. A DAG's blocks may suddenly become large.

@@ -14,8 +14,8 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 /// Maximum number of concurrent inbound streams per peer; excess streams are dropped and counted. Go peers open one
-/// stream per response, up to five at a time.
-pub(super) const MAX_STREAMS: usize = 64;
+/// stream per response, and do not wait until it is read.
+pub(super) const MAX_STREAMS: usize = MAX_OPEN + 32;
 
 /// Per-peer memory budget for inbound messages, in bytes. Small messages are exempt. A message that does not fit waits,
 /// and its stream is closed if the wait times out.

@@ -24,10 +24,10 @@ use std::{io, time::Duration};
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(8);
 
 /// Limit on the streams of one connection. Kubo opens one for each message with blocks, and they take a while to close.
-const MAX_STREAMS: u32 = 128;
+const MAX_STREAMS: u32 = 256;
 
 /// Limit on the bytes that one connection may have sent, and this peer not read.
-const MAX_UNREAD: u32 = 48 << 20;
+const MAX_UNREAD: u32 = 80 << 20;
 
 /// The same for QUIC, whose window is that large from the start, and does not grow with what is read.
 const QUIC_UNREAD: u32 = 4 << 20;

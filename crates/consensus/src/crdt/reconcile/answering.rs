@@ -6,7 +6,7 @@ use super::{
         Answer, Asked, Checked, Compared, Comparison, Entry, FloorMark, Listed, Part, Question, Range, Said,
         Status, StatusQuestion,
     },
-    ranges::{MAX_READ, PAGE, Rows, total},
+    ranges::{MAX_READ, Rows, total},
 };
 use crate::crdt::{
     BlockId, Cut, Floor,
@@ -19,11 +19,15 @@ use cluster_core::{
         fingerprint::Fingerprint,
         stored_pin,
     },
-    ports::datastore::{MAX_PAGE, Snapshot, StoreError, Tree},
+    ports::datastore::{MAX_PAGE, Row, Snapshot, StoreError, Tree},
 };
+use std::ops::Bound::Included;
 
 /// An answer that lists rows ends once it has this many bytes.
 const LISTED_BYTES: usize = 1024 * 1024;
+
+/// Number of rows read at a time for a list. Few, as their pins are read with them, and may be large.
+const LISTED_PAGE: usize = 64;
 
 /// Maximum number of ranges in a question. Further ones get no answer.
 pub(super) const MAX_RANGES: usize = 256;
@@ -170,7 +174,9 @@ fn list(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Listed, StoreError> {
     for range in ranges.iter().take(MAX_RANGES) {
         let mut cursor = rows.cursor(range);
         while !cursor.is_done() {
-            for (key, row) in cursor.next_page_of(rows.view, PAGE)? {
+            let page = cursor.next_page_of(rows.view, LISTED_PAGE)?;
+            let pins = if rows.part == Part::Elements { pins_of(rows.view, &page)? } else { Vec::new() };
+            for (key, row) in page {
                 if bytes >= LISTED_BYTES || rows.read > MAX_READ {
                     return Ok(listed);
                 }
@@ -178,7 +184,7 @@ fn list(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Listed, StoreError> {
                 listed.after.clone_from(&key);
                 let Some(mut entry) = rows.entry(key, &row) else { continue };
                 if rows.part == Part::Elements {
-                    entry.value = value_of(rows.view, &entry.key, &row)?;
+                    entry.value = value_of(rows.view, &pins, &entry.key, &row)?;
                 }
                 bytes += entry.key.len() + entry.value.len();
                 listed.entries.push(entry);
@@ -190,12 +196,25 @@ fn list(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Listed, StoreError> {
     Ok(listed)
 }
 
-/// Reads the encoded pin of an element. That of a winning element is in [`Tree::Pins`].
-fn value_of(view: &dyn Snapshot, key: &[u8], row: &[u8]) -> Result<Vec<u8>, StoreError> {
+fn pin_key(element: &[u8]) -> &[u8] {
+    &element[..element.len().saturating_sub(size_of::<BlockId>())]
+}
+
+/// Reads the pins of a page of elements, or most of them. One scan is several times faster than a lookup for each.
+fn pins_of(view: &dyn Snapshot, elements: &[Row]) -> Result<Vec<Row>, StoreError> {
+    let Some(((first, _), (last, _))) = elements.first().zip(elements.last()) else { return Ok(Vec::new()) };
+    view.page(Tree::Pins, Included(pin_key(first)), Included(pin_key(last)), elements.len())
+}
+
+/// Reads the encoded pin of an element. That of a winning element is in [`Tree::Pins`], and usually among `pins`.
+fn value_of(view: &dyn Snapshot, pins: &[Row], key: &[u8], row: &[u8]) -> Result<Vec<u8>, StoreError> {
     if let Some(value) = ElementRow::decode(row).and_then(|row| row.value) {
         return Ok(value);
     }
-    let pin = view.get(Tree::Pins, &key[..key.len().saturating_sub(size_of::<BlockId>())])?;
+    if let Ok(place) = pins.binary_search_by(|(other, _)| other[..].cmp(pin_key(key))) {
+        return Ok(stored_pin::value(&pins[place].1).to_vec());
+    }
+    let pin = view.get(Tree::Pins, pin_key(key))?;
     // An empty pin would replace the intact ones on other peers.
     let missing =
         || StoreError::Damaged { path: "the pinset".into(), detail: "an element has no pin".to_owned() };
