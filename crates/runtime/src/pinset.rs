@@ -32,11 +32,17 @@ pub struct Pinset<I> {
     queue: mpsc::Sender<Command<I>>,
     batches: watch::Receiver<u64>,
     failures: watch::Receiver<u64>,
+    life: watch::Receiver<Option<u64>>,
 }
 
 impl<I> Clone for Pinset<I> {
     fn clone(&self) -> Self {
-        Self { queue: self.queue.clone(), batches: self.batches.clone(), failures: self.failures.clone() }
+        Self {
+            queue: self.queue.clone(),
+            batches: self.batches.clone(),
+            failures: self.failures.clone(),
+            life: self.life.clone(),
+        }
     }
 }
 
@@ -51,6 +57,12 @@ impl<I: Send + 'static> Pinset<I> {
     /// readers have already seen, so the counter is incremented before the store is reopened.
     pub fn failures(&self) -> watch::Receiver<u64> {
         self.failures.clone()
+    }
+
+    /// Returns a channel with a number that changes whenever the store may have lost changes. It is `None` from a failure
+    /// until the store is reopened: meanwhile readers may see changes that are about to be lost.
+    pub fn life(&self) -> watch::Receiver<Option<u64>> {
+        self.life.clone()
     }
 
     /// Submits a change and waits until it is durable.
@@ -157,8 +169,9 @@ where
     let (queue, commands) = mpsc::channel(QUEUE);
     let (last_batch, batches) = watch::channel(writer.batch());
     let (failed, failures) = watch::channel(0);
-    let watched = Watched { batches: last_batch, failures: failed };
+    let (lives, life) = watch::channel(Some(0));
+    let watched = Watched { batches: last_batch, failures: failed, life: lives };
     let thread =
         WorkerThread::start("pinset", move || Worker::new(writer, commands, effects, watched).run())?;
-    Ok((Pinset { queue, batches, failures }, thread))
+    Ok((Pinset { queue, batches, failures, life }, thread))
 }

@@ -12,7 +12,8 @@ pub(crate) const SERVE_STUB: &str = "serve-stub";
 /// First argument that makes this program run as the no-op HTTP server.
 pub(crate) const SERVE_EMPTY: &str = "serve-empty";
 
-const LIMIT: Duration = Duration::from_secs(60);
+/// Long enough to give the stub ten million pins on a busy machine.
+const LIMIT: Duration = Duration::from_secs(600);
 
 /// A child process that runs the stub IPFS daemon or the no-op HTTP server.
 #[derive(Debug)]

@@ -17,18 +17,19 @@ const AT_A_TIME: [usize; 2] = [4, 1];
 /// What is needed to answer questions.
 #[derive(Debug)]
 pub(super) struct Questions {
-    source: Source,
-    failures: watch::Receiver<u64>,
+    /// A number for this process; `None` on a follower, because nobody vouches for rows but their sender.
+    process: Option<u64>,
+    life: watch::Receiver<Option<u64>>,
     turns: [Arc<Semaphore>; 2],
 }
 
 impl CrdtInbox {
-    /// Makes the inbox answer questions about this peer's state. `failures` counts those of the store.
+    /// Makes the inbox answer questions about this peer's state. `life` is that of the store.
     #[must_use]
-    pub fn answering(self, is_follower: bool, failures: watch::Receiver<u64>) -> Self {
-        let source = Source { life: rand::random(), is_follower };
+    pub fn answering(self, is_follower: bool, life: watch::Receiver<Option<u64>>) -> Self {
+        let process = (!is_follower).then(rand::random);
         let turns = AT_A_TIME.map(|turns| Arc::new(Semaphore::new(turns)));
-        Self { questions: Some(Arc::new(Questions { source, failures, turns })), ..self }
+        Self { questions: Some(Arc::new(Questions { process, life, turns })), ..self }
     }
 
     pub(super) async fn answer(&self, from: PeerId, payload: &[u8]) -> Option<Vec<u8>> {
@@ -40,10 +41,11 @@ impl CrdtInbox {
         let theirs = if let Some(Asked::Status(asked)) = &question.asked { Some(asked.floor) } else { None };
         let answered = blocking(move || -> Result<_, StoreError> {
             let _turn = turn;
-            // The store is reopened only after its failure is counted, and once no snapshot is left.
+            // The store is reopened only after its life has ended, and once no snapshot is left.
             let view = store.snapshot()?;
-            let life = questions.source.life.wrapping_add(*questions.failures.borrow());
-            Source { life, ..questions.source }.answer(&*view, &question)
+            let life =
+                questions.process.zip(*questions.life.borrow()).map(|(process, store)| process ^ store);
+            Source { life }.answer(&*view, &question)
         });
         let answer = answered.await.ok()?.ok()?;
         if let (Some(theirs), Some(Said::Status(ours))) = (theirs, &answer.said)

@@ -66,7 +66,7 @@ fn reconcile(from: &Replica, is_follower: bool, to: &mut Replica, mut answers: u
                 EngineOutput::Stage(input) => EngineInput::Committed(to.apply(input)),
                 EngineOutput::Ask { number, .. } if answers == 0 => EngineInput::Answered(number, None),
                 EngineOutput::Ask { number, question, .. } => {
-                    let source = Source { life: 0, is_follower };
+                    let source = Source { life: (!is_follower).then_some(0) };
                     let answer = source.answer(&*from.store.snapshot().unwrap(), &question).unwrap();
                     (answers, bytes) = (answers - 1, bytes + question.encoded_len() + answer.encoded_len());
                     EngineInput::Answered(number, Some(answer))

@@ -62,6 +62,7 @@ pub struct CrdtConfig {
     pub repair_interval: Option<Duration>,
     /// How often this peer has the pinset's history pruned on all peers, as by `cluster-ctl history prune`; 0s means never.
     #[serde(with = "OptionalDuration")]
+    #[schemars(extend("ours" = true))]
     pub prune_interval: Option<Duration>,
     /// How often this peer announces the heads of the pinset's history again.
     #[default(MINUTE)]

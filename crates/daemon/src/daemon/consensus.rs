@@ -77,7 +77,7 @@ impl OpenedConsensus {
                     start_pinset(writer, Arc::new(effects)).map_err(DaemonError::Runtime)?;
                 let cluster_name: Arc<str> = crdt.cluster_name.as_str().into();
                 let (inbox, messages) = CrdtInbox::new(store.clone(), trusted.clone(), cluster_name.clone());
-                let inbox = inbox.answering(is_follower, pinset.failures());
+                let inbox = inbox.answering(is_follower, pinset.life());
                 let work = Box::new(CrdtWork { engine, feed, messages, cluster_name });
                 Ok(Self { kind: Opened::Crdt { pinset, inbox, work }, writer, tracker_feed })
             }

@@ -21,6 +21,10 @@ pub const MAX_ASKED: usize = 64;
 /// if its stream is refused. So every limit on inbound streams must be above this.
 pub(super) const MAX_OPEN: usize = 3 * MAX_ASKED;
 
+/// One of the [`MAX_OPEN`] places. When a want is answered, its place passes to the stream of the answer, because Kubo
+/// closes that stream only a round trip later. A stream holds one place at most.
+pub(super) type Place = Option<OwnedSemaphorePermit>;
+
 /// Once a request has brought this many bytes, its other blocks are dropped. A DAG's blocks may suddenly become large.
 const MAX_BYTES: usize = 2 * MAX_BLOCK;
 
@@ -53,7 +57,7 @@ struct Waiter {
     answers: mpsc::Sender<(usize, Answer)>,
     /// How many bytes the request has brought.
     bytes: Arc<AtomicUsize>,
-    _place: Option<OwnedSemaphorePermit>,
+    place: Place,
 }
 
 /// The open wants at one peer. They go by multihash, because Bitswap 1.0 does not send a block's codec.
@@ -77,7 +81,7 @@ impl Answers {
         for (index, cid) in cids.iter().enumerate() {
             let (answers, bytes) = (answers.clone(), Arc::clone(&bytes));
             let waiters = asks.waiting.entry(*cid.hash()).or_default();
-            waiters.push(Waiter { index, kind, answers, bytes, _place: places.split(1) });
+            waiters.push(Waiter { index, kind, answers, bytes, place: places.split(1) });
             let wants_block = waiters.iter().any(|waiter| waiter.kind == WantKind::Block);
             asks.outgoing.insert(*cid, if wants_block { WantKind::Block } else { kind });
         }
@@ -117,9 +121,10 @@ impl Drop for Answers {
 
 impl Asks {
     /// Hands a block to those who wait for it. Returns whether anybody did.
-    pub(super) fn on_block(&mut self, cid: &Cid, data: Bytes) -> bool {
+    pub(super) fn on_block(&mut self, cid: &Cid, data: Bytes, of_stream: &mut Place) -> bool {
         let Some(waiters) = self.waiting.remove(cid.hash()) else { return false };
-        for Waiter { index, answers, bytes, .. } in waiters {
+        for Waiter { index, answers, bytes, place, .. } in waiters {
+            *of_stream = place;
             // The first block is always kept, so that every request gets somewhere.
             let fits = bytes.fetch_add(data.len(), Relaxed) < MAX_BYTES || index == 0;
             _ = answers.try_send((index, if fits { Answer::Block(data.clone()) } else { Answer::Has }));
@@ -127,9 +132,10 @@ impl Asks {
         true
     }
 
-    pub(super) fn on_presence(&mut self, cid: &Cid, has: bool) {
+    pub(super) fn on_presence(&mut self, cid: &Cid, has: bool, of_stream: &mut Place) {
         let Some(waiters) = self.waiting.get_mut(cid.hash()) else { return };
         for waiter in waiters.extract_if(.., |waiter| !has || waiter.kind == WantKind::Have) {
+            *of_stream = waiter.place;
             _ = waiter.answers.try_send((waiter.index, if has { Answer::Has } else { Answer::Lacks }));
         }
         if waiters.is_empty() {

@@ -1,6 +1,7 @@
 //! Reads the messages of one inbound stream.
 
 use super::{
+    asks::Place,
     frame::{FrameError, FrameReader},
     ledger::LedgerInput,
     message::{Malformed, Message, any_cid},
@@ -38,8 +39,8 @@ pub(super) async fn read_stream(
     stream: BoxedStream,
     permit: OwnedSemaphorePermit,
 ) {
-    let mut reader = FrameReader::new(stream);
-    match read_messages(&shared, &session, &mut reader).await {
+    let (mut reader, mut place) = (FrameReader::new(stream), None);
+    match read_messages(&shared, &session, &mut reader, &mut place).await {
         Ok(()) => {
             let _ = timeout(CLOSE_DEADLINE, reader.into_inner().close()).await;
         }
@@ -61,6 +62,7 @@ async fn read_messages(
     shared: &Shared,
     session: &Session,
     reader: &mut FrameReader<BoxedStream>,
+    place: &mut Place,
 ) -> Result<(), InboundError> {
     while let Some((frame, _room)) = reader.next(|length| room(shared, session, length)).await? {
         let decode: fn(&[u8]) -> _ = match shared.strangers {
@@ -75,7 +77,7 @@ async fn read_messages(
             let decoded = tokio::task::spawn_blocking(move || decode(&frame)).await;
             decoded.unwrap_or(Err(Malformed("decoding panicked")))?
         };
-        on_message(shared, session, message);
+        on_message(shared, session, message, place);
         // The stream may never run dry, and other tasks share the thread.
         tokio::task::consume_budget().await;
     }
@@ -99,13 +101,13 @@ async fn room(
     Some((of_peer, of(all).await.ok()?))
 }
 
-fn on_message(shared: &Shared, session: &Session, mut message: Message) {
+fn on_message(shared: &Shared, session: &Session, mut message: Message, place: &mut Place) {
     let peer = session.peer;
     shared.counters.blocks_foreign.add(message.foreign);
     shared.counters.entries_skipped.add(message.skipped);
     if shared.strangers.is_some() {
         message.wants.sort_by_key(|want| Reverse(want.priority));
-        on_answers_of_stranger(shared, session, &mut message);
+        on_answers_of_stranger(shared, session, &mut message, place);
     }
     shared.update_want_list(session, WantInput::MessageReceived(peer));
     if !message.blocks.is_empty() {
@@ -125,17 +127,17 @@ fn on_message(shared: &Shared, session: &Session, mut message: Message) {
 }
 
 /// Takes the blocks and presences out of `message`.
-fn on_answers_of_stranger(shared: &Shared, session: &Session, message: &mut Message) {
+fn on_answers_of_stranger(shared: &Shared, session: &Session, message: &mut Message, place: &mut Place) {
     let mut asks = session.asks.lock();
     for (cid, data) in message.blocks.drain(..) {
-        if asks.on_block(&cid, data.into()) {
+        if asks.on_block(&cid, data.into(), place) {
             shared.counters.blocks_received.increase();
             *session.last_block.lock() = Some(Instant::now());
         } else {
             shared.counters.blocks_unwanted.increase();
         }
     }
-    message.presences.drain(..).for_each(|(cid, has)| asks.on_presence(&cid, has));
+    message.presences.drain(..).for_each(|(cid, has)| asks.on_presence(&cid, has, place));
     if !asks.outgoing.is_empty() {
         session.wants_ready.notify_one();
     }

@@ -68,6 +68,7 @@ pub(super) struct Watched {
     pub(super) batches: watch::Sender<u64>,
     /// Publishes the number of store failures so far.
     pub(super) failures: watch::Sender<u64>,
+    pub(super) life: watch::Sender<Option<u64>>,
 }
 
 pub(super) struct Worker<B: Backend> {
@@ -311,6 +312,7 @@ impl<B: Backend> Worker<B> {
         if is_busy {
             tracing::info!(target: "service", "the store is being exported; refusing changes until the export ends");
         } else {
+            self.watched.life.send_replace(None);
             self.watched.failures.send_modify(|failures| *failures += 1);
             tracing::error!(target: "service", error = %ErrorChain(error), "a write to the store failed; refusing changes until the store works again");
         }
@@ -374,6 +376,7 @@ impl<B: Backend> Worker<B> {
             Ok(()) => {
                 tracing::info!(target: "service", "the store works again; accepting changes");
                 self.broken = None;
+                self.watched.life.send_replace(Some(*self.watched.failures.borrow()));
                 self.report(self.writer.batch());
                 self.effects.recovered();
             }

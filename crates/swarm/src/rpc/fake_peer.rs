@@ -296,6 +296,10 @@ impl PeerCalls for FakePeer {
         self.answer("gc".to_owned(), &self.garbage)
     }
 
+    fn reconcile(&self, _: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        self.answer("reconcile".to_owned(), &question)
+    }
+
     fn exchange_heads(&self, _: PeerId, mut payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         payload.reverse();
         self.answer("heads".to_owned(), &payload)

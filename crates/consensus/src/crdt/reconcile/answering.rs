@@ -38,10 +38,9 @@ pub(super) const MAX_ENTRIES: usize = 4096;
 /// A peer that answers questions about its state.
 #[derive(Debug, Clone, Copy)]
 pub struct Source {
-    /// A number that is another one after each start of the peer, and after each failure of its store.
-    pub life: u64,
-    /// A follower gives no rows away: nobody vouches for them but their sender.
-    pub is_follower: bool,
+    /// A number that is another one after each start of the peer, and after each failure of its store. `None` if the peer
+    /// gives no rows away.
+    pub life: Option<u64>,
 }
 
 impl Source {
@@ -51,7 +50,9 @@ impl Source {
     /// When the store fails.
     pub fn answer(self, view: &dyn Snapshot, question: &Question) -> Result<Answer, StoreError> {
         let state = State::read(view)?;
-        let serves = !self.is_follower && !Chore::read(view)?.is_some_and(|chore| chore.deletes());
+        let deletes = Chore::read(view)?.is_some_and(|chore| chore.deletes());
+        let token = self.life.filter(|_| !deletes).map(|life| life ^ state.floor.digest());
+        let serves = token.is_some();
         let mut rows = Rows { view, part: question.part(), cut: Some(&question.cut), read: 0 };
         let said = match &question.asked {
             Some(Asked::Status(asked)) => Some(Said::Status(Box::new(state.status(asked)?))),
@@ -64,7 +65,7 @@ impl Source {
             }
             _ => None,
         };
-        Ok(Answer { token: serves.then(|| self.life ^ state.floor.digest()), said })
+        Ok(Answer { token, said })
     }
 }
 

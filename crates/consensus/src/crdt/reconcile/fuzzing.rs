@@ -40,7 +40,7 @@ impl Snapshot for Few {
 /// Answers `bytes` as a question, and gives the answers in `bytes` to a session.
 pub(crate) fn reconcile(mut bytes: &[u8]) {
     if let Ok(question) = Question::decode(bytes) {
-        assert!(Source { life: 0, is_follower: false }.answer(&Few, &question).is_ok());
+        assert!(Source { life: Some(0) }.answer(&Few, &question).is_ok());
     }
     let Ok(source) = PeerId::from_bytes(&[0, 1, 1]) else { return };
     let mut session = Session::new(source, UnixMillis(0));

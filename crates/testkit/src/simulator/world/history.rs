@@ -73,7 +73,8 @@ impl World {
         if self.reaches(peer, source) && !self.chance.permille(self.faults.unanswered / 2) {
             let replica = &self.replicas[source];
             let life = u64::from(replica.life) << 32 | u64::from(replica.failures);
-            answer = Some(Source { life, is_follower: false }.answer(&*replica.store.snapshot()?, question)?);
+            let life = replica.process.as_ref().filter(|process| !process.broken).map(|_| life);
+            answer = Some(Source { life }.answer(&*replica.store.snapshot()?, question)?);
         }
         self.say(peer, || format!("asks {source} {question:?}: {answer:?}"));
         self.tell_engine(peer, EngineInput::Answered(number, answer));
