@@ -106,3 +106,13 @@ async fn format_6_with_the_merkle_crdt() {
 async fn format_6_with_raft() {
     upgrade("format-6", "raft").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_7_with_the_merkle_crdt() {
+    upgrade("format-7", "crdt").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_7_with_raft() {
+    upgrade("format-7", "raft").await;
+}
