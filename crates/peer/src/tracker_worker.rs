@@ -44,6 +44,9 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::JoinMap};
 
+/// Each running pin may keep a thread for long, while the node walks its blocks. So many more are left for short work.
+const SPARE_THREADS: usize = 4;
+
 /// How often the tracker looks for retries and checks that are due.
 const TICK: Duration = Duration::from_secs(1);
 
@@ -82,6 +85,7 @@ impl TrackerWorker {
         commits: Feed<TrackerSignal>,
         stop: CancellationToken,
     ) -> std::io::Result<WorkerThread> {
+        let threads = config.concurrent_pins.saturating_add(SPARE_THREADS);
         let worker = Self {
             tracker: Tracker::new(config),
             store: parts.store.clone(),
@@ -93,7 +97,7 @@ impl TrackerWorker {
             events: VecDeque::new(),
             failing: false,
         };
-        WorkerThread::start_with_io("tracker", move || worker.run(commits, stop))
+        WorkerThread::start_with_io("tracker", threads, move || worker.run(commits, stop))
     }
 
     async fn run(mut self, mut commits: Feed<TrackerSignal>, stop: CancellationToken) {

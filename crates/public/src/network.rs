@@ -31,6 +31,9 @@ use std::{fmt, sync::Arc, time::Duration};
 use tokio::{sync::oneshot, time::sleep};
 use tokio_util::sync::CancellationToken;
 
+/// How many threads read and hash blocks for the public host.
+const BLOCKING_THREADS: usize = 4;
+
 /// How often the host looks up its own place, and so refreshes its table.
 const REFRESH_EVERY: Duration = Duration::from_secs(600);
 
@@ -92,7 +95,8 @@ impl PublicNetwork {
         parts: PublicParts,
     ) -> Result<(Self, WorkerThread), PublicError> {
         let (started, network) = oneshot::channel();
-        let thread = WorkerThread::start_with_io("public", move || run(config, parts, started))?;
+        let thread =
+            WorkerThread::start_with_io("public", BLOCKING_THREADS, move || run(config, parts, started))?;
         Ok((network.await.map_err(std::io::Error::other)??, thread))
     }
 

@@ -31,14 +31,18 @@ impl WorkerThread {
     /// Like [`WorkerThread::start`], but enables Tokio's I/O driver so that the worker can use the network. The driver
     /// makes wake-ups slightly more expensive.
     ///
+    /// Its blocking calls share `blocking_threads` threads. Without a limit, Tokio starts dozens on a busy machine, and the
+    /// allocator keeps some MiB for each.
+    ///
     /// # Errors
     /// When the thread cannot be spawned.
-    pub fn start_with_io<M, F>(name: &'static str, worker: M) -> io::Result<Self>
+    pub fn start_with_io<M, F>(name: &'static str, blocking_threads: usize, worker: M) -> io::Result<Self>
     where
         M: FnOnce() -> F + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
-        Self::run(name, tokio::runtime::Builder::new_current_thread().enable_all().build()?, worker)
+        let mut runtime = tokio::runtime::Builder::new_current_thread();
+        Self::run(name, runtime.enable_all().max_blocking_threads(blocking_threads).build()?, worker)
     }
 
     fn run<M, F>(name: &'static str, runtime: tokio::runtime::Runtime, worker: M) -> io::Result<Self>

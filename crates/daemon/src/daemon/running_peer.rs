@@ -16,6 +16,9 @@ use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use std::{sync::Arc, time::Duration};
 
+/// How many threads read blocks for the gateway.
+const GATEWAY_THREADS: usize = 8;
+
 /// Timeout for each stage of a graceful shutdown.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
 
@@ -160,8 +163,8 @@ impl RunningPeer {
 fn serve_gateway(server: HttpServer, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
     server.listening().for_each(|address| tracing::info!(target: "gateway", "Gateway (HTTP): {address}"));
     let stop = serving.stopping().cancelled_owned();
-    let thread =
-        WorkerThread::start_with_io("gateway", || server.serve(stop)).map_err(DaemonError::Runtime)?;
+    let thread = WorkerThread::start_with_io("gateway", GATEWAY_THREADS, || server.serve(stop))
+        .map_err(DaemonError::Runtime)?;
     serving.spawn("gateway", OnEnd::Stop, thread.ended().cancelled_owned());
     Ok(thread)
 }
