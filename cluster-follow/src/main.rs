@@ -6,7 +6,7 @@ mod program;
 mod running;
 mod tasks;
 
-use cluster_daemon::{Environment, follow::FollowError, logging, memory};
+use cluster_daemon::{Environment, follow::FollowError, logging, memory, say};
 use std::process::ExitCode;
 use tasks::TaskError;
 
@@ -38,7 +38,7 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         // Print this error to standard output, where scripts for Go IPFS Cluster expect it.
         Err(error @ TaskError::Follow(FollowError::NotInitialized { .. })) => {
-            println!("\n{error}");
+            say!("\n{error}");
             ExitCode::FAILURE
         }
         Err(error) => {

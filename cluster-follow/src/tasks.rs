@@ -9,6 +9,7 @@ use cluster_daemon::{
     Environment,
     config::ConfigFormat,
     follow::{self, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState, StopAnswer},
+    printing, say,
 };
 use std::{
     io::{self, BufWriter, Write},
@@ -34,7 +35,7 @@ pub(crate) fn perform(parsed: Parsed, environment: &Environment) -> Result<(), T
         Task::ListAll => list_all(program, &folder),
         Task::Describe { name, help } => {
             show_info(&named(&name)?, environment)?;
-            print!("\nAdditional help:\n\n-------------------\n\n{help}");
+            printing::print(format_args!("\nAdditional help:\n\n-------------------\n\n{help}"));
             Ok(())
         }
         Task::Perform { name, verb } => work(&named(&name)?, verb, environment),
@@ -49,7 +50,7 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
         Verb::Init(InitArguments { url, choices }) => init(follower, url, choices, environment)?,
         Verb::Run(RunArguments { init: url, choices }) => {
             if url.is_some() && follower.check_initialized().is_ok() {
-                println!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
+                say!("The follower peer for \"{name}\" is already initialized: ignoring --init.");
             } else if url.is_some() {
                 init(follower, url, choices, environment)?;
             }
@@ -57,12 +58,12 @@ fn work(follower: &Follower, verb: Verb, environment: &Environment) -> Result<()
         }
         Verb::List => list(follower, environment)?,
         Verb::Stop => match follow::stop(follower)? {
-            StopAnswer::Stopped => println!("The follower peer for \"{name}\" has stopped."),
-            StopAnswer::NotRunning => println!("The follower peer for \"{name}\" is not running."),
+            StopAnswer::Stopped => say!("The follower peer for \"{name}\" has stopped."),
+            StopAnswer::NotRunning => say!("The follower peer for \"{name}\" is not running."),
         },
         Verb::Remove(RemoveArguments { force }) => match follow::remove(follower, force)? {
-            RemoveAnswer::Removed => println!("The follower peer for \"{name}\" is removed."),
-            RemoveAnswer::Kept => println!("Nothing is removed."),
+            RemoveAnswer::Removed => say!("The follower peer for \"{name}\" is removed."),
+            RemoveAnswer::Kept => say!("Nothing is removed."),
         },
         // `completions` and `man` were already handled during argument parsing.
         Verb::Manuals(_) => {}
@@ -85,17 +86,17 @@ fn init(
 fn list_all(program: &str, folder: &Path) -> Result<(), TaskError> {
     let names = follow::find_all(folder)?;
     if names.is_empty() {
-        println!("\nNo clusters configured yet!\n");
-        println!("To follow one, take the URL that its operators publish and run:\n");
-        println!("{program} \"<name>\" init <template_URL>\n{program} \"<name>\" run\n");
-        println!("Tip: \"{program} --help\" for help and examples.");
+        say!("\nNo clusters configured yet!\n");
+        say!("To follow one, take the URL that its operators publish and run:\n");
+        say!("{program} \"<name>\" init <template_URL>\n{program} \"<name>\" run\n");
+        say!("Tip: \"{program} --help\" for help and examples.");
         return Ok(());
     }
-    println!("Configurations found for {} follower peers. For info and help, try running:\n", names.len());
+    say!("Configurations found for {} follower peers. For info and help, try running:\n", names.len());
     for name in names {
-        println!("{program} \"{name}\"");
+        say!("{program} \"{name}\"");
     }
-    println!("\nTip: \"{program} --help\" for help and examples.");
+    say!("\nTip: \"{program} --help\" for help and examples.");
     Ok(())
 }
 
@@ -103,24 +104,24 @@ fn show_info(follower: &Follower, environment: &Environment) -> Result<(), TaskE
     let Info { source, ipfs_online } = follow::info(follower, environment)?;
     let api = Api::of(follower, environment)?;
     let (online, figures) = runtime()?.block_on(async { (api.answers().await, api.figures().await) });
-    println!("Information about follower peer for Cluster \"{}\":\n", follower.name());
-    println!("Config folder: {}", follower.base().display());
+    say!("Information about follower peer for Cluster \"{}\":\n", follower.name());
+    say!("Config folder: {}", follower.base().display());
     match source {
-        SourceState::Available(url) => println!("Config source URL: Available ({url})"),
+        SourceState::Available(url) => say!("Config source URL: Available ({url})"),
         SourceState::Failed { url, reason, has_copy } => {
-            println!("Config source URL: failed retrieving configuration source ({url})");
+            say!("Config source URL: failed retrieving configuration source ({url})");
             let copy =
                 if has_copy { "the next start uses the saved copy" } else { "there is no saved copy yet" };
             eprintln!("{reason}; {copy}");
         }
         SourceState::Local(path) => {
-            println!("Config source URL: none, the settings are in {}", path.display())
+            say!("Config source URL: none, the settings are in {}", path.display())
         }
     }
-    println!("Cluster Peer online: {online}");
-    println!("IPFS peer online: {}", ipfs_online.unwrap_or(online));
+    say!("Cluster Peer online: {online}");
+    say!("IPFS peer online: {}", ipfs_online.unwrap_or(online));
     if let Some(figures) = figures {
-        println!("Sync: {figures}");
+        say!("Sync: {figures}");
     }
     Ok(())
 }

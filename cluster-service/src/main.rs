@@ -3,7 +3,7 @@
 mod arguments;
 mod program;
 
-use cluster_daemon::{Environment, doctor::Report, logging, memory};
+use cluster_daemon::{Environment, doctor::Report, logging, memory, say};
 use program::Parsed;
 use std::process::ExitCode;
 
@@ -21,7 +21,7 @@ fn main() -> ExitCode {
     };
     match parsed {
         Parsed::Version => {
-            println!("{}", env!("CARGO_PKG_VERSION"));
+            say!("{}", env!("CARGO_PKG_VERSION"));
             // Scripts for Go IPFS Cluster read the standard output, so this program's own version stays out of it.
             eprintln!(
                 "ipfs-cluster-rs {} ({})",
@@ -32,7 +32,7 @@ fn main() -> ExitCode {
         }
         Parsed::Doctor { base, json } => match Report::of(&base, &environment) {
             Ok(report) => {
-                println!("{}", if json { report.json() } else { report.to_string() });
+                say!("{}", if json { report.json() } else { report.to_string() });
                 ExitCode::from(if report.is_sound() { 0 } else { 3 })
             }
             Err(error) => {

@@ -17,6 +17,7 @@ pub mod logging;
 pub mod memory;
 mod pin_adoption;
 mod prepared;
+pub mod printing;
 pub mod state;
 mod visiting;
 

@@ -4,6 +4,7 @@ use super::{FollowError, Follower, gateway};
 use crate::{
     Environment, Identity,
     config::{ALL_IS_PUBLIC, ConfigFormat, FOLLOWER_NODE, IpfsKind, source_text},
+    say,
 };
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file, sync_parent};
 use std::{
@@ -55,22 +56,21 @@ pub fn init(
     }
     make(base, &identity, &files)?;
     if place.by_gateway {
-        println!("This is not an HTTP URL, so it is taken for a name in IPFS:");
-        println!("The settings of this peer will be fetched from");
-        println!("  {}", place.url);
-        println!("at every start. To use another gateway, set --gateway or IPFS_GATEWAY.");
+        say!("This is not an HTTP URL, so it is taken for a name in IPFS:");
+        say!("The settings of this peer will be fetched from");
+        say!("  {}", place.url);
+        say!("at every start. To use another gateway, set --gateway or IPFS_GATEWAY.");
     }
     let (name, program) = (follower.name(), follower.program);
-    println!("Identity written to {}.", Identity::path(base).display());
-    println!("Configuration written to {}.", base.join(file).display());
-    println!("Cluster \"{name}\" follower peer initialized.");
-    println!();
-    println!("Start it with: {program} \"{name}\" run");
+    say!("Identity written to {}.", Identity::path(base).display());
+    say!("Configuration written to {}.", base.join(file).display());
+    say!("Cluster \"{name}\" follower peer initialized.\n");
+    say!("Start it with: {program} \"{name}\" run");
     match (options.ipfs, options.public) {
-        (IpfsKind::Kubo, _) => println!("An IPFS daemon must run on this machine for that."),
-        (IpfsKind::Embedded, true) => println!("Note: {ALL_IS_PUBLIC}."),
+        (IpfsKind::Kubo, _) => say!("An IPFS daemon must run on this machine for that."),
+        (IpfsKind::Embedded, true) => say!("Note: {ALL_IS_PUBLIC}."),
         (IpfsKind::Embedded, false) => {
-            println!("Without --public, it gets content only from ipfs-cluster-rs peers.")
+            say!("Without --public, it gets content only from ipfs-cluster-rs peers.")
         }
     }
     Ok(())

@@ -7,6 +7,7 @@ use crate::{
     daemon::{self, Bootstrap, RunningPeer},
     logging::StatusLine,
     prepared::Prepared,
+    say,
     state::BesideGo,
 };
 use cluster_core::ports::IpfsConnector;
@@ -64,11 +65,11 @@ async fn follow(
     environment: &Environment,
 ) -> Result<(), FollowError> {
     let mut signals = StopSignal::listen().map_err(FollowError::Runtime)?;
-    println!("Starting the IPFS Cluster follower peer for \"{}\".", follower.name());
-    println!("CTRL-C to stop it.");
+    say!("Starting the IPFS Cluster follower peer for \"{}\".", follower.name());
+    say!("CTRL-C to stop it.");
     let ready = async {
         if !follower.has_node() {
-            println!("Checking if IPFS is online (will wait for 2 minutes)...");
+            say!("Checking if IPFS is online (will wait for 2 minutes)...");
             wait_for_ipfs(&follower.defaults(environment)?).await?;
         }
         load(follower.clone(), environment.clone()).await
@@ -111,7 +112,7 @@ async fn wait_for_ipfs(config: &Config) -> Result<(), FollowError> {
         }
         in_vain += 1;
         if in_vain % REPORT_EVERY == 0 {
-            println!("waiting for IPFS to become available on {node}...");
+            say!("waiting for IPFS to become available on {node}...");
         }
         tokio::time::sleep(QUERY_EVERY).await;
     }

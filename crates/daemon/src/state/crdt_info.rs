@@ -23,10 +23,10 @@ pub(super) fn run(prepared: &Prepared) -> Result<(), StateError> {
     let view = opened.store.snapshot()?;
     let dirty = read_health(&*view)?.is_dirty() || Mark::read(&*view)? == Some(Mark::Dirty);
     let (count, height) = (heads.len(), backend.height());
-    print!(
+    crate::printing::print(format_args!(
         "Number of heads: {count}. Current max-height: {height}. Dirty: {dirty}\nHeads: [{}]",
         heads.join(" ")
-    );
+    ));
     drop((view, writer));
     opened.store.close()?;
     Ok(())

@@ -1,7 +1,7 @@
 //! `state crdt mark-dirty` and `mark-clean` (reference/cluster-service.md#state).
 
 use super::{BesideGo, OpenedState, StateError};
-use crate::prepared::Prepared;
+use crate::{prepared::Prepared, say};
 use cluster_consensus::crdt::{Mark, read_progress};
 
 pub(super) fn run(prepared: &Prepared, mark: Mark) -> Result<(), StateError> {
@@ -10,9 +10,9 @@ pub(super) fn run(prepared: &Prepared, mark: Mark) -> Result<(), StateError> {
     let walks = read_progress(&*opened.store.snapshot()?)?.walks;
     opened.store.close()?;
     match mark {
-        Mark::Dirty => println!("Datastore marked 'dirty'"),
+        Mark::Dirty => say!("Datastore marked 'dirty'"),
         Mark::Clean => {
-            println!("Datastore marked 'clean'");
+            say!("Datastore marked 'clean'");
             if walks > 0 {
                 // Marking the state clean does not clear the list of missing blocks, or they would never be fetched.
                 tracing::warn!(

@@ -2,7 +2,7 @@
 //! Exports the pins before changing anything.
 
 use super::{BesideGo, OpenedState, RaftRecovery, StateError, export, output};
-use crate::prepared::Prepared;
+use crate::{prepared::Prepared, say};
 use cluster_consensus::raft::{Recovered, recover_from_lost_majority};
 
 /// Default file to which the pins are exported as a precaution before the recovery.
@@ -23,7 +23,7 @@ pub(super) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), Sta
 }
 
 fn report(recovered: &Recovered) {
-    println!(
+    say!(
         "this peer is now the only voter of its cluster; last entry of Raft's log: {}",
         match recovered.last {
             Some(last) => format!("number {} of term {}", last.index, last.term),
@@ -31,6 +31,6 @@ fn report(recovered: &Recovered) {
         }
     );
     for peer in &recovered.left_out {
-        println!("{peer} is no longer a member: run `state cleanup` on it before it joins again");
+        say!("{peer} is no longer a member: run `state cleanup` on it before it joins again");
     }
 }
