@@ -62,7 +62,11 @@ impl ChunkBuffer {
     /// Returns the preferred size of the next read.
     fn wanted(&self) -> usize {
         let missing = self.chunker.longest().saturating_sub(self.end - self.start);
-        if self.chunker.is_fixed() && missing > 0 && self.chunker.longest() >= STEP { missing } else { STEP }
+        if self.reads_whole_chunks() && missing > 0 { missing } else { STEP }
+    }
+
+    fn reads_whole_chunks(&self) -> bool {
+        self.chunker.is_fixed() && self.chunker.longest() >= STEP
     }
 
     fn make_room(&mut self, count: usize) {
@@ -97,7 +101,9 @@ impl ChunkBuffer {
             return Chunk::copy_from(&self.buffer[chunk]);
         }
         // Hand the buffer over to the chunk, and copy the few bytes that follow the chunk into a new buffer.
-        self.size = self.buffer.capacity();
+        // The first buffer has grown by doubling, and may be twice as large as any chunk needs.
+        let beyond = if self.reads_whole_chunks() { 0 } else { STEP };
+        self.size = self.buffer.capacity().min(ROOM_BEFORE + self.chunker.longest() + beyond + ROOM_BEHIND);
         let mut next = Vec::new();
         if chunk.end < self.end {
             next.reserve(self.size);

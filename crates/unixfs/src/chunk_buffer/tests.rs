@@ -36,3 +36,13 @@ fn chunks_do_not_depend_on_how_bytes_arrive() {
         assert_eq!(first, chunk_lengths(chunker, &data, &mut random), "{name}");
     }
 }
+
+#[test]
+fn only_the_first_buffer_is_larger_than_a_chunk_needs() {
+    let mut chunks = ChunkBuffer::new("size-262144".parse().unwrap());
+    while chunks.next_chunk().is_none() {
+        chunks.write(&[7; 1000]);
+    }
+    chunks.write(&[7]);
+    assert_eq!(chunks.buffer.capacity(), ROOM_BEFORE + 262_144 + ROOM_BEHIND);
+}
