@@ -4,16 +4,17 @@ use futures_util::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use std::{future::Future, io, time::Duration};
 use tokio::time::timeout;
 
-/// The read buffer grows by this many bytes at a time as data arrives, so that a peer cannot exhaust our memory just by
-/// sending a huge length prefix.
+/// The read buffer is touched in steps of this many bytes as data arrives, so that a huge length prefix alone takes only
+/// address space.
 const STEP: usize = 64 * 1024;
 
-/// Reads `length` bytes.
+/// Reads `length` bytes. The caller must have limited `length`.
 ///
 /// # Errors
 /// When the stream breaks, or ends before all bytes have arrived.
 pub async fn read_body(stream: &mut (impl AsyncRead + Unpin), length: usize) -> io::Result<Vec<u8>> {
-    let mut body = Vec::new();
+    // A buffer that doubles would pass through several of the allocator's size classes, each of which keeps some MiB.
+    let mut body = Vec::with_capacity(length);
     while body.len() < length {
         let start = body.len();
         body.resize(length.min(start + STEP), 0);
@@ -75,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_reserved_only_as_the_bytes_arrive() {
+    fn memory_is_touched_only_as_the_bytes_arrive() {
         let mut stream = Stuck(3 * STEP + 5);
         assert!(read_body(&mut stream, 100 * STEP).now_or_never().is_none());
         assert_eq!(stream.0, 0);

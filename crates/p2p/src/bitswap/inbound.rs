@@ -10,6 +10,7 @@ use super::{
     want_list::WantInput,
 };
 use crate::open_streams::BoxedStream;
+use bytes::Bytes;
 use futures_util::io::AsyncWriteExt;
 use std::{cmp::Reverse, sync::Arc, time::Duration};
 use tokio::{
@@ -65,16 +66,16 @@ async fn read_messages(
     place: &mut Place,
 ) -> Result<(), InboundError> {
     while let Some((frame, _room)) = reader.next(|length| room(shared, session, length)).await? {
-        let decode: fn(&[u8]) -> _ = match shared.strangers {
-            None => Message::decode,
+        let decode: fn(Bytes) -> _ = match shared.strangers {
+            None => |frame| Message::decode(&frame),
             Some(_) if session.asks.lock().is_used => |frame| Message::decode_with(frame, any_cid),
             // Blocks that nobody has asked for are not worth hashing.
             Some(_) => |frame| Message::decode_with(frame, |_, _| None),
         };
         let message = if frame.len() <= SMALL {
-            decode(&frame)?
+            decode(frame.into())?
         } else {
-            let decoded = tokio::task::spawn_blocking(move || decode(&frame)).await;
+            let decoded = tokio::task::spawn_blocking(move || decode(frame.into())).await;
             decoded.unwrap_or(Err(Malformed("decoding panicked")))?
         };
         on_message(shared, session, message, place);

@@ -4,6 +4,7 @@ use super::{
     dialect::Dialect,
     schema::{Block, Entry, Envelope, Presence, Wantlist, fields},
 };
+use bytes::{Buf, Bytes};
 use cid::{Cid, Version};
 use cluster_unixfs::cid_format;
 use multihash::Multihash;
@@ -97,14 +98,17 @@ impl Message {
     }
 
     /// Reads a message. `name` makes a block's CID from its prefix and its data, or skips the block.
+    ///
+    /// If `input` is [`Bytes`], the last block keeps its buffer. So the threads that decode allocate nothing large, for which
+    /// the allocator would keep some MiB in each.
     pub(super) fn decode_with(
-        input: &[u8],
+        input: impl Buf + Clone,
         name: fn(&[u8], &[u8]) -> Option<Cid>,
     ) -> Result<Self, Malformed> {
-        let mut message = Self::default();
+        let (mut message, mut named) = (Self::default(), Vec::new());
         for field in fields(input) {
             let Envelope { wantlist, bare_blocks, blocks, presences, announcement } = field?;
-            for field in fields(&wantlist) {
+            for field in fields(&wantlist[..]) {
                 let Wantlist { entries, full } = field?;
                 message.full |= full;
                 if message.admits(entries.len()) {
@@ -119,7 +123,10 @@ impl Message {
             let bare = bare_blocks.into_iter().map(|data| Block { prefix: DAG_PREFIX.to_vec(), data });
             for Block { prefix, data } in bare.chain(blocks) {
                 match name(&prefix, &data) {
-                    Some(cid) => message.blocks.push((cid, data)),
+                    Some(cid) => {
+                        message.blocks.push((cid, Vec::new()));
+                        named.push(data);
+                    }
                     None => message.foreign += 1,
                 }
             }
@@ -129,6 +136,11 @@ impl Message {
             if !announcement.is_empty() {
                 message.announcement = announcement;
             }
+        }
+        for ((_, block), data) in message.blocks.iter_mut().zip(named) {
+            *block = data.into();
+            // A small block must not hold on to a large message.
+            block.shrink_to_fit();
         }
         Ok(message)
     }
@@ -169,10 +181,11 @@ impl Message {
             ..Envelope::default()
         };
         for (cid, data) in &self.blocks {
+            let data = Bytes::copy_from_slice(data);
             if dialect == Dialect::Oldest {
-                envelope.bare_blocks.push(data.clone());
+                envelope.bare_blocks.push(data);
             } else {
-                envelope.blocks.push(Block { prefix: prefix(cid), data: data.clone() });
+                envelope.blocks.push(Block { prefix: prefix(cid), data });
             }
         }
         envelope.encode_length_delimited_to_vec()

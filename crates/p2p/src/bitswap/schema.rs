@@ -1,5 +1,6 @@
 //! The protobuf messages of bitswap (reference/wire-protocol.md#bitswap).
 
+use bytes::{Buf, Bytes};
 use prost::{
     DecodeError, Message,
     encoding::{DecodeContext, decode_key, skip_field},
@@ -12,8 +13,8 @@ pub(super) struct Envelope {
     #[prost(bytes = "vec", required, tag = "1")]
     pub(super) wantlist: Vec<u8>,
     /// Blocks in the two oldest versions of the protocol.
-    #[prost(bytes = "vec", repeated, tag = "2")]
-    pub(super) bare_blocks: Vec<Vec<u8>>,
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub(super) bare_blocks: Vec<Bytes>,
     #[prost(message, repeated, tag = "3")]
     pub(super) blocks: Vec<Block>,
     #[prost(message, repeated, tag = "4")]
@@ -51,8 +52,9 @@ pub(super) struct Block {
     /// The CID without its digest.
     #[prost(bytes = "vec", tag = "1")]
     pub(super) prefix: Vec<u8>,
-    #[prost(bytes = "vec", required, tag = "2")]
-    pub(super) data: Vec<u8>,
+    /// Not a `Vec`, which prost would copy, and twice.
+    #[prost(bytes = "bytes", required, tag = "2")]
+    pub(super) data: Bytes,
 }
 
 #[derive(Message)]
@@ -65,13 +67,15 @@ pub(super) struct Presence {
 
 /// Decodes each field of `input` as a message of its own. Decoded in one piece, 4 MiB of empty entries would take
 /// about 100 MB. The caller must stop at the first error.
-pub fn fields<M: Message + Default>(mut input: &[u8]) -> impl Iterator<Item = Result<M, DecodeError>> {
+pub fn fields<M: Message + Default>(
+    mut input: impl Buf + Clone,
+) -> impl Iterator<Item = Result<M, DecodeError>> {
     iter::from_fn(move || {
-        let start = input;
-        (!input.is_empty()).then(|| {
+        input.has_remaining().then(|| {
+            let (start, before) = (input.clone(), input.remaining());
             let (field, wire_type) = decode_key(&mut input)?;
             skip_field(wire_type, field, &mut input, DecodeContext::default())?;
-            M::decode(&start[..start.len() - input.len()])
+            M::decode(start.take(before - input.remaining()))
         })
     })
 }

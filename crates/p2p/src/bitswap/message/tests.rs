@@ -1,5 +1,6 @@
-use super::{MAX_ENTRIES, Message, Want, WantKind, dag_cid, parse_cid};
+use super::{MAX_ENTRIES, Message, Want, WantKind, any_cid, dag_cid, parse_cid};
 use crate::bitswap::{dag_links::dag_links, dialect::Dialect};
+use bytes::Bytes;
 use cid::Cid;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
@@ -164,6 +165,21 @@ fn blocks_with_another_kind_of_hash_are_left_out() {
         let message = Message::decode(&input).unwrap();
         assert_eq!((message.blocks.len(), message.foreign), (0, 1), "{prefix}");
     }
+}
+
+#[test]
+fn a_block_keeps_the_buffer_of_its_message_unless_it_is_a_small_part() {
+    let read = |length| {
+        let blocks = vec![(cid1(), vec![7; length])];
+        let frame =
+            Message { blocks, announcement: vec![1; 1000], ..Message::default() }.encode(Dialect::Current);
+        let frame = Bytes::copy_from_slice(body(&frame));
+        let place = frame.as_ptr();
+        (place, Message::decode_with(frame, any_cid).unwrap().blocks.remove(0).1)
+    };
+    let (place, large) = read(100_000);
+    assert_eq!((large.as_ptr(), &large[..]), (place, &[7; 100_000][..]));
+    assert_eq!(read(10).1.capacity(), 10);
 }
 
 #[test]
