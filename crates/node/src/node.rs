@@ -167,6 +167,11 @@ impl ContentBlocks for Node {
         Box::pin(self.read(move |store| store.has(&cid)))
     }
 
+    fn known_missing(&self, cids: &[LongCid]) -> BoxFuture<'_, Result<Vec<bool>>> {
+        let cids = cids.to_vec();
+        Box::pin(self.read(move |store| cids.iter().map(|cid| Ok(!store.has(cid)?)).collect()))
+    }
+
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>>> {
         Box::pin(self.read(move |store| store.get(&cid)))
     }

@@ -111,6 +111,7 @@ async fn a_pin_needs_every_block_and_reports_their_size() {
     let refused = file.add(&node).await.unwrap_err();
     assert!(matches!(&refused, IpfsError::MissingBlock(cid) if **cid == withheld.cid), "{refused}");
     assert!(!is_pinned(&node, &file).await);
+    assert_eq!(node.known_missing(&[file.blocks[0].cid, withheld.cid]).await.unwrap(), [false, true]);
     node.put_blocks(stream::iter([withheld]).boxed()).await.unwrap();
     let last = Arc::new(Mutex::new(None));
     let (request, seen) = (

@@ -35,6 +35,11 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// Returns whether a block is stored.
     fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>>;
 
+    /// Returns for each block whether it is known to be missing. Only a store that can tell this in one call does.
+    fn known_missing(&self, cids: &[LongCid]) -> BoxFuture<'_, Result<Vec<bool>, IpfsError>> {
+        Box::pin(std::future::ready(Ok(vec![false; cids.len()])))
+    }
+
     /// Reads a block; `None` if it is not stored.
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
 

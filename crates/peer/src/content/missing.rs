@@ -10,7 +10,7 @@ use cluster_core::{
     PinDepth,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, ContentSource,
-        content::{ContentBlock, MAX_BLOCK, SourceError},
+        content::{ContentBlock, SourceError},
     },
 };
 use cluster_unixfs::LongCid;
@@ -33,8 +33,11 @@ use tokio::time::{Instant, timeout};
 /// How many batches of one DAG are fetched at once, often from different peers.
 const BATCHES_AT_ONCE: usize = 4;
 
-/// The most blocks in a batch. If the blocks are large, a batch has as many as fill one reply.
+/// The most blocks in a batch.
 const MAX_BATCH: usize = 256;
+
+/// A batch of large blocks has about this many bytes. All batches together allow 80 MiB/s at a round trip of 100 ms.
+const BATCH_BYTES: usize = 2 << 20;
 
 /// How many blocks of a batch are looked up in the local store at once.
 const LOOKS_AT_ONCE: usize = 4;
@@ -196,7 +199,7 @@ impl Missing {
             }
         }
         let bytes: usize = found.blocks.iter().map(|block| block.data.len()).sum();
-        if let Some(fitting) = (MAX_BLOCK * found.blocks.len()).checked_div(bytes) {
+        if let Some(fitting) = (BATCH_BYTES * found.blocks.len()).checked_div(bytes) {
             // Grow slowly: the small blocks that hold the links come before the large ones that hold the data.
             self.batch_size = fitting.clamp(1, MAX_BATCH.min(2 * self.batch_size));
         }
@@ -233,9 +236,11 @@ impl Missing {
 impl Search {
     async fn look(self: Arc<Self>, cids: Vec<LongCid>, may_download: bool) -> Step {
         let (mut links, mut missing) = (Vec::new(), Vec::new());
-        let mut looks = stream::iter(cids)
-            .map(|cid| self.stored_links(cid).map(move |stored| (cid, stored)))
-            .buffered(LOOKS_AT_ONCE);
+        // A lookup for each block would keep many threads busy, and the allocator keeps some MiB for each thread.
+        let known = self.local.known_missing(&cids).await.unwrap_or_else(|_| vec![false; cids.len()]);
+        let look =
+            async |(cid, is_missing)| (cid, if is_missing { None } else { self.stored_links(cid).await });
+        let mut looks = stream::iter(cids.into_iter().zip(known)).map(look).buffered(LOOKS_AT_ONCE);
         while let Some((cid, stored)) = looks.next().await {
             match stored {
                 Some(stored) => links.push((cid, stored)),
