@@ -25,7 +25,7 @@ pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
-pub use spawn::{blocking, spawn};
+pub use spawn::{blocking, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};
 pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Tasks, pause_after, round};

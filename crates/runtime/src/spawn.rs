@@ -1,7 +1,17 @@
 //! Spawns tasks and blocking work. Inside a simulation, the simulator runs them instead of Tokio.
 
 use crate::{Spawned, TaskGone};
-use std::future::Future;
+use std::{future::Future, time::Duration};
+use tokio::runtime::Builder;
+
+/// How long a thread for blocking work waits for more. Tokio's threads take turns, so with its 10 s a trickle of work keeps
+/// all that a burst has started.
+const KEEP_ALIVE: Duration = Duration::from_millis(20);
+
+/// Gives a runtime up to `most` threads for [`blocking`], which end soon when idle: the allocator keeps about 2.5 MiB for each.
+pub fn with_blocking_threads(runtime: &mut Builder, most: usize) -> &mut Builder {
+    runtime.max_blocking_threads(most).thread_keep_alive(KEEP_ALIVE)
+}
 
 /// Spawns a task on the caller's runtime.
 pub fn spawn<F>(future: F) -> Spawned<F::Output>

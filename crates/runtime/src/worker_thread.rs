@@ -31,8 +31,7 @@ impl WorkerThread {
     /// Like [`WorkerThread::start`], but enables Tokio's I/O driver so that the worker can use the network. The driver
     /// makes wake-ups slightly more expensive.
     ///
-    /// Its blocking calls share `blocking_threads` threads. Without a limit, Tokio starts dozens on a busy machine, and the
-    /// allocator keeps some MiB for each.
+    /// Its blocking calls share `blocking_threads` threads.
     ///
     /// # Errors
     /// When the thread cannot be spawned.
@@ -42,7 +41,7 @@ impl WorkerThread {
         F: Future<Output = ()> + Send + 'static,
     {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
-        Self::run(name, runtime.enable_all().max_blocking_threads(blocking_threads).build()?, worker)
+        Self::run(name, crate::with_blocking_threads(runtime.enable_all(), blocking_threads).build()?, worker)
     }
 
     fn run<M, F>(name: &'static str, runtime: tokio::runtime::Runtime, worker: M) -> io::Result<Self>
