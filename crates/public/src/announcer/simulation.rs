@@ -207,7 +207,7 @@ async fn every_key_is_renewed_in_time_across_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-#[ignore = "takes minutes: cargo simulate-sweep"]
+#[ignore = "takes half an hour: cargo simulate-sweep"]
 async fn ten_million_keys_are_renewed_in_time_and_in_bounded_memory() {
     let count = std::env::var("SWEEP_KEYS").map_or(10_000_000, |text| text.parse().unwrap());
     let gap = renew_across_a_restart(10_000, count).await;
