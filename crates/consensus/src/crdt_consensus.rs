@@ -71,7 +71,7 @@ impl Consensus for CrdtConsensus {
             let group = vec![(Input::Backend(CrdtInput::Facts(facts)), cluster_runtime::now())];
             self.pinset.carry_out(group).await.map_err(|failed| SubmitError::Busy { cause: failed.cause })?;
             let store = self.store.clone();
-            let synced = tokio::task::spawn_blocking(move || store.sync()).await;
+            let synced = cluster_runtime::blocking(move || store.sync()).await;
             synced.unwrap_or(Err(StoreError::Closed)).map_err(|error| SubmitError::from_store(&error))
         })
     }
@@ -88,7 +88,7 @@ impl Consensus for CrdtConsensus {
         let store = self.store.clone();
         Box::pin(async move {
             let read =
-                tokio::task::spawn_blocking(move || Causes::of(&*store.snapshot()?, &pins, MAX_REPUBLISHED));
+                cluster_runtime::blocking(move || Causes::of(&*store.snapshot()?, &pins, MAX_REPUBLISHED));
             let causes = read.await.unwrap_or(Err(StoreError::Closed))?;
             let count = causes.len();
             if count > 0 {
@@ -105,7 +105,7 @@ impl Consensus for CrdtConsensus {
     fn crdt_health(&self) -> BoxFuture<'_, Result<Option<CrdtHealth>, StoreError>> {
         let store = self.store.clone();
         Box::pin(async move {
-            let read = tokio::task::spawn_blocking(move || read_health(&*store.snapshot()?).map(Some));
+            let read = cluster_runtime::blocking(move || read_health(&*store.snapshot()?).map(Some));
             read.await.unwrap_or(Err(StoreError::Closed))
         })
     }

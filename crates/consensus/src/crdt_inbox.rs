@@ -205,7 +205,7 @@ impl HeadsExchange for CrdtInbox {
             let Some(theirs) = of_cluster(&self.cluster_name, &payload) else { return Vec::new() };
             self.on_heads(from, theirs);
             let store = self.store.clone();
-            let read = tokio::task::spawn_blocking(move || heads_payload(&*store)).await;
+            let read = cluster_runtime::blocking(move || heads_payload(&*store)).await;
             // Reply without heads when the store fails.
             let heads = read.ok().and_then(Result::ok).unwrap_or_default();
             to_cluster(&self.cluster_name, &heads)

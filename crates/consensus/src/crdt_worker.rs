@@ -19,12 +19,8 @@ use cluster_runtime::{Feed, Pinset, WorkerThread, steady_now};
 use delayed_broadcast::DelayedBroadcast;
 use exchanges::Exchanges;
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
-use std::{
-    collections::VecDeque,
-    io,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::VecDeque, io, sync::Arc, time::Duration};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// Delay before retrying when the pinset writer's queue is full.
@@ -133,7 +129,7 @@ impl CrdtWorker {
         stop: CancellationToken,
     ) {
         commits.gather_up_to(GATHER_COMMITS);
-        self.handle(EngineInput::Start { random: rand::random() });
+        self.handle(EngineInput::Start { random: cluster_runtime::random() });
         let mut progress = tokio::time::interval(PROGRESS_INTERVAL);
         progress.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
@@ -144,7 +140,7 @@ impl CrdtWorker {
             for due in self.next_round.into_iter().chain(self.delayed.due()) {
                 wait = wait.min(due.saturating_duration_since(Instant::now()));
             }
-            tokio::select! {
+            cluster_runtime::select! {
                 () = stop.cancelled() => break,
                 news = commits.next() => {
                     let Some(news) = news else { break };
@@ -176,7 +172,7 @@ impl CrdtWorker {
                 self.on_done(done);
             }
             if self.engine.deadline() <= steady_now() {
-                self.handle(EngineInput::Tick { random: rand::random() });
+                self.handle(EngineInput::Tick { random: cluster_runtime::random() });
             }
             if self.delayed.due().is_some_and(|due| due <= Instant::now()) {
                 self.broadcast_delayed();

@@ -10,11 +10,8 @@ use cluster_core::{
 use cluster_runtime::{now, pause_after, round};
 use cluster_unixfs::cid_format::{lengthen, shorten};
 use read::TrackedCursor;
-use std::{
-    collections::BTreeSet,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 /// Minimum interval between scans for blocks to release.
 const SCAN_EVERY: Duration = Duration::from_secs(60);

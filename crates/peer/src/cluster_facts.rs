@@ -9,7 +9,6 @@ use cluster_core::{
 };
 use cluster_runtime::{now, round};
 use futures_util::future::join_all;
-use rand::seq::IteratorRandom;
 use std::{sync::Arc, time::Duration};
 
 /// How often the stored facts are read, and compared with what the pings of trusted peers say about theirs.
@@ -117,8 +116,11 @@ impl ClusterFacts {
         let ours = self.roster.facts().digest();
         let differs =
             |peer: &PeerId| self.roster.last_ping(peer).report.is_some_and(|report| report.facts != ours);
-        let differing = self.others().filter(|peer| self.roster.is_trusted(peer)).filter(differs);
-        differing.choose_multiple(&mut rand::rng(), 3)
+        let mut differing =
+            Vec::from_iter(self.others().filter(|peer| self.roster.is_trusted(peer)).filter(differs));
+        differing.sort_by_cached_key(|_| cluster_runtime::random());
+        differing.truncate(3);
+        differing
     }
 
     async fn exchange_with(&self, peers: Vec<PeerId>) {

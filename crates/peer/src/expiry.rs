@@ -15,11 +15,8 @@ use cluster_core::{
     },
 };
 use cluster_runtime::{now, pause_after, round};
-use std::{
-    ops::Bound,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{ops::Bound, sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 /// How many rows of the index are read at a time.
 const PAGE: usize = 256;

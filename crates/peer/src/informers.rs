@@ -193,7 +193,7 @@ impl InformersWorker {
                 }
             };
             let gaps = 1 + self.parts.board.members().len() / MEMBERS_PER_GAP;
-            tokio::select! {
+            cluster_runtime::select! {
                 () = sleep(pause) => {}
                 () = bursts.next(BURST_GAP) => {}
                 () = greetings.next(BURST_GAP * gaps as u32) => {}

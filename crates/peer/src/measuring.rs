@@ -11,12 +11,8 @@ use cluster_runtime::{pause_after, round};
 use cluster_unixfs::cid_format::lengthen;
 use cluster_unixfs::links::stated_size;
 use futures_util::future::join_all;
-use std::{
-    collections::BTreeSet,
-    sync::Arc,
-    time::{Duration, Instant},
-};
-use tokio::sync::Notify;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::{sync::Notify, time::Instant};
 
 /// Number of pins that are read from the store at a time.
 const PAGE: usize = 256;

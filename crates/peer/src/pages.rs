@@ -20,7 +20,7 @@ pub(crate) async fn read_store<T: Send + 'static>(
     read: impl FnOnce(&dyn Datastore) -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
     let store = store.clone();
-    tokio::task::spawn_blocking(move || read(&*store)).await.unwrap_or(Err(ApiError::Stopping))
+    cluster_runtime::blocking(move || read(&*store)).await.unwrap_or(Err(ApiError::Stopping))
 }
 
 /// Streams the pages returned by `next` until it returns `None` or an error, or the stream is dropped. Blocking threads
@@ -34,7 +34,7 @@ where
     tokio::spawn(async move {
         // `reserve` fails, ending the loop, once the consumer drops the stream.
         while let Ok(room) = sender.reserve().await {
-            let read = tokio::task::spawn_blocking(move || {
+            let read = cluster_runtime::blocking(move || {
                 let page = next();
                 (next, page)
             });

@@ -14,11 +14,8 @@ use cluster_core::{
 };
 use cluster_runtime::{now, round};
 use futures_util::future::join_all;
-use std::{
-    collections::HashSet,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::HashSet, sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 /// Number of pins that are compared at a time.
 const PAGE: usize = 256;

@@ -155,7 +155,7 @@ impl Pruning {
         let Ok(history) = self.history() else { return };
         let (mut warned, mut tried) = (BTreeSet::new(), now());
         // Peers with the same interval then rarely prune at the same time.
-        let spread = rand::random_range(1.0..1.1);
+        let spread = 1.0 + (cluster_runtime::random() % 100) as f64 / 1000.0;
         loop {
             sleep(LOOK_EVERY).await;
             round(async {

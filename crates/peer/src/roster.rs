@@ -10,9 +10,9 @@ use cluster_core::{
 use parking_lot::Mutex;
 use std::{
     sync::{Arc, Weak},
-    time::{Duration, Instant},
+    time::Duration,
 };
-use tokio::sync::Notify;
+use tokio::{sync::Notify, time::Instant};
 
 /// This peer's view of the cluster's peers, itself included.
 pub(crate) struct Roster {

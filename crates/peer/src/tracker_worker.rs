@@ -106,7 +106,7 @@ impl TrackerWorker {
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut stopped = std::pin::pin!(stop.cancelled());
         loop {
-            tokio::select! {
+            cluster_runtime::select! {
                 () = &mut stopped => break,
                 news = commits.next() => match news {
                     Some(news) => {
@@ -364,5 +364,5 @@ fn finished(((key, revision), result): ((PinKey, u64), Result<JobResult, JoinErr
             JobResult::Failed("internal error: the request to the IPFS daemon panicked".to_owned())
         }
     });
-    TrackerEvent::Finished { key, revision, result, random: rand::random() }
+    TrackerEvent::Finished { key, revision, result, random: cluster_runtime::random() }
 }

@@ -3,7 +3,7 @@
 use cluster_core::UnixMillis;
 use std::{
     sync::LazyLock,
-    time::{Instant, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 /// Simultaneous readings of the monotonic clock and the wall clock, used as the reference point of [`steady_now`].
@@ -11,12 +11,16 @@ static ANCHOR: LazyLock<(Instant, UnixMillis)> = LazyLock::new(|| (Instant::now(
 
 /// Returns the wall-clock time. Times before 1970 are clamped to the Unix epoch.
 pub fn now() -> UnixMillis {
+    UnixMillis(u64::try_from(since_1970().as_millis()).unwrap_or(u64::MAX))
+}
+
+/// Like [`now`], with all the precision of the clock.
+pub fn since_1970() -> Duration {
     #[cfg(feature = "simulation")]
     if let Some(now) = crate::simulation::wall_now() {
-        return now;
+        return Duration::from_millis(now.0);
     }
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    UnixMillis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 /// Reads a monotonic clock that starts at the wall-clock time. Use it for intervals, since a wall-clock timer fires

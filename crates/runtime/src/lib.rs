@@ -2,6 +2,7 @@
 //! clocks.
 
 mod batches;
+mod chance;
 mod clock;
 mod feed;
 mod job_figures;
@@ -19,7 +20,8 @@ mod traces;
 mod worker_thread;
 
 pub use batches::Batches;
-pub use clock::{now, steady_now, until};
+pub use chance::{is_simulated, random};
+pub use clock::{now, since_1970, steady_now, until};
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};

@@ -33,8 +33,8 @@ pub async fn round<T>(work: impl Future<Output = T>) -> T {
 
 /// Returns the pause after a round that started at `began`: 20 times its duration, but at least `shortest`.
 /// This keeps the job busy for at most 5 % of the time.
-pub fn pause_after(began: std::time::Instant, shortest: Duration) -> Duration {
-    (began.elapsed() * 20).max(shortest)
+pub fn pause_after(began: impl Into<Instant>, shortest: Duration) -> Duration {
+    (began.into().elapsed() * 20).max(shortest)
 }
 
 /// A group of tasks that stop together.

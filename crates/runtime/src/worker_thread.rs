@@ -40,6 +40,10 @@ impl WorkerThread {
         M: FnOnce() -> F + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
+        #[cfg(feature = "simulation")]
+        if crate::simulation::is_running() {
+            return Ok(Self::simulate(worker()));
+        }
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         Self::run(name, crate::with_blocking_threads(runtime.enable_all(), blocking_threads).build()?, worker)
     }

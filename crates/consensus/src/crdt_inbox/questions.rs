@@ -27,7 +27,7 @@ impl CrdtInbox {
     /// Makes the inbox answer questions about this peer's state. `life` is that of the store.
     #[must_use]
     pub fn answering(self, is_follower: bool, life: watch::Receiver<Option<u64>>) -> Self {
-        let process = (!is_follower).then(rand::random);
+        let process = (!is_follower).then(cluster_runtime::random);
         let turns = AT_A_TIME.map(|turns| Arc::new(Semaphore::new(turns)));
         Self { questions: Some(Arc::new(Questions { process, life, turns })), ..self }
     }

@@ -1,7 +1,8 @@
 //! Holds back the broadcast of a head that the connected peers have already received directly. Every peer signs or
 //! checks a broadcast, which costs more than merging a small block.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Delay between sending a head directly and broadcasting it. The broadcast would otherwise take the processor from
 /// merging the block, which is what clients wait for.

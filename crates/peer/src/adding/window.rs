@@ -61,7 +61,7 @@ impl Window {
     /// Queues a block for the peer, waiting up to `limit` for space in the queue.
     pub(super) async fn wait(&self, block: &ContentBlock, limit: Duration) -> Offered {
         let put = async {
-            let room = tokio::select! {
+            let room = cluster_runtime::select! {
                 () = self.sender.closed() => return Offered::Closed,
                 room = self.room.clone().acquire_many_owned(size(block)) => room,
             };

@@ -41,7 +41,7 @@ impl Membership {
 
     async fn set_forgotten(&self, peer: PeerId, forgotten: bool) -> Result<(), ApiError> {
         let trust = self.trust.clone();
-        let saved = tokio::task::spawn_blocking(move || trust.set_forgotten(peer, forgotten)).await;
+        let saved = cluster_runtime::blocking(move || trust.set_forgotten(peer, forgotten)).await;
         saved
             .map_err(|_| ApiError::Stopping)?
             .map_err(|error| ApiError::Forgotten { cause: error.to_string() })

@@ -14,7 +14,8 @@ use cluster_core::{
         members::MemberChange,
     },
 };
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// How long a removal waits without any copy becoming complete.
 const PATIENCE: Duration = Duration::from_secs(30);

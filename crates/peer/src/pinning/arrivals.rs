@@ -4,7 +4,6 @@
 use crate::roster::Roster;
 use cluster_core::metric::UnixNanos;
 use parking_lot::Mutex;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const MILLISECOND: i64 = 1_000_000;
 const SECOND: i64 = 1000 * MILLISECOND;
@@ -21,7 +20,7 @@ impl Arrivals {
             return None;
         }
         let mut last = self.0.lock();
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_nanos().try_into().ok()?;
+        let now = cluster_runtime::since_1970().as_nanos().try_into().ok()?;
         *last = Some(after(last.unwrap_or(0), now));
         last.map(UnixNanos)
     }

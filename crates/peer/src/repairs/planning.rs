@@ -18,8 +18,9 @@ use futures_util::{StreamExt, stream};
 use std::{
     collections::{BTreeMap, HashMap},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
+use tokio::time::Instant;
 
 /// The pauses between rounds: short while copies arrive, and longer with each round that changes nothing.
 const PAUSES: Backoff = Backoff { first: Duration::from_millis(20), max: Duration::from_secs(1) };
