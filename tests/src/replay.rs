@@ -58,6 +58,7 @@ async fn compare(session: &Session, peer: &mut Service) -> Result<Requests> {
 
     let pinset = response("/allocations")?;
     until(async || {
+        player.rebroadcast().await?;
         same_lines("GET /allocations", &get(peer, "/allocations")?, pinset.lines())?;
         // The pinset may look complete before all blocks are merged, so check the block counts too.
         let health: Value = serde_json::from_str(&get(peer, "/health/crdt")?)?;

@@ -1,6 +1,6 @@
 //! A test peer that replays traffic recorded from a real peer.
 
-use super::{GossipRecorder, Session, config, flood, metric_bytes, metric_of, read_metric, victim};
+use super::{GossipRecorder, Session, config, metric_bytes, metric_of, read_metric, victim};
 use anyhow::{Context, Result};
 use cluster_consensus::crdt::BlockId;
 use cluster_core::{
@@ -93,27 +93,34 @@ impl Player {
         Ok(Self { host, session, script, _tasks: tasks })
     }
 
-    /// Broadcasts the recorded metrics with a new expiry time, and then the recorded heads in order.
+    /// Broadcasts the recorded metrics, and then the recorded heads in order.
     ///
     /// # Errors
     /// If the session is invalid.
     pub async fn broadcast(&self) -> Result<()> {
+        self.publish(&self.session.heads).await
+    }
+
+    /// Repeats the metrics and the last heads, as a Go peer does: gossip may lose any message.
+    ///
+    /// # Errors
+    /// If the session is invalid.
+    pub async fn rebroadcast(&self) -> Result<()> {
+        self.publish(&self.session.heads[self.session.heads.len().saturating_sub(1)..]).await
+    }
+
+    async fn publish(&self, heads: &[String]) -> Result<()> {
         for metric in &self.session.metrics {
             let mut metric = bytes(metric)?;
             let expires = UnixNanos::from_millis(now().plus(METRIC_TTL));
             set_expiry(&mut metric, expires).context("a recorded metric does not say when it expires")?;
-            self.publish(|host| host.publish_metric(&metric_of(host.local_peer(), metric.clone()))).await;
+            self.host.publish_metric(&metric_of(self.host.local_peer(), metric));
         }
-        for heads in &self.session.heads {
-            let heads = bytes(heads)?;
-            self.publish(|host| host.publish_heads(heads.clone())).await;
+        for heads in heads {
+            self.host.publish_heads(bytes(heads)?);
             tokio::time::sleep(PAUSE).await;
         }
         Ok(())
-    }
-
-    async fn publish(&self, publish: impl Fn(&Host)) {
-        flood(1, || self.host.counters().dropped_publishes.get(), |_| publish(&self.host)).await;
     }
 
     /// Returns a tally of the requests received so far.
