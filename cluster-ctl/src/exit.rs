@@ -13,6 +13,8 @@ pub(crate) enum Exit {
     Server,
     /// A pin has fewer living copies than its minimum.
     NotSafe,
+    /// It is not known whether the content is safe, or whether a peer can be switched off.
+    NotKnown,
     /// The time limit of `--wait-timeout` passed.
     Deadline,
 }
@@ -24,6 +26,7 @@ impl From<Exit> for ExitCode {
             Exit::Client => 1,
             Exit::Server => 2,
             Exit::NotSafe => 3,
+            Exit::NotKnown => 4,
             Exit::Deadline => 62,
         })
     }

@@ -26,6 +26,9 @@ pub(crate) enum Failure {
     /// `health content` has printed that a pin lacks copies.
     #[error("the content is not safe")]
     NotSafe,
+    /// A command has printed why its verdict is not known.
+    #[error("the verdict is not known")]
+    NotKnown,
     #[error("error writing output: {0}")]
     Output(#[from] io::Error),
 }
@@ -41,6 +44,7 @@ impl Failure {
             Self::Client { .. } | Self::Call(_) => Exit::Client,
             Self::Deadline { .. } => Exit::Deadline,
             Self::NotSafe => Exit::NotSafe,
+            Self::NotKnown => Exit::NotKnown,
             // The reader of the output has closed the pipe, as `head` does. That is not an error.
             Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => Exit::Success,
             Self::Output(_) => Exit::Client,
@@ -61,7 +65,7 @@ impl Failure {
                 }
             }
             Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
-            Self::NotSafe => drop(output.flush()),
+            Self::NotSafe | Self::NotKnown => drop(output.flush()),
             other => eprint_line(other),
         }
         exit.into()

@@ -50,6 +50,9 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
         ClientError::Server(error) if error.message.contains("HTTP request to an HTTPS server") => {
             Some("add --https")
         }
+        ClientError::Server(error) if error.message == "crdt consensus component cannot remove peers" => {
+            Some("`peers rm --forget` removes a peer for good, on all peers")
+        }
         _ => None,
     }
 }

@@ -30,11 +30,19 @@ test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, c
   await expect(row(page, "beta")).not.toContainText("Draining");
 });
 
+test("a single copy of everything is not shown in green", async ({ page, peer }) => {
+  await peer.add("once", {});
+  await signIn(page, peer);
+  await expect(title(page)).toHaveText("One lost peer can lose content");
+  await expect(page.locator(".verdict.warn")).toContainText("It survives the loss of 0 peers");
+});
+
 test("the verdict follows a peer's death, and a lost connection is shown", async ({ page, peer, cluster }) => {
   const other = await cluster.grow(HOSTILE);
   await peer.add("twice", { replication: "2" });
   await signIn(page, peer);
   await expect(title(page)).toHaveText("Your content is safe");
+  await expect(page.locator(".verdict")).toContainText("It survives the loss of 1 peer.");
   await button(page, "Pause repairs").click();
   await button(page, "Resume repairs").click();
 

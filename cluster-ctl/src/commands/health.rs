@@ -11,7 +11,11 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
             session.output.progress().set_message("asking the peers for their copies");
             let health = session.client.content_health().await?;
             session.output.object(&health)?;
-            if health.safe { Ok(()) } else { Err(Failure::NotSafe) }
+            match health.not_known {
+                _ if health.safe => Ok(()),
+                Some(_) if health.below_minimum == 0 => Err(Failure::NotKnown),
+                _ => Err(Failure::NotSafe),
+            }
         }
         HealthCommand::Graph { file, all_ipfs_peers } => {
             let graph = session.client.graph().await?;

@@ -8,10 +8,14 @@ use crate::{
 };
 use cluster_client::PeerId;
 use indicatif::BinaryBytes;
+use std::time::{Duration, Instant};
+
+/// How long `drain --wait` waits for a peer that falls silent, once nothing is left to move. A restart is usually over by then.
+const SILENCE: Duration = Duration::from_secs(30);
 
 pub(super) async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> Result<(), Failure> {
     session.client.drain(peer).await?;
-    let mut waiting = Waiting::new();
+    let (mut waiting, mut answered) = (Waiting::new(), None);
     loop {
         let drain = waiting.poll(async || session.client.drain_progress(peer).await).await?;
         if !drain.draining {
@@ -19,6 +23,12 @@ pub(super) async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> R
         }
         if drain.safe_to_switch_off || !wait {
             return Ok(session.output.object(&drain)?);
+        }
+        if !drain.silent {
+            answered = Some(Instant::now());
+        } else if drain.not_known.is_some() && answered.is_none_or(|last| last.elapsed() >= SILENCE) {
+            session.output.object(&drain)?;
+            return Err(Failure::NotKnown);
         }
         waiting.show_and_pause(session, left_to_drain(&drain), &drain.problems).await;
     }

@@ -25,6 +25,9 @@ pub(crate) fn problem_line(problem: &Problem) -> String {
 }
 
 pub(crate) fn left_to_drain(drain: &Drain) -> String {
+    if let Some(cause) = &drain.not_known {
+        return format!("NOT KNOWN: {cause}");
+    }
     let bytes =
         drain.bytes_left.filter(|bytes| *bytes > 0).map(|bytes| format!(" and {}", BinaryBytes(bytes)));
     let time = drain.seconds_left.map(|left| format!(", about {}", HumanDuration(Duration::from_secs(left))));
@@ -38,13 +41,22 @@ pub(crate) fn left_to_drain(drain: &Drain) -> String {
 
 impl Text for ContentHealth {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        match self.safe {
-            true => writeln!(out, "SAFE: every pin has its minimum of living copies")?,
-            false => writeln!(
+        match (&self.not_known, self.below_minimum) {
+            _ if self.safe => writeln!(out, "SAFE: every pin has its minimum of living copies")?,
+            (Some(cause), 0) => writeln!(out, "NOT KNOWN: {cause}")?,
+            (doubt, short) => {
+                writeln!(out, "NOT SAFE: {} with fewer living copies than the minimum", pins(short))?;
+                doubt.iter().try_for_each(|cause| writeln!(out, "there may be more: {cause}"))?;
+            }
+        }
+        match self.survives_losses {
+            None => {}
+            Some(0) => writeln!(
                 out,
-                "NOT SAFE: {} with fewer living copies than the minimum",
-                pins(self.below_minimum)
+                "survives the loss of 0 peers: a single copy is all there is of {}",
+                pins(self.single_copy)
             )?,
+            Some(losses) => writeln!(out, "survives the loss of {}", amount(losses, ("peer", "peers")))?,
         }
         writeln!(out, "pins: {}", self.at_factor + self.below_factor)?;
         for (name, count) in [
@@ -102,10 +114,11 @@ impl Text for Fills<'_> {
 
 impl Text for Drain {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        if self.safe_to_switch_off {
-            return writeln!(out, "drained: safe to switch off");
+        match self.safe_to_switch_off {
+            true if self.problems.is_empty() => writeln!(out, "drained: safe to switch off")?,
+            true => writeln!(out, "drained: safe to switch off, but these blocks were lost before")?,
+            false => writeln!(out, "{}", left_to_drain(self))?,
         }
-        writeln!(out, "{}", left_to_drain(self))?;
         self.problems.iter().try_for_each(|problem| writeln!(out, "{}", problem_line(problem)))
     }
 }

@@ -9,8 +9,13 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 #[non_exhaustive]
 pub struct ContentHealth {
-    /// Whether every pin has its minimum of living copies.
+    /// Whether every pin is known to have its minimum of living copies.
     pub safe: bool,
+    /// Why the figures may be incomplete. If no pin is below its minimum, the verdict is then "not known".
+    pub not_known: Option<String>,
+    /// How many peers can be lost at once, whichever they are, so that every pin keeps a copy. `None` without pins, if a pin
+    /// has no copy, or if it is not known.
+    pub survives_losses: Option<u64>,
     /// Pins with all the living copies that they should have.
     pub at_factor: u64,
     /// All other pins.
@@ -93,7 +98,13 @@ pub struct Drain {
     pub seconds_left: Option<u64>,
     /// Whether the peer can be switched off.
     pub safe_to_switch_off: bool,
-    /// What holds the drain up.
+    /// Why that is not known, though nothing is left to move.
+    pub not_known: Option<String>,
+    /// Whether the peer or its IPFS daemon does not answer.
+    pub silent: bool,
+    /// Up to 1000 pins that only its IPFS daemon has, and that are not in the pinset.
+    pub unknown_pins: Vec<CidText>,
+    /// What holds the drain up. If the peer can be switched off, the blocks that no peer has.
     pub problems: Vec<Problem>,
 }
 
@@ -114,12 +125,17 @@ impl From<core::ContentHealth> for ContentHealth {
     fn from(health: core::ContentHealth) -> Self {
         let census = health.census;
         Self {
-            safe: census.below_minimum == 0,
+            safe: census.below_minimum == 0 && health.doubt.is_none(),
+            survives_losses: census
+                .survives_losses()
+                .filter(|_| health.doubt.is_none())
+                .map(|losses| losses as u64),
+            not_known: health.doubt,
             at_factor: census.at_factor,
             below_factor: census.below_factor,
             below_minimum: census.below_minimum,
-            single_copy: census.single_copy,
-            no_copy: census.no_copy,
+            single_copy: census.single_copy(),
+            no_copy: census.no_copy(),
             moving_copies: health.moving_copies,
             moving_bytes: health.moving_bytes,
             stuck: health.stuck,
@@ -172,6 +188,9 @@ impl From<core::Drain> for Drain {
             bytes_left: drain.bytes_left,
             seconds_left: drain.time_left.map(|time| time.as_secs().saturating_add(1)),
             safe_to_switch_off: drain.is_safe,
+            not_known: drain.doubt,
+            silent: drain.is_silent,
+            unknown_pins: drain.unknown_pins.iter().map(CidText::from).collect(),
             problems: drain.problems.into_iter().map(Problem::from).collect(),
         }
     }

@@ -25,6 +25,7 @@ mod pending;
 pub mod reconcile;
 mod repairs;
 pub mod rows;
+mod undelivered;
 mod upgrade;
 mod walks;
 
@@ -38,4 +39,6 @@ pub use engine::{Batching, CrdtEngine, EngineConfig, EngineInput, EngineOutput};
 pub use floor::{Cut, Floor};
 pub use health::{WalkProgress, read_health, read_past, read_progress};
 pub use mark::Mark;
+pub use undelivered::UNDELIVERED_KEY;
+pub(crate) use undelivered::undelivered_above;
 pub use upgrade::upgrade;

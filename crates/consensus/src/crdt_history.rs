@@ -1,38 +1,52 @@
 //! The Merkle-CRDT implementation of `History`.
 
 use crate::{
+    CrdtInbox,
     crdt::{
-        CrdtInput, Cut, Floor, read_past,
-        reconcile::{Asked, HistoryInput, Question, Said, Status, status_question},
+        CrdtInput, Cut, Floor, read_past, read_progress,
+        reconcile::{Asked, HistoryInput, Question, Said, Status, has_all, status_question},
+        rows::PendingRow,
+        undelivered_above,
     },
     crdt_inbox::ask,
 };
 use cluster_core::{
-    PeerId,
+    Backoff, PeerId,
     pinset::Input,
     ports::{
         BoxFuture, Datastore, History, Rpc,
-        datastore::StoreError,
+        datastore::{MAX_PAGE, StoreError, Tree},
         history::{Past, PruneError, Standing},
         rpc::CallError,
     },
 };
 use cluster_runtime::{Pinset, blocking, now};
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{
+    StreamExt, TryStreamExt,
+    stream::{self, FuturesUnordered},
+};
 use std::{sync::Arc, time::Duration};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 /// How long a writer may take to get the blocks that are to be pruned.
 const CATCH_UP: Duration = Duration::from_secs(10);
 
-/// Pause before a writer that lacked them is asked again.
-const ASK_AGAIN: Duration = Duration::from_millis(200);
+/// How long blocks may take to arrive before this peer says that it lacks them.
+const ARRIVAL: Duration = Duration::from_secs(2);
+
+/// How long a change may take to reach another peer's disk.
+const HAND_OVER: Duration = Duration::from_secs(5);
+
+/// The pauses between two looks at whether blocks have arrived.
+const LOOKS: Backoff = Backoff { first: Duration::from_millis(5), max: Duration::from_millis(200) };
 
 /// How many writers are asked at once.
 const ASKED_AT_ONCE: usize = 32;
 
-/// Reports on the history of the pinset, and prunes it.
+/// Compares the history of the pinset with that of other peers, and prunes it.
 pub struct CrdtHistory {
+    /// Has the worker fetch what another peer has.
+    pub inbox: CrdtInbox,
     /// The writer of the pinset.
     pub pinset: Pinset<CrdtInput>,
     /// The store of the pinset.
@@ -63,15 +77,37 @@ impl CrdtHistory {
 
     /// Waits until `peer` has the blocks in `question`.
     async fn until_it_has(&self, peer: PeerId, question: &Question) -> Result<(), PruneError> {
-        let deadline = Instant::now() + CATCH_UP;
-        while !self.status(peer, question).await.is_ok_and(|status| !status.has.contains(&false)) {
-            if Instant::now() > deadline {
-                return Err(PruneError::Behind(Box::new(peer)));
-            }
-            sleep(ASK_AGAIN).await;
-        }
-        Ok(())
+        let has = || async {
+            Ok::<_, PruneError>(
+                self.status(peer, question).await.is_ok_and(|status| !status.has.contains(&false)),
+            )
+        };
+        until(CATCH_UP, has).await?.then_some(()).ok_or(PruneError::Behind(Box::new(peer)))
     }
+
+    async fn standing_question(&self) -> Result<Question, CallError> {
+        Ok(self.read(|store| status_question(&*store.snapshot()?)).await.map_err(unreadable)?.0)
+    }
+}
+
+fn unreadable(error: StoreError) -> CallError {
+    CallError::Unreachable { cause: error.to_string() }
+}
+
+/// Repeats `holds` until it does, or `limit` has passed. Returns whether it does.
+async fn until<E, F: Future<Output = Result<bool, E>>>(
+    limit: Duration,
+    holds: impl Fn() -> F,
+) -> Result<bool, E> {
+    let (deadline, mut pause) = (Instant::now() + limit, LOOKS.first);
+    while !holds().await? {
+        if Instant::now() > deadline {
+            return Ok(false);
+        }
+        sleep(pause).await;
+        pause = LOOKS.longer(pause);
+    }
+    Ok(true)
 }
 
 impl History for CrdtHistory {
@@ -81,8 +117,7 @@ impl History for CrdtHistory {
 
     fn standing(&self, peer: PeerId) -> BoxFuture<'_, Result<Standing, CallError>> {
         Box::pin(async move {
-            let read = self.read(|store| status_question(&*store.snapshot()?)).await;
-            let (question, _) = read.map_err(|error| CallError::Unreachable { cause: error.to_string() })?;
+            let question = self.standing_question().await?;
             let theirs = self.status(peer, &question).await?;
             let lacks_floor = matches!(&question.asked, Some(Asked::Status(ours)) if ours.floor.number > theirs.mark.number);
             Ok(Standing {
@@ -92,8 +127,98 @@ impl History for CrdtHistory {
         })
     }
 
+    fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>> {
+        Box::pin(async move {
+            let heads = self.status(peer, &self.standing_question().await?).await?.heads;
+            let has = || {
+                let heads = heads.clone();
+                self.read(move |store| {
+                    let has = has_all(&*store.snapshot()?, &heads)?;
+                    if has { store.sync().map(|()| true) } else { Ok(false) }
+                })
+            };
+            if has().await.map_err(unreadable)? {
+                return Ok(true);
+            }
+            // Its announcement may have been lost, or have come before it was trusted.
+            self.inbox.on_rust_peer(peer);
+            until(ARRIVAL, has).await.map_err(unreadable)
+        })
+    }
+
+    fn is_whole(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(async move {
+            // Later walks do not count: on a busy cluster there always are some.
+            let first_later = self.read(|store| Cut::read(&*store.snapshot()?)).await?.next_walk;
+            let is_whole = || {
+                self.read(move |store| {
+                    let view = store.snapshot()?;
+                    let have_ended = Cut::read(&*view)?.open_walks.iter().all(|walk| *walk >= first_later);
+                    Ok(have_ended && read_progress(&*view)?.reconciling.is_none())
+                })
+            };
+            until(ARRIVAL, is_whole).await
+        })
+    }
+
+    fn pack_all(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
+        let began = now();
+        Box::pin(until(HAND_OVER, move || async move {
+            let pending = self.read(|store| store.snapshot()?.prefix(Tree::Pending, &[], MAX_PAGE)).await?;
+            let is_later = |row: &[u8]| PendingRow::decode(row).is_some_and(|row| row.since() > began);
+            let is_packed = pending.len() < MAX_PAGE && pending.iter().all(|(_, row)| is_later(row));
+            if !is_packed {
+                // If this fails, the rows are still there at the next look.
+                _ = self.pinset.carry_out(vec![(Input::Backend(CrdtInput::Pack), now())]).await;
+            }
+            Ok(is_packed)
+        }))
+    }
+
+    fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(async move {
+            let read = self.read(|store| {
+                let view = store.snapshot()?;
+                let is_reconciling = read_progress(&*view)?.reconciling.is_some();
+                Ok((status_question(&*view)?.0, Cut::read(&*view)?.max_priority, is_reconciling))
+            });
+            let (mut question, priority, is_reconciling) = read.await?;
+            let Some(Asked::Status(asked)) = &mut question.asked else { return Ok(false) };
+            asked.wants_sync = true;
+            let (ours, question) = (asked.floor, &question);
+            let wait_for = |peer| {
+                until(HAND_OVER, move || async move {
+                    // A floor that this peer lacks may cover its blocks by mistake.
+                    let theirs = self.status(peer, question).await?;
+                    Ok::<_, CallError>(!theirs.has.contains(&false) && !theirs.mark.is_news_to(ours))
+                })
+            };
+            let waits = FuturesUnordered::from_iter(peers.into_iter().map(wait_for));
+            let has_one =
+                timeout(HAND_OVER, waits.any(|has| std::future::ready(has == Ok(true)))).await == Ok(true);
+            if has_one && !is_reconciling {
+                self.pinset.backend(CrdtInput::Delivered(priority)).await;
+            }
+            Ok(has_one)
+        })
+    }
+
+    fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(self.read(|store| Ok(undelivered_above(&*store.snapshot()?)?.is_some())))
+    }
+
     fn prune(&self, writers: Vec<PeerId>) -> BoxFuture<'_, Result<(), PruneError>> {
         Box::pin(async move {
+            // After a return to a snapshot, the floor would cover blocks of this peer's run that it has never seen.
+            let catching_up =
+                stream::iter(Vec::from_iter(writers.iter().map(|peer| self.catch_up_with(*peer))));
+            if catching_up
+                .buffer_unordered(ASKED_AT_ONCE)
+                .any(|has| std::future::ready(has == Ok(false)))
+                .await
+            {
+                return Err(PruneError::Busy);
+            }
             let plan = self.read(|store| {
                 let view = store.snapshot()?;
                 let (cut, asked) = (Cut::read(&*view)?, status_question(&*view)?);

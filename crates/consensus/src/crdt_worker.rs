@@ -20,7 +20,7 @@ use delayed_broadcast::DelayedBroadcast;
 use exchanges::Exchanges;
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 use std::{collections::VecDeque, io, sync::Arc, time::Duration};
-use tokio::time::Instant;
+use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 /// Delay before retrying when the pinset writer's queue is full.
@@ -53,6 +53,8 @@ pub struct CrdtParts {
     pub rpc: Arc<dyn Rpc>,
     /// The ID of this peer.
     pub local: PeerId,
+    /// While this is false, what other peers announce waits: this peer may not know yet whom it must not trust.
+    pub may_listen: watch::Receiver<bool>,
 }
 
 /// A completed job. The `Option` in each variant is `None` if the request failed.
@@ -140,6 +142,7 @@ impl CrdtWorker {
             for due in self.next_round.into_iter().chain(self.delayed.due()) {
                 wait = wait.min(due.saturating_duration_since(Instant::now()));
             }
+            let may_listen = *self.parts.may_listen.borrow_and_update();
             cluster_runtime::select! {
                 () = stop.cancelled() => break,
                 news = commits.next() => {
@@ -159,7 +162,8 @@ impl CrdtWorker {
                         self.next_round = Some(Instant::now());
                     }
                 }
-                Some(message) = messages.queue.recv() => self.on_message(message),
+                Some(message) = messages.queue.recv(), if may_listen => self.on_message(message),
+                Ok(()) = self.parts.may_listen.changed() => {}
                 Some(done) = self.jobs.next() => self.on_done(done),
                 _ = progress.tick() => self.log_progress(),
                 () = tokio::time::sleep(wait) => {}
@@ -225,7 +229,7 @@ impl CrdtWorker {
 
     fn on_message(&mut self, message: CrdtMessage) {
         match message {
-            CrdtMessage::Heads { author, heads } => self.handle(EngineInput::HeadsHeard { author, heads }),
+            CrdtMessage::Heads { author, heads } => self.on_heads(author, heads),
             CrdtMessage::SlowPeers(connected) => {
                 self.has_go_peers = connected;
                 self.handle(EngineInput::SlowPeers(connected));
@@ -243,6 +247,13 @@ impl CrdtWorker {
         }
     }
 
+    /// All heads pass here, however they came. Their author may have lost its trust since it connected or spoke.
+    fn on_heads(&mut self, author: PeerId, heads: Vec<BlockId>) {
+        if (self.trusted)(&author) && *self.parts.may_listen.borrow() {
+            self.handle(EngineInput::HeadsHeard { author, heads });
+        }
+    }
+
     fn on_done(&mut self, done: Done) {
         match done {
             Done::Fetched { id, bytes: Some(bytes) } => self.handle(EngineInput::BlockReceived { id, bytes }),
@@ -253,7 +264,7 @@ impl CrdtWorker {
                 self.exchanges.ended(&peer, heads.is_some());
                 self.exchange();
                 if let Some(heads) = heads {
-                    self.handle(EngineInput::HeadsHeard { author: peer, heads });
+                    self.on_heads(peer, heads);
                 }
             }
         }
@@ -325,7 +336,7 @@ impl CrdtWorker {
     fn shrink(&mut self, is_last: bool) {
         let (store, (sender, shrunk)) = (self.parts.store.clone(), tokio::sync::oneshot::channel());
         // Not a blocking task, for which a stopping peer would have to wait.
-        _ = std::thread::Builder::new().name("shrink".to_owned()).spawn(move || {
+        _ = WorkerThread::start("shrink", move || async move {
             _ = sender.send(if is_last { store.tidy() } else { store.shrink() });
         });
         self.jobs.push(Box::pin(async move {
@@ -407,6 +418,11 @@ fn log_input(input: &CrdtInput) {
             HistoryInput::Begin { total, .. } => {
                 tracing::info!(target: "crdt", rows = total, "comparing the pinset with that of another peer");
             }
+            HistoryInput::Rows { ref forked, .. } if !forked.is_empty() => tracing::warn!(
+                target: "crdt", pins = forked.len(),
+                "this peer seems to have been put back to a snapshot from before a pruning. It publishes again the pins \
+                 that no other peer was known to have; any of them that was removed meanwhile comes back"
+            ),
             HistoryInput::Finish { .. } => {
                 tracing::info!(target: "crdt", "the pinset has all that the other peer had")
             }

@@ -5,9 +5,10 @@ use crate::{
     PeerId, UnixMillis,
     access::Grant,
     pinset::{RowReader, RowWriter, Staged},
-    ports::datastore::{Snapshot, StoreError, Tree},
+    ports::datastore::{Datastore, Durability, Snapshot, StoreError, Tree},
 };
 use crdts::{CvRDT, LWWReg};
+use libp2p_identity::{Keypair, PublicKey, SigningError};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -21,8 +22,12 @@ pub const KEY: &[u8] = b"facts";
 pub enum Fact {
     /// The peer's pins are to move to other peers.
     Drains(PeerId),
-    /// The peer was removed with `peers rm --forget`.
+    /// The peer is a learner of Raft only because it drains.
+    VoteSuspended(PeerId),
+    /// The peer was removed with `peers rm --forget`. Nobody trusts it, whatever else says so.
     Retired(PeerId),
+    /// The peer is a follower although it is trusted, so nobody waits for its changes.
+    Follows(PeerId),
     /// The planner is to change nothing.
     Paused,
     /// The planner is to even out the fill of the peers.
@@ -42,7 +47,9 @@ impl Fact {
     fn name(self) -> String {
         match self {
             Self::Drains(peer) => format!("{DRAINS}{peer}"),
+            Self::VoteSuspended(peer) => format!("vote-suspended/{peer}"),
             Self::Retired(peer) => format!("{RETIRED}{peer}"),
+            Self::Follows(peer) => format!("follows/{peer}"),
             Self::Paused => "paused".to_owned(),
             Self::Rebalancing => "rebalancing".to_owned(),
             Self::Trusted(peer) => format!("{TRUSTED}{peer}"),
@@ -55,6 +62,16 @@ fn pass_name(hash: [u8; 32]) -> String {
     format!("pass/{}", data_encoding::HEXLOWER.encode(&hash[..16]))
 }
 
+fn vouched_text(name: &str) -> Vec<u8> {
+    format!("ipfs-cluster-rs voucher: {name}").into_bytes()
+}
+
+/// Returns the key and the signature of a voucher.
+fn read_voucher(value: &[u8]) -> Option<(PublicKey, &[u8])> {
+    let mut row = RowReader::new(value, VERSION)?;
+    Some((PublicKey::try_decode_protobuf(row.bytes()?).ok()?, row.bytes()?))
+}
+
 /// A name in the map of facts, and its new value.
 #[derive(Debug, Clone)]
 pub struct Write(String, Vec<u8>);
@@ -63,6 +80,16 @@ impl Write {
     /// Makes `fact` so or not.
     pub fn fact(fact: Fact, is_so: bool) -> Self {
         Self(fact.name(), Vec::from_iter(is_so.then_some(1)))
+    }
+
+    /// Makes `peer` trusted, with a *voucher*: a signature that proves this to a peer that has missed the write.
+    ///
+    /// # Errors
+    /// When the key cannot sign.
+    pub fn vouch(peer: PeerId, by: &Keypair) -> Result<Self, SigningError> {
+        let name = Fact::Trusted(peer).name();
+        let voucher = RowWriter::new(VERSION).bytes(&by.public().encode_protobuf());
+        Ok(Self(name.clone(), voucher.bytes(&by.sign(&vouched_text(&name))?).finish()))
     }
 
     /// Stores a token, or revokes it.
@@ -92,6 +119,37 @@ impl Facts {
     /// Lists the peers that drain or are retired.
     pub fn leaving(&self) -> Vec<PeerId> {
         self.below(DRAINS).chain(self.below(RETIRED)).filter_map(|(peer, _)| peer.parse().ok()).collect()
+    }
+
+    /// Lists the peers that are or once were [`Fact::Retired`], each with whether it is now.
+    pub fn retirements(&self) -> impl Iterator<Item = (PeerId, bool)> {
+        self.0.iter().filter_map(|(name, register)| {
+            Some((name.strip_prefix(RETIRED)?.parse().ok()?, !register.val.is_empty()))
+        })
+    }
+
+    /// Lists the peers that `author` has made trusted without a voucher, as earlier releases did.
+    pub fn unvouched_by(&self, author: &PeerId) -> Vec<PeerId> {
+        let bare = self.0.iter().filter(|(_, register)| register.val == [1] && register.marker.1 == *author);
+        bare.filter_map(|(name, _)| name.strip_prefix(TRUSTED)?.parse().ok()).collect()
+    }
+
+    /// Returns the vouchers that are signed by a peer that `is_trusted`, for peers that pass `is_wanted`. They count whoever
+    /// has sent them. A forged one ends the search, so that a stranger can cost only one check of a signature.
+    #[must_use]
+    pub fn vouchers(
+        &self,
+        is_trusted: impl Fn(&PeerId) -> bool,
+        is_wanted: impl Fn(&PeerId) -> bool,
+    ) -> Self {
+        let signed = self.0.iter().filter_map(|(name, register)| {
+            name.strip_prefix(TRUSTED)?.parse().ok().filter(&is_wanted)?;
+            let (key, signature) = read_voucher(&register.val)?;
+            is_trusted(&key.to_peer_id())
+                .then(|| (name, register, key.verify(&vouched_text(name), signature)))
+        });
+        let genuine = signed.take_while(|(.., is_genuine)| *is_genuine);
+        Self(genuine.map(|(name, register, _)| (name.clone(), register.clone())).collect())
     }
 
     /// Lists the peers that are [`Fact::Trusted`] and not retired.
@@ -184,6 +242,19 @@ impl Facts {
         staged.put(Tree::Requests, KEY.to_vec(), self.encode());
         Ok(())
     }
+
+    /// Merges these facts into those of a store to which nothing else writes.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn store(self, store: &dyn Datastore) -> Result<(), StoreError> {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        let mut staged = Staged::new(store.snapshot()?);
+        self.stage(&mut staged)?;
+        store.commit(staged.take(), Durability::Flushed)
+    }
 }
 
 #[cfg(test)]
@@ -206,5 +277,20 @@ mod tests {
         assert!(merged[0].holds(Fact::Paused) && merged[0].leaving().is_empty());
         assert!(merged[0].includes(&drain) && !drain.includes(&undrain));
         assert_ne!(drain.digest(), undrain.digest());
+    }
+
+    #[test]
+    fn a_voucher_counts_only_for_its_peer_and_from_a_trusted_signer() {
+        let (inviter, [invited, other]) = (Keypair::generate_ed25519(), [(); 2].map(|()| PeerId::random()));
+        let (signer, voucher) = (inviter.public().to_peer_id(), Write::vouch(invited, &inviter).unwrap());
+        let copied = Write(Fact::Trusted(other).name(), voucher.1.clone());
+        let proven = |write, trusted: PeerId| {
+            let facts = Facts::default().changes(vec![write], signer, UnixMillis(1));
+            Vec::from_iter(facts.vouchers(|peer| *peer == trusted, |_| true).trusted())
+        };
+        assert_eq!(proven(voucher.clone(), signer), [invited]);
+        assert_eq!(proven(voucher, other), []);
+        assert_eq!(proven(copied, signer), []);
+        assert_eq!(proven(Write::fact(Fact::Trusted(invited), true), signer), []);
     }
 }

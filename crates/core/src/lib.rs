@@ -30,6 +30,7 @@ pub mod secret;
 pub mod status;
 pub mod text;
 pub mod time;
+pub mod touch;
 pub mod tracker;
 pub mod trust;
 
@@ -38,7 +39,7 @@ pub use cid::Cid;
 pub use direct_host::is_reached_directly;
 pub use error_chain::ErrorChain;
 pub use error_kind::ErrorKind;
-pub use libp2p_identity::PeerId;
+pub use libp2p_identity::{Keypair, PeerId};
 pub use metric::Metric;
 pub use multiaddr::Multiaddr;
 pub use named::Named;

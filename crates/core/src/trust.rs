@@ -31,6 +31,9 @@ pub struct TrustSet {
     trust: Trust,
     /// `trust`, as the facts of the cluster change it.
     with_facts: RwLock<Trust>,
+    /// The other peers that the facts call retired.
+    retired: RwLock<BTreeSet<PeerId>>,
+    /// The peers in `list`, which outlasts the loss of the facts, and is all that a follower can write.
     forgotten: RwLock<BTreeSet<PeerId>>,
     list: Option<Box<dyn ForgottenPeers>>,
 }
@@ -53,6 +56,7 @@ impl TrustSet {
             local,
             with_facts: RwLock::new(trust.clone()),
             trust,
+            retired: RwLock::default(),
             forgotten: RwLock::new(forgotten),
             list: Some(list),
         }
@@ -64,6 +68,7 @@ impl TrustSet {
             local,
             with_facts: RwLock::new(trust.clone()),
             trust,
+            retired: RwLock::default(),
             forgotten: RwLock::default(),
             list: None,
         }
@@ -72,15 +77,22 @@ impl TrustSet {
     /// Returns whether a peer is trusted: it may change the pinset, and make the calls that are reserved for trusted
     /// peers.
     pub fn is_trusted(&self, peer: &PeerId) -> bool {
-        let listed = match &*self.with_facts.read() {
+        *peer == self.local || (self.is_listed(peer) && !self.forgotten.read().contains(peer))
+    }
+
+    /// Returns whether the configuration and the facts make `peer` trusted, whatever the list of forgotten peers says.
+    pub fn is_listed(&self, peer: &PeerId) -> bool {
+        let is_listed = match &*self.with_facts.read() {
             Trust::Everyone => true,
             Trust::Only(peers) => peers.contains(peer),
         };
-        *peer == self.local || (listed && !self.is_forgotten(peer))
+        is_listed && !self.is_retired(peer)
     }
 
     /// Takes into account whom `facts` say to trust.
     pub fn follow(&self, facts: &Facts) {
+        let retired = facts.retirements().filter(|(peer, is_retired)| *is_retired && *peer != self.local);
+        *self.retired.write() = retired.map(|(peer, _)| peer).collect();
         *self.with_facts.write() = match self.trust {
             Trust::Everyone if !facts.holds(Fact::OnlyListedTrusted) => Trust::Everyone,
             _ => Trust::Only(facts.trusted().chain(self.named()).chain([self.local]).collect()),
@@ -98,12 +110,17 @@ impl TrustSet {
 
     /// Returns whether `peer` was removed with `peers rm --forget`.
     pub fn is_forgotten(&self, peer: &PeerId) -> bool {
-        self.forgotten.read().contains(peer)
+        self.is_retired(peer) || self.forgotten.read().contains(peer)
+    }
+
+    /// Returns whether the facts of the cluster say so, and not only this peer's own list.
+    pub fn is_retired(&self, peer: &PeerId) -> bool {
+        self.retired.read().contains(peer)
     }
 
     /// Lists the peers removed with `peers rm --forget`.
     pub fn forgotten(&self) -> Vec<PeerId> {
-        self.forgotten.read().iter().copied().collect()
+        self.forgotten.read().union(&self.retired.read()).copied().collect()
     }
 
     /// Lists the peers that the configuration names as trusted; empty when it trusts everyone.
@@ -115,11 +132,11 @@ impl TrustSet {
     }
 
     /// Adds `peer` to the list of forgotten (banned) peers, or removes it. Does blocking disk I/O until the change is
-    /// durable.
+    /// durable. Returns whether the list has changed.
     ///
     /// # Errors
     /// When the list could not be written; nothing changed.
-    pub fn set_forgotten(&self, peer: PeerId, forgotten: bool) -> io::Result<()> {
+    pub fn set_forgotten(&self, peer: PeerId, forgotten: bool) -> io::Result<bool> {
         let mut current = self.forgotten.write();
         let mut next = current.clone();
         let changed = if forgotten { next.insert(peer) } else { next.remove(&peer) };
@@ -127,7 +144,7 @@ impl TrustSet {
             self.list.as_ref().ok_or(io::ErrorKind::Unsupported)?.save(&next)?;
             *current = next;
         }
-        Ok(())
+        Ok(changed)
     }
 }
 
@@ -155,6 +172,16 @@ mod tests {
         assert!(set.is_trusted(&listed));
         let all = TrustSet::new(local, Trust::Everyone, [other].into(), Box::new(List(true)));
         assert_eq!([local, listed, other].map(|p| all.is_trusted(&p)), [true, true, false]);
+    }
+
+    #[test]
+    fn a_retired_peer_is_not_trusted_though_the_configuration_names_it() {
+        let [local, named] = [PeerId::random(), PeerId::random()];
+        for trust in [Trust::Only([named].into()), Trust::Everyone] {
+            let set = TrustSet::fixed(local, trust);
+            set.follow(&Facts::default().change(Fact::Retired(named), true, local, crate::UnixMillis(1)));
+            assert!(!set.is_trusted(&named) && set.forgotten() == [named]);
+        }
     }
 
     #[test]

@@ -95,6 +95,11 @@ impl Node {
         self.deferral.clone().try_write_owned()
     }
 
+    /// Keeps the node from collecting garbage to make room while `is_behind` returns true. Only the first call counts.
+    pub fn keep_garbage_while(&self, is_behind: impl Fn() -> bool + Send + Sync + 'static) {
+        self.store.keep_garbage_while(Box::new(is_behind));
+    }
+
     /// Tells the node the pins of the pinset with the ID `pinset`, after which they count as known. Calls `next_page` until
     /// it returns `None`, and keeps the blocks of the roots that are not pinned as if an attempt to pin them had failed. No
     /// pin of the node changes during a call of `next_page`, which may block.
@@ -199,7 +204,9 @@ impl KeptBlocks for Node {
 impl IpfsConnector for Node {
     fn id(&self) -> BoxFuture<'_, Result<IpfsId>> {
         let private = IpfsId { id: self.store.config.id, addresses: Vec::new() };
-        Box::pin(future::ok(self.public_host().map_or(private, |host| host.id())))
+        let id = self.public_host().map_or(private, |host| host.id());
+        // Not through `read`: a node whose readers are all busy must not pass for one that is down.
+        Box::pin(self.run((), |store, _| store.check_folder().map(|()| id)))
     }
 
     fn pin(&self, request: PinRequest, progress: ProgressSink) -> BoxFuture<'_, Result<()>> {
@@ -230,14 +237,15 @@ impl IpfsConnector for Node {
             true => status,
             false => IpfsPinStatus::Unpinned,
         };
-        Box::pin(self.read(move |store| store.pin_status(&cid).map(of_this_depth)))
+        Box::pin(
+            self.read(move |store| {
+                store.check_folder().and_then(|()| store.pin_status(&cid)).map(of_this_depth)
+            }),
+        )
     }
 
     fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>>> {
-        Box::pin(self.read(move |store| {
-            let if_held = |pin: IpfsPin| Ok((store.pin_status(&pin.cid)? == pin.status).then_some(pin));
-            pins.into_iter().map(if_held).filter_map(Result::transpose).collect()
-        }))
+        Box::pin(self.read(move |store| store.held(pins)))
     }
 
     fn pin_ls(&self, kind: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin>> {

@@ -21,6 +21,7 @@ mod pack_file;
 mod pack_scan;
 mod packs;
 mod pins;
+mod presence;
 mod put;
 mod resolve;
 mod rows;

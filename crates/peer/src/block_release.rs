@@ -108,7 +108,7 @@ impl BlockRelease {
 }
 
 /// Returns the root that the last block of `stream` is or names.
-fn root_of(stream: &KeptStream) -> Option<Cid> {
+pub(crate) fn root_of(stream: &KeptStream) -> Option<Cid> {
     stream.last.and_then(|last| match UploadNotice::of(&last) {
         Some(UploadNotice::PieceOf(root)) => Some(root),
         _ => shorten(&last),

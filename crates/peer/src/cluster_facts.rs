@@ -1,11 +1,17 @@
 //! Writes the facts of the cluster, and keeps this peer's copy of them up to date
 //! (reference/healing.md#facts-of-the-cluster).
 
-use crate::{Informers, IpfsWatch, pinset_reader::PinsetReader, roster::Roster};
+mod trusting;
+
+use crate::{
+    Informers, IpfsWatch, MetricsBoard, confirming::NO_SUCH_METHOD, pinset_reader::PinsetReader,
+    roster::Roster,
+};
 use cluster_core::{
-    PeerId,
+    Keypair, PeerId,
     facts::{Fact, Facts, Write},
-    ports::{Consensus, cluster_api::ApiError},
+    ports::{Consensus, Network, cluster_api::ApiError, rpc::CallError},
+    trust::TrustSet,
 };
 use cluster_runtime::{now, round};
 use futures_util::future::join_all;
@@ -24,8 +30,13 @@ pub struct ClusterFacts {
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) informers: Informers,
     pub(crate) watch: IpfsWatch,
-    /// Held while the facts are read, so that an older reading cannot replace a newer one.
-    pub(crate) reading: tokio::sync::Mutex<()>,
+    pub(crate) trust: Arc<TrustSet>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    /// Signs the vouchers of this peer.
+    pub(crate) key: Keypair,
+    /// Whether the facts were read before. Held while they are read, so that an older reading cannot replace a newer one.
+    pub(crate) reading: tokio::sync::Mutex<bool>,
     /// Held from a decision until its write, so that the next decision sees it.
     pub(crate) writing: tokio::sync::Mutex<()>,
 }
@@ -41,9 +52,7 @@ impl ClusterFacts {
         &self,
         decide: impl FnOnce(&Facts) -> Result<Vec<Write>, ApiError>,
     ) -> Result<(), ApiError> {
-        if self.roster.is_follower {
-            return Err(ApiError::FollowerMode);
-        }
+        self.roster.check_may_write()?;
         self.roster.until_members_are_heard().await;
         if let Some(peer) = self.roster.outdated_member() {
             let cause = format!("the member {peer} runs an older release");
@@ -52,7 +61,7 @@ impl ClusterFacts {
         // A write wins only over those that its author has seen.
         match self.roster.has_list {
             true => self.pinset.read_barrier().await?,
-            false => self.exchange_with(self.differing()).await,
+            false => self.compare().await,
         }
         let writing = self.writing.lock().await;
         let known = self.reload().await?;
@@ -75,6 +84,9 @@ impl ClusterFacts {
 
     /// Takes in the facts of `peer`, and returns this peer's.
     pub(crate) async fn take_in(&self, peer: &PeerId, theirs: Facts) -> Result<Facts, ApiError> {
+        if !self.roster.has_list && !self.roster.is_trusted(peer) {
+            self.take_in_vouchers(&theirs).await?;
+        }
         if self.roster.is_trusted(peer) && !self.roster.facts().includes(&theirs) {
             match self.roster.has_list {
                 true => self.pinset.read_barrier().await?,
@@ -90,7 +102,8 @@ impl ClusterFacts {
             round(async {
                 self.informers.report(|report| report.ipfs_down = self.watch.is_down());
                 if self.reload().await.is_ok() && !self.roster.has_list {
-                    self.exchange_with(self.differing()).await;
+                    self.compare().await;
+                    self.write_what_is_due().await;
                 }
             })
             .await;
@@ -99,10 +112,15 @@ impl ClusterFacts {
     }
 
     async fn reload(&self) -> Result<Facts, ApiError> {
-        let _reading = self.reading.lock().await;
+        let mut was_read = self.reading.lock().await;
         let facts = self.pinset.read(|store| Ok(Facts::load(&*store.snapshot()?)?)).await?;
+        let before = self.roster.facts();
+        if *was_read && *before == facts {
+            return Ok(facts);
+        }
         self.informers.report(|report| report.facts = facts.digest());
         self.roster.set_facts(facts.clone());
+        self.follow_retirements(&facts, std::mem::replace(&mut *was_read, true).then_some(&before)).await;
         Ok(facts)
     }
 
@@ -111,24 +129,38 @@ impl ClusterFacts {
         self.roster.heard().into_iter().filter(has_facts)
     }
 
-    /// Lists some trusted peers whose facts differed at their last ping. A few are enough, as they pass on what they get.
-    fn differing(&self) -> Vec<PeerId> {
+    /// Exchanges the facts with some peers whose facts differed at their last ping. A few are enough, as they pass on what they
+    /// get. A writer that is not trusted may have vouchers.
+    pub(crate) async fn compare(&self) {
         let ours = self.roster.facts().digest();
-        let differs =
-            |peer: &PeerId| self.roster.last_ping(peer).report.is_some_and(|report| report.facts != ours);
-        let mut differing =
-            Vec::from_iter(self.others().filter(|peer| self.roster.is_trusted(peer)).filter(differs));
-        differing.sort_by_cached_key(|_| cluster_runtime::random());
+        let differs = |peer: &PeerId| {
+            let report = self.roster.last_ping(peer).report;
+            report.is_some_and(|report| {
+                report.facts != ours && (!report.follower || self.roster.is_trusted(peer))
+            })
+        };
+        let mut differing = Vec::from_iter(self.others().filter(differs));
+        differing.sort_by_cached_key(|peer| (!self.roster.is_trusted(peer), cluster_runtime::random()));
         differing.truncate(3);
-        differing
+        self.exchange_with(differing).await;
     }
 
-    async fn exchange_with(&self, peers: Vec<PeerId>) {
+    /// Returns those of `peers` whose facts this peer has now, or that have none.
+    pub(crate) async fn exchange_with(&self, peers: Vec<PeerId>) -> Vec<PeerId> {
         let exchange = async |peer: PeerId| {
+            if self.roster.is_foreign(&peer) {
+                return Some(peer);
+            }
             let ours = Facts::clone(&self.roster.facts());
-            let theirs = self.roster.calls(peer).exchange_facts(self.roster.local, ours).await?;
-            self.take_in(&peer, theirs).await
+            match self.roster.calls(peer).exchange_facts(self.roster.local, ours).await {
+                Ok(theirs) => self.take_in(&peer, theirs).await.ok().map(|_| peer),
+                Err(CallError::Failed { message }) if message.starts_with(NO_SUCH_METHOD) => Some(peer),
+                Err(_) => None,
+            }
         };
-        join_all(peers.into_iter().map(|peer| tokio::time::timeout(EXCHANGE_LIMIT, exchange(peer)))).await;
+        let exchanged =
+            join_all(peers.into_iter().map(|peer| tokio::time::timeout(EXCHANGE_LIMIT, exchange(peer))))
+                .await;
+        exchanged.into_iter().flatten().flatten().collect()
     }
 }

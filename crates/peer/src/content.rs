@@ -10,12 +10,14 @@ mod checking;
 mod copying;
 mod download;
 mod missing;
+mod salvaging;
 mod small_pins;
 mod sources;
 mod supplied;
 
-pub(crate) use checking::Walk;
+pub(crate) use checking::{Walk, read_intact};
 pub use copying::copy_content;
 pub use missing::Unavailable;
+pub(crate) use salvaging::salvage;
 pub use sources::{ContentPeers, Sources};
 pub use supplied::{Strangers, Supplied};

@@ -1,6 +1,7 @@
 //! Unpins expired pins. They are found through an index sorted by expiry time, without scanning the whole pinset.
 
 use crate::{
+    Contact,
     pages::read_store,
     turns::{TurnDelay, Turns},
 };
@@ -42,6 +43,8 @@ pub struct Expiry {
     pub consensus: Arc<dyn Consensus>,
     /// Used to distinguish members running ipfs-cluster-rs from Go peers.
     pub network: Arc<dyn Network>,
+    /// Knows whether another peer may have taken an expiry away.
+    pub contact: Arc<Contact>,
     /// This peer.
     pub local: PeerId,
     /// How often Go peers look for expired pins (`state_sync_interval`).
@@ -51,9 +54,10 @@ pub struct Expiry {
 impl Expiry {
     /// Runs the job.
     pub async fn run(self) {
+        let mut waits_since = None;
         loop {
             let began = Instant::now();
-            let removed = round(self.remove_expired()).await;
+            let removed = round(self.remove_expired(&mut waits_since)).await;
             let mut pause = pause_after(began, SCAN_EVERY);
             if let Err(error) = removed {
                 tracing::warn!(target: "cluster", %error, "cannot unpin expired pins; trying again later");
@@ -63,7 +67,9 @@ impl Expiry {
         }
     }
 
-    async fn remove_expired(&self) -> Result<(), ApiError> {
+    /// `waits_since` is when expired pins were first found that have waited for other peers ever since.
+    async fn remove_expired(&self, waits_since: &mut Option<Instant>) -> Result<(), ApiError> {
+        let (waited, mut has_asked) = (waits_since.take(), false);
         // Index keys start with the expiry time in seconds: everything before the current second has expired.
         let to = now().seconds().0.to_be_bytes().to_vec();
         let delay = TurnDelay { ours: DELAY, other: self.interval + EXTRA_DELAY };
@@ -75,9 +81,19 @@ impl Expiry {
                 read_store(&self.store, move |store| Ok((cursor.next_page(store, PAGE)?, cursor))).await?;
             for (index, _) in page {
                 let Some((expired, key)) = expiry_and_key(&index) else { continue };
-                if expired.plus(turns.wait(&key.cid())) <= now() {
-                    self.unpin(key, expired).await?;
+                if expired.plus(turns.wait(&key.cid())) > now() {
+                    continue;
                 }
+                if !std::mem::replace(&mut has_asked, true) && !self.contact.has_heard_all().await {
+                    let since = *waits_since.insert(waited.unwrap_or_else(Instant::now));
+                    if waited.is_none() {
+                        tracing::info!(target: "cluster", "expired pins wait until this peer has heard from the others");
+                    }
+                    if !self.contact.has_waited_enough(since) {
+                        return Ok(());
+                    }
+                }
+                self.unpin(key, expired).await?;
             }
         }
         Ok(())

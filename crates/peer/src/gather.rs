@@ -51,7 +51,7 @@ pub(crate) fn merge(
     sources.sort_by_cached_key(|source| source.template.peer.to_base58());
     let (sender, mut pages) = mpsc::channel(AHEAD);
     // This task ends once the receiver is dropped: sending fails, and the members' streams are dropped as well.
-    tokio::spawn(async move {
+    cluster_runtime::spawn(async move {
         let inputs = join_all(sources.into_iter().map(|source| Input::open(source, scratch.clone()))).await;
         let mut merging = Merging { inputs };
         let mut limit = FIRST_PAGE;

@@ -1,7 +1,7 @@
 //! Reports on the peers and their IPFS daemons, and has the daemons collect garbage.
 
 use crate::{
-    Informers, IpfsWatch, MetricsBoard,
+    Contact, Informers, IpfsWatch, MetricsBoard,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
@@ -36,6 +36,7 @@ pub(crate) struct Health {
     pub(crate) ipfs: Arc<dyn IpfsConnector>,
     pub(crate) watch: IpfsWatch,
     pub(crate) informers: Informers,
+    pub(crate) contact: Arc<Contact>,
     pub(crate) peername: String,
     pub(crate) version: &'static str,
 }
@@ -183,9 +184,12 @@ impl Health {
     }
 
     pub(crate) async fn collect_own_garbage(&self) -> Result<RepoGc, CallError> {
-        let keys = self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?;
+        let (keys, error) = match self.contact.until_garbage_is_known().await {
+            Ok(()) => (self.ipfs.collect_garbage().try_collect().await.map_err(call_failed)?, String::new()),
+            Err(cause) => (Vec::new(), cause),
+        };
         self.informers.on_pin_event();
-        Ok(RepoGc { peer: self.roster.local, peername: self.peername.clone(), keys, error: String::new() })
+        Ok(RepoGc { peer: self.roster.local, peername: self.peername.clone(), keys, error })
     }
 
     pub(crate) async fn repo_stats(&self) -> Vec<RepoStat> {

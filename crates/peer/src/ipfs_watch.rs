@@ -29,6 +29,7 @@ struct Known {
     id: ArcSwap<Option<IpfsId>>,
     is_down: AtomicBool,
     is_in_doubt: AtomicBool,
+    has_losses: AtomicBool,
     /// See [`IpfsWatch::lost_before`]; 0 for `None`.
     lost_before: AtomicU64,
 }
@@ -63,6 +64,15 @@ impl IpfsWatch {
     /// Returns whether [`IpfsWatch::doubt`] was called since the last call of this method.
     pub(crate) fn take_doubt(&self) -> bool {
         self.0.is_in_doubt.swap(false, Ordering::Relaxed)
+    }
+
+    /// Returns whether the daemon has lost pins, and the search for all of them is not over.
+    pub(crate) fn has_losses(&self) -> bool {
+        self.0.has_losses.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_has_losses(&self, is_so: bool) {
+        self.0.has_losses.store(is_so, Ordering::Relaxed);
     }
 
     /// Returns a time if the daemon seems to have lost all that was pinned before it, and the store does not say so yet.

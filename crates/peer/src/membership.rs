@@ -1,19 +1,18 @@
 //! Changes who belongs to the cluster (reference/behaviour.md#joining-and-removing-peers).
 
+mod departure;
 mod forgetting;
 mod joining;
-mod pins_at_risk;
 mod removing;
 
-pub(crate) use pins_at_risk::{Leaving, PinsAtRisk};
+pub(crate) use departure::{Departure, Leaving, Purpose, Risk};
 
 use crate::{
-    ClusterFacts, MetricsBoard, Pinning,
+    ClusterFacts, Contact, MetricsBoard, Pinning,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
     Multiaddr, PeerId,
-    facts::Fact,
     ports::{
         Members, Network,
         cluster_api::{ApiError, PeerInfo},
@@ -29,7 +28,8 @@ use std::{sync::Arc, time::Duration};
 pub struct Membership {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinning: Arc<Pinning>,
-    pub(crate) pins_at_risk: Arc<PinsAtRisk>,
+    pub(crate) departure: Arc<Departure>,
+    pub(crate) contact: Arc<Contact>,
     pub(crate) facts: Arc<ClusterFacts>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
@@ -44,10 +44,18 @@ impl Membership {
     /// Adds a peer because a client asks for it. This readmits a forgotten peer.
     pub(crate) async fn add(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> Result<PeerInfo, ApiError> {
         if peer != self.roster.local {
+            // It stays untrusted until it has answered, so a command that fails changes nothing.
+            self.network.allow(peer);
+            let refuse_again = |_: &_| {
+                if self.trust.is_forgotten(&peer) {
+                    self.network.forget(peer);
+                }
+            };
+            self.connect_and_remember(peer, addresses).await.inspect_err(refuse_again)?;
             self.readmit(peer).await?;
-            self.connect_and_remember(peer, addresses).await?;
             self.add_to_list(peer).await?;
-            self.facts.clear(Fact::Retired(peer)).await?;
+            // It refuses changes for as long as it takes itself for removed.
+            self.facts.exchange_with(vec![peer]).await;
         }
         Ok(self.describe_joiner(peer).await?)
     }

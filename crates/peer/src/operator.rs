@@ -4,9 +4,13 @@ mod inviting;
 mod questions;
 mod tokens;
 
+pub(crate) use questions::UNKNOWN_QUESTION;
 pub use questions::{PeerSettings, Question};
 
-use crate::{ClusterFacts, Pinning, Pruning, pages, pinset_reader::PinsetReader, roster::Roster};
+use crate::{
+    ClusterFacts, Pinning, Pruning, Twins, inventory::Inventory, pages, pinset_reader::PinsetReader,
+    roster::Roster,
+};
 use bytes::Bytes;
 use cluster_core::{
     ClusterSecret, Multiaddr, Pin, PinKey,
@@ -46,6 +50,8 @@ pub(crate) struct Operator {
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) pruning: Arc<Pruning>,
     pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) inventory: Arc<Inventory>,
+    pub(crate) twins: Arc<Twins>,
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) ipfs: Arc<dyn IpfsConnector>,

@@ -31,7 +31,7 @@ where
     F: FnMut() -> Result<Option<Vec<T>>, ApiError> + Send + 'static,
 {
     let (sender, mut pages) = mpsc::channel(AHEAD);
-    tokio::spawn(async move {
+    cluster_runtime::spawn(async move {
         // `reserve` fails, ending the loop, once the consumer drops the stream.
         while let Ok(room) = sender.reserve().await {
             let read = cluster_runtime::blocking(move || {

@@ -7,12 +7,14 @@ mod membership_api;
 mod repair_api;
 
 use crate::{
-    ClusterFacts, Confirming, GoRepair, Informers, IpfsWatch, Measuring, Membership, MetricsBoard, Pinning,
-    Pruning, Repairs, TrackerPort,
+    ClusterFacts, Confirming, Contact, ContactConfig, GoRepair, Informers, IpfsWatch, Measuring, Membership,
+    MetricsBoard, Pinning, Pruning, Repairs, TrackerPort, Twins,
     adding::Adding,
     audit_log::AuditLog,
+    contact,
     health::Health,
-    membership::PinsAtRisk,
+    inventory::Inventory,
+    membership::Departure,
     operator::{Operator, OperatorConfig},
     pinning::CompleteCopies,
     pinset_reader::PinsetReader,
@@ -20,7 +22,7 @@ use crate::{
     status::{ClusterStatus, LocalStatus},
 };
 use cluster_core::{
-    PeerId, ReplicationFactors,
+    Keypair, PeerId, ReplicationFactors,
     facts::Facts,
     planner::PlannerConfig,
     ports::{Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
@@ -69,6 +71,8 @@ pub struct PeerConfig {
     /// Time between two pings. A peer that has just joined counts as a member for twice this time, even before its
     /// first ping.
     pub ping_interval: Duration,
+    /// How long this peer waits to hear from the others.
+    pub contact: ContactConfig,
     /// Directory for temporary files, used when data is too large for memory.
     pub scratch: PathBuf,
     /// Settings for invitations, the audit log and the like.
@@ -83,6 +87,8 @@ pub struct PeerParts {
     pub members: Option<Arc<dyn Members>>,
     /// Whether the pinset can be read yet.
     pub ready: watch::Receiver<bool>,
+    /// The key of this peer.
+    pub key: Keypair,
     /// The set of trusted peers.
     pub trust: Arc<TrustSet>,
     /// The store with the pinset.
@@ -130,6 +136,10 @@ pub struct Peer {
     pub repairs: Arc<Repairs>,
     /// Keeps the facts of the cluster.
     pub facts: Arc<ClusterFacts>,
+    /// Knows whether this peer may be behind.
+    pub contact: Arc<Contact>,
+    /// Notices two running peers with one identity.
+    pub twins: Arc<Twins>,
     /// Finds the sizes of pins.
     pub measuring: Arc<Measuring>,
     /// Prunes the history of the pinset.
@@ -177,29 +187,57 @@ impl Peer {
             replication: config.replication,
             allocate_by: config.allocate_by,
             copies: CompleteCopies::new(roster.clone(), confirming.clone()),
-            removals: Default::default(),
+            hand_overs: Default::default(),
             typical_size: Default::default(),
             arrivals: Default::default(),
             audit: AuditLog::new(&config.operator.audit_folder),
         });
-        let pins_at_risk = Arc::new(PinsAtRisk {
-            roster: roster.clone(),
-            pinset: pinset.clone(),
-            pinning: pinning.clone(),
-            status: status.clone(),
-            confirming: confirming.clone(),
-        });
         // From the first ping on, so that nobody takes this peer for an older release.
-        parts.informers.report(|report| report.facts = Facts::default().digest());
+        parts.informers.report(|report| {
+            (report.facts, report.is_behind, report.follower) =
+                (Facts::default().digest(), true, config.follower)
+        });
         let facts = Arc::new(ClusterFacts {
             roster: roster.clone(),
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
             informers: parts.informers.clone(),
             watch: parts.watch.clone(),
+            trust: parts.trust.clone(),
+            network: parts.network.clone(),
+            metrics: parts.metrics.clone(),
+            key: parts.key,
             reading: Default::default(),
             writing: Default::default(),
         });
+        let contact = Arc::new(Contact {
+            config: config.contact,
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            network: parts.network.clone(),
+            facts: facts.clone(),
+            informers: parts.informers.clone(),
+            state: contact::State::new(&config.contact),
+        });
+        let departure = Arc::new(Departure {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            pinning: pinning.clone(),
+            status: status.clone(),
+            contact: contact.clone(),
+            confirming: confirming.clone(),
+        });
+        let inventory = Arc::new(Inventory {
+            roster: roster.clone(),
+            pinset: pinset.clone(),
+            consensus: parts.consensus.clone(),
+            ipfs: parts.ipfs.clone(),
+            others: parts.others.clone(),
+            tracker: parts.tracker.clone(),
+            work: Default::default(),
+        });
+        let twins = Arc::new(Twins::new(roster.clone(), config.ping_interval));
         let pruning = Arc::new(Pruning {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -209,6 +247,8 @@ impl Peer {
         });
         let operator = Operator {
             pruning: pruning.clone(),
+            inventory,
+            twins: twins.clone(),
             config: config.operator,
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -226,7 +266,10 @@ impl Peer {
             pinning: pinning.clone(),
             status: status.clone(),
             facts: facts.clone(),
-            pins_at_risk: pins_at_risk.clone(),
+            departure: departure.clone(),
+            contact: contact.clone(),
+            twins: twins.clone(),
+            members: parts.members.clone(),
             confirming: confirming.clone(),
             metrics: parts.metrics.clone(),
             informers: parts.informers.clone(),
@@ -238,7 +281,8 @@ impl Peer {
         let membership = Arc::new(Membership {
             roster: roster.clone(),
             pinning: pinning.clone(),
-            pins_at_risk,
+            departure,
+            contact: contact.clone(),
             facts: facts.clone(),
             members: parts.members,
             trust: parts.trust,
@@ -255,6 +299,7 @@ impl Peer {
             ipfs: parts.ipfs.clone(),
             watch: parts.watch,
             informers: parts.informers.clone(),
+            contact: contact.clone(),
             peername: config.peername,
             version: config.version,
         };
@@ -269,6 +314,8 @@ impl Peer {
             go_repair,
             repairs,
             facts,
+            contact,
+            twins,
             measuring,
             pruning,
             operator,

@@ -98,6 +98,7 @@ impl PinAudit {
             }
         }
         self.watch.set_lost_before(None);
+        self.watch.set_has_losses(false);
         if let lost @ 1.. = std::mem::take(&mut self.lost) {
             tracing::warn!(target: "pintracker", lost, "queued all pins that the IPFS daemon has lost");
         }
@@ -132,6 +133,7 @@ impl PinAudit {
         let lost =
             join_all(marks).await.into_iter().filter(|outcome| *outcome == TrackerOutcome::Applied).count();
         if lost > 0 && self.lost == 0 {
+            self.watch.set_has_losses(true);
             tracing::error!(
                 target: "pintracker",
                 "the IPFS daemon has lost pins, as after a change of its disk; looking for all of them, and fetching them \

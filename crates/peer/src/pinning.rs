@@ -3,8 +3,8 @@
 mod arrivals;
 mod callers;
 mod complete_copies;
+mod handing_over;
 mod placing;
-mod removals;
 mod retiring;
 
 pub(crate) use complete_copies::CompleteCopies;
@@ -17,10 +17,10 @@ use cluster_core::{
     ports::{
         Consensus,
         cluster_api::{ApiError, PinWish},
-        consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
+        consensus::{Etag, Operation, OperationKind, Precondition, RequestId, SubmitError},
     },
 };
-use removals::Removals;
+use handing_over::HandOvers;
 use std::sync::{Arc, atomic::AtomicU64};
 
 /// Number of pins whose allocations are changed at the same time, so that they share a write to the disk.
@@ -35,7 +35,7 @@ pub struct Pinning {
     pub(crate) replication: ReplicationFactors,
     pub(crate) allocate_by: Vec<String>,
     pub(crate) copies: Arc<CompleteCopies>,
-    pub(crate) removals: Removals,
+    pub(crate) hand_overs: HandOvers,
     /// The mean size of the pins that this peer holds. It stands in for sizes that are not known.
     pub(crate) typical_size: AtomicU64,
     pub(crate) arrivals: Arrivals,
@@ -81,9 +81,8 @@ impl Pinning {
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
     pub(crate) async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
-        if self.roster.is_follower {
-            return Err(ApiError::FollowerMode);
-        }
+        self.roster.check_may_write()?;
+        let is_repair = operation.is_repair;
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair
         {
@@ -102,6 +101,12 @@ impl Pinning {
                 self.consensus.submit(operation).await?
             }
         };
+        // Asked only now: a peer that begins to depart later is asked for this change.
+        if !is_repair && self.roster.is_departing() && !Box::pin(self.hand_over()).await {
+            let cause =
+                "this peer is leaving the cluster, and no peer that stays has stored the change".to_owned();
+            return Err(SubmitError::Unknown { cause }.into());
+        }
         Ok((applied.pin, applied.etag))
     }
 

@@ -3,7 +3,6 @@
 use crate::{pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     PeerId,
-    facts::Fact,
     ports::{
         Consensus, History, Network,
         cluster_api::ApiError,
@@ -15,7 +14,7 @@ use cluster_core::{
 use cluster_runtime::{now, round};
 use futures_util::{StreamExt, stream};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// How many peers are asked at once.
 const ASKED_AT_ONCE: usize = 64;
@@ -53,7 +52,7 @@ impl Pruning {
         Ok(self.survey().await?.0)
     }
 
-    /// Asks the other peers. Returns the report, and the trusted peers.
+    /// Asks the other peers. Returns the report, and the writers.
     async fn survey(&self) -> Result<(HistoryReport, Vec<PeerId>), ApiError> {
         let (history, peers) = (self.history()?, self.others().await?);
         let mut report = HistoryReport { past: history.past().await?, ..HistoryReport::default() };
@@ -62,24 +61,24 @@ impl Pruning {
         let mut answers = stream::iter(Vec::from_iter(peers.into_iter().map(ask))).buffered(ASKED_AT_ONCE);
         let (members, mut writers) = (self.roster.heard(), Vec::new());
         while let Some((peer, answer)) = answers.next().await {
-            let is_trusted = self.roster.is_trusted(&peer);
+            let is_writer = self.roster.is_writer(&peer);
             let hold_up = match answer {
                 // It belongs to a cluster with another name.
                 Some(Err(CallError::Refused { .. })) if !members.contains(&peer) => continue,
                 Some(Ok(Standing { has_pruned, is_catching_up })) => {
                     report.pruning_on.extend((!has_pruned).then(|| self.named(peer)));
-                    (is_trusted && is_catching_up).then_some(HoldUp::CatchingUp)
+                    (is_writer && is_catching_up).then_some(HoldUp::CatchingUp)
                 }
-                _ if members.contains(&peer) && self.needs_history(&peer) => Some(HoldUp::NeedsHistory),
-                _ => is_trusted.then_some(HoldUp::Away),
+                _ if members.contains(&peer) && self.roster.is_foreign(&peer) => Some(HoldUp::NeedsHistory),
+                _ => is_writer.then_some(HoldUp::Away),
             };
             report.held_up_by.extend(hold_up.map(|cause| (self.named(peer), cause)));
-            writers.extend(is_trusted.then_some(peer));
+            writers.extend(is_writer.then_some(peer));
         }
         Ok((report, writers))
     }
 
-    /// Lists the other members, and the trusted peers that this peer knows of but does not hear. A follower asks nobody.
+    /// Lists the other members, and the writers that this peer knows of but does not hear. A follower asks nobody.
     async fn others(&self) -> Result<BTreeSet<PeerId>, ApiError> {
         if self.roster.is_follower {
             return Ok(BTreeSet::new());
@@ -87,19 +86,10 @@ impl Pruning {
         let (facts, holders) = (self.roster.facts(), self.pinset.holders().await?);
         let known = self.network.known_peers().into_iter().map(|peer| peer.id);
         let silent = known.chain(holders).chain(self.trust.named()).chain(facts.trusted());
-        let mut peers = BTreeSet::from_iter(
-            silent.filter(|peer| self.roster.is_trusted(peer)).chain(self.roster.heard()),
-        );
-        peers.retain(|peer| {
-            *peer != self.roster.local
-                && !self.roster.is_forgotten(peer)
-                && !facts.holds(Fact::Retired(*peer))
-        });
+        let mut peers =
+            BTreeSet::from_iter(silent.filter(|peer| self.roster.is_writer(peer)).chain(self.roster.heard()));
+        peers.retain(|peer| *peer != self.roster.local && !self.roster.is_forgotten(peer));
         Ok(peers)
-    }
-
-    fn needs_history(&self, member: &PeerId) -> bool {
-        self.roster.is_go_peer(member) || self.roster.runs_earlier_release(member)
     }
 
     fn named(&self, peer: PeerId) -> NamedPeer {
@@ -115,9 +105,7 @@ impl Pruning {
 
     /// Prunes here, and tells the other peers. Returns the report from before.
     pub(crate) async fn prune(&self, options: PruneOptions) -> Result<HistoryReport, ApiError> {
-        if self.roster.is_follower {
-            return Err(ApiError::FollowerMode);
-        }
+        self.roster.check_may_write()?;
         let refused = |cause| ApiError::Impossible { what: "prune the history", cause };
         let (report, writers) = self.survey().await?;
         let counts = |cause: HoldUp| !options.is_forced || cause == HoldUp::NeedsHistory;
@@ -153,7 +141,7 @@ impl Pruning {
     /// Runs the job that prunes once in `interval`, and warns of members that came too late for the whole history.
     pub async fn run(self: Arc<Self>, interval: Option<Duration>) {
         let Ok(history) = self.history() else { return };
-        let (mut warned, mut tried) = (BTreeSet::new(), now());
+        let (mut warned, mut tried) = (BTreeSet::new(), Instant::now());
         // Peers with the same interval then rarely prune at the same time.
         let spread = 1.0 + (cluster_runtime::random() % 100) as f64 / 1000.0;
         loop {
@@ -164,10 +152,11 @@ impl Pruning {
                     self.warn_of_late_members(&mut warned);
                 }
                 let Some(interval) = interval.map(|interval| interval.mul_f64(spread)) else { return };
-                let is_due = now().since(past.pruned_at.unwrap_or_default()) >= interval
-                    && now().since(tried) >= interval.min(TRY_AGAIN);
+                // A time in the future is from a clock that was wrong.
+                let apart = Duration::from_millis(now().0.abs_diff(past.pruned_at.unwrap_or_default().0));
+                let is_due = apart >= interval && tried.elapsed() >= interval.min(TRY_AGAIN);
                 if is_due && past.blocks > past.heads && !past.is_pruning {
-                    tried = now();
+                    tried = Instant::now();
                     if let Err(error) = self.prune(PruneOptions::default()).await {
                         tracing::warn!(target: "crdt", "{error}");
                     }
@@ -182,7 +171,7 @@ impl Pruning {
             .roster
             .heard()
             .into_iter()
-            .filter(|peer| *peer != self.roster.local && self.needs_history(peer));
+            .filter(|peer| *peer != self.roster.local && self.roster.is_foreign(peer));
         let late = BTreeSet::from_iter(late);
         for peer in late.difference(warned) {
             tracing::warn!(

@@ -1,15 +1,19 @@
 //! Runs the planner, takes the operator's orders for it, and reports on the copies of content (reference/healing.md).
 
 mod content_health;
+mod draining;
 mod orders;
 mod planning;
 mod survey;
 
 use crate::{
-    ClusterFacts, Informers, MetricsBoard, Pinning, confirming::Confirming, membership::PinsAtRisk,
-    pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
+    ClusterFacts, Contact, Informers, MetricsBoard, Pinning, Twins, confirming::Confirming,
+    membership::Departure, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
 };
-use cluster_core::planner::{PlannerConfig, Progress};
+use cluster_core::{
+    planner::{PlannerConfig, Progress},
+    ports::Members,
+};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -21,7 +25,11 @@ pub struct Repairs {
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) status: Arc<ClusterStatus>,
     pub(crate) facts: Arc<ClusterFacts>,
-    pub(crate) pins_at_risk: Arc<PinsAtRisk>,
+    pub(crate) departure: Arc<Departure>,
+    pub(crate) contact: Arc<Contact>,
+    pub(crate) twins: Arc<Twins>,
+    /// The list of members; `None` with the Merkle-CRDT.
+    pub(crate) members: Option<Arc<dyn Members>>,
     pub(crate) confirming: Confirming,
     pub(crate) metrics: MetricsBoard,
     pub(crate) informers: Informers,

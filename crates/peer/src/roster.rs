@@ -1,18 +1,27 @@
 //! Who the peers of the cluster are, what each may do, and how to call them.
 
+mod removals;
+
 use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
     PeerId,
-    facts::Facts,
-    ports::{Consensus, Network, PeerCalls, PeerSet, Rpc, consensus::RaftRole, rpc::CallError},
+    facts::{Fact, Facts},
+    ports::{
+        Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
+        rpc::CallError,
+    },
     trust::TrustSet,
 };
 use parking_lot::Mutex;
+use removals::Removals;
 use std::{
     sync::{Arc, Weak},
     time::Duration,
 };
 use tokio::{sync::Notify, time::Instant};
+
+pub(crate) const REMOVED: &str =
+    "this peer was removed from its cluster with `peers rm --forget`; ask another peer";
 
 /// This peer's view of the cluster's peers, itself included.
 pub(crate) struct Roster {
@@ -28,6 +37,7 @@ pub(crate) struct Roster {
     rpc: Arc<dyn Rpc>,
     /// The facts of the cluster, and the peers that drain or are retired by them.
     facts: Mutex<(Arc<Facts>, Vec<PeerId>)>,
+    pub(crate) removals: Removals,
     /// Wakes the planner.
     pub(crate) facts_changed: Notify,
     /// By this time, every running peer has been heard.
@@ -49,6 +59,7 @@ impl Roster {
             metrics: parts.metrics.clone(),
             rpc: parts.rpc.clone(),
             facts: Mutex::default(),
+            removals: Removals::default(),
             facts_changed: Notify::new(),
             has_heard_all: Instant::now() + 2 * config.ping_interval,
             own_calls,
@@ -77,6 +88,11 @@ impl Roster {
         self.metrics.members()
     }
 
+    /// Returns the connected peers, sorted.
+    pub(crate) fn connected(&self) -> Vec<PeerId> {
+        self.network.known_peers().into_iter().filter(|peer| peer.connected).map(|peer| peer.id).collect()
+    }
+
     /// Returns what `peer` said of itself in its last ping.
     pub(crate) fn last_ping(&self, peer: &PeerId) -> PingValue {
         self.metrics.ping_value(peer).unwrap_or_default()
@@ -101,6 +117,11 @@ impl Roster {
     /// Returns whether the last ping of `peer` was that of a Go peer, or of a release from before reports.
     pub(crate) fn runs_earlier_release(&self, peer: &PeerId) -> bool {
         self.metrics.ping_value(peer).is_some_and(|ping| ping.report.is_none())
+    }
+
+    /// Returns whether `peer` is known to have none of the calls about its history and its facts.
+    pub(crate) fn is_foreign(&self, peer: &PeerId) -> bool {
+        self.is_go_peer(peer) || self.runs_earlier_release(peer)
     }
 
     /// Returns a member of Raft that may not understand repairs, named allocations or facts in the log, and would stop at
@@ -147,6 +168,61 @@ impl Roster {
     /// Lists the peers that drain or are retired. They get no new pins.
     pub(crate) fn leaving(&self) -> Vec<PeerId> {
         self.facts.lock().1.clone()
+    }
+
+    /// Lists the peers that may be switched off at any moment: those that are leaving, or are being removed. Nothing new may
+    /// come to rest on them alone.
+    pub(crate) fn departing(&self) -> Vec<PeerId> {
+        [self.leaving(), self.removals.peers()].concat()
+    }
+
+    pub(crate) fn is_departing(&self) -> bool {
+        self.departing().contains(&self.local)
+    }
+
+    /// Returns the running peers whose copies count once the departing ones are gone.
+    pub(crate) fn staying(&self) -> Vec<PeerId> {
+        let (mut peers, departing) = (self.heard(), self.departing());
+        peers.retain(|peer| !departing.contains(peer) && self.may_confirm(peer));
+        peers
+    }
+
+    /// Fails if this peer may not change the pinset or the facts.
+    pub(crate) fn check_may_write(&self) -> Result<(), ApiError> {
+        if self.is_follower {
+            return Err(ApiError::FollowerMode);
+        }
+        if self.is_retired() {
+            return Err(ApiError::Impossible { what: "make the change", cause: REMOVED.to_owned() });
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_retired(&self) -> bool {
+        self.is_departing() && self.facts().holds(Fact::Retired(self.local))
+    }
+
+    /// Returns whether `peer` was ever connected or heard, as far as this peer remembers.
+    pub(crate) fn knows(&self, peer: &PeerId) -> bool {
+        self.metrics.ping_value(peer).is_some()
+            || self.network.known_peers().iter().any(|known| known.id == *peer)
+    }
+
+    /// Returns whether `peer` may make changes that this peer takes over.
+    pub(crate) fn is_writer(&self, peer: &PeerId) -> bool {
+        let follows = || match self.last_ping(peer).report {
+            Some(report) => report.follower,
+            None => self.facts().holds(Fact::Follows(*peer)),
+        };
+        self.is_trusted(peer) && !follows()
+    }
+
+    /// Returns the name and the ID of `peer`, for a message.
+    pub(crate) fn name_of(&self, peer: &PeerId) -> String {
+        match self.last_ping(peer).peername.as_str() {
+            "" => peer.to_string(),
+            name => format!("{name} ({peer})"),
+        }
     }
 
     pub(crate) fn is_trusted(&self, peer: &PeerId) -> bool {

@@ -74,7 +74,7 @@ impl Scrub {
     }
 
     /// Reads one copy. `owed` is the time that the job has yet to rest for the bytes that it has read.
-    async fn scrub(
+    pub(crate) async fn scrub(
         &self,
         pin: &Pin,
         row: &TrackerRow,
@@ -104,7 +104,7 @@ impl Scrub {
         };
         let is_damaged = matches!(result, TrackerInput::Damaged { .. });
         if self.tracker.transition(result).await == TrackerOutcome::Applied && is_damaged {
-            tracing::error!(target: "pintracker", cid = %pin.cid, "a copy in Kubo is damaged; mending it from other peers. Check the disk");
+            tracing::error!(target: "pintracker", cid = %pin.cid, "a copy is damaged; mending it from other peers. Check the disk");
         }
         Ok(())
     }

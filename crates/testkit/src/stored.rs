@@ -139,7 +139,14 @@ impl StoredState {
 
     /// Lists the rows that differ between the two stores or exist in only one. Each is given as its tree and hex key.
     pub fn differences(&self, other: &Self) -> Vec<String> {
-        self.differences_in(&Tree::ALL, other)
+        let mut rows = self.differences_in(&Tree::ALL, other);
+        // A peer notes by itself that its blocks were delivered, at some time after it has written them.
+        let [delivery, position] =
+            [cluster_consensus::crdt::UNDELIVERED_KEY, b"position"].map(|key| name_of(Tree::Meta, key));
+        if rows.contains(&delivery) {
+            rows.retain(|row| *row != delivery && *row != position);
+        }
+        rows
     }
 
     /// Like [`Self::differences`], but compares only the rows that Raft replicates: the pins, and the stored results of
@@ -156,10 +163,7 @@ impl StoredState {
             let (here, there) = (rows(self), rows(other));
             let keys = here.keys().chain(there.keys().filter(|key| !here.contains_key(*key)));
             let changed = keys.filter(|key| here.get(*key) != there.get(*key));
-            different.extend(changed.map(|key| {
-                let hex: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
-                format!("{tree:?} {hex}")
-            }));
+            different.extend(changed.map(|key| name_of(*tree, key)));
         }
         different
     }
@@ -176,4 +180,8 @@ impl StoredState {
         let parts = |key: &[u8]| Some((ElementRow::pin_of(key)?.cid(), ElementRow::block_of(key)?.0));
         rows.filter_map(|(key, _)| parts(key)).collect()
     }
+}
+
+fn name_of(tree: Tree, key: &[u8]) -> String {
+    format!("{tree:?} {}", String::from_iter(key.iter().map(|byte| format!("{byte:02x}"))))
 }

@@ -79,7 +79,8 @@ async fn repin_after_loss_of(family: Family) {
 
 #[tokio::test]
 async fn expired_pins_are_removed() {
-    let plan = Plan::new(2, 2).variable("CLUSTER_STATESYNCINTERVAL", "3s");
+    let plan =
+        Plan::new(2, 2).variable("CLUSTER_STATESYNCINTERVAL", "3s").variable("CLUSTER_CATCHUPTIMEOUT", "10s");
     let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
     expire(&cluster, "all").await;
     // Go peers come last, because they stall if the peers that they are catching up from stop

@@ -127,6 +127,7 @@ fn a_pin_is_put_together_from_several_peers_and_resumes_after_a_kill() {
     first.peer.kill().unwrap();
     second.peer.start().unwrap();
     third.peer.join(&[second.peer.swarm_address()]);
+    third.peer.set_variable("CLUSTER_CATCHUPTIMEOUT", "0s");
     third.peer.start().unwrap();
     third.ctl(&["ipfs", "gc", "--local"]).unwrap();
     assert_same_blocks(&cid, &[&third, &scratch]);
@@ -152,6 +153,7 @@ fn a_damaged_block_is_fetched_again_and_cleaning_the_state_deletes_no_content() 
     drop(first);
     second.peer.stop().unwrap();
     second.peer.run(&["state", "cleanup", "--force"]).unwrap();
+    second.peer.set_variable("CLUSTER_CATCHUPTIMEOUT", "0s");
     second.peer.start().unwrap();
     second.ctl(&["ipfs", "gc", "--local"]).unwrap();
     assert!(second.ctl(&["pin", "ls"]).unwrap().is_empty() && second.own_blocks(&cid).unwrap() == car);

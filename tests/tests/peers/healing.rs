@@ -1,7 +1,7 @@
 //! Tests where real peers put new copies, and that they respect what users do meanwhile.
 
 mod five_peers;
-mod fleet;
+pub(crate) mod fleet;
 mod orders;
 mod rot;
 mod speed;

@@ -57,6 +57,7 @@ mod rest_listener;
 mod rest_over_libp2p;
 mod restored_content;
 mod rpc_table;
+mod safety;
 mod service_commands;
 
 mod source;

@@ -135,7 +135,8 @@ impl Scene {
                 let peer = metric.peer.to_string();
                 // Omit the timestamps, which change with every broadcast of a metric.
                 if ids.contains(&peer.as_str()) {
-                    let (value, weight) = (&metric.value, metric.weight);
+                    // The first pings after a start say that the peer is behind.
+                    let (value, weight) = (metric.value.replace(",\"is_behind\":true", ""), metric.weight);
                     reported.metrics.push(format!("{name} {peer} {value} {weight} {}", metric.valid));
                 }
             }

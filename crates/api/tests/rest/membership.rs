@@ -176,8 +176,7 @@ async fn removals_that_are_refused_keep_their_texts() {
     server.send(&line, &[]).await.is_error(500, "crdt consensus component cannot remove peers");
     let line = format!("{line}?forget=true");
     server.api.fail_with(|| ApiError::ForgetSelf);
-    let text = "a peer cannot permanently remove itself: stop it, then run `peers rm --forget` with its ID on the \
-     other peers";
+    let text = "a peer cannot permanently remove itself: run `peers rm --forget` with its ID on another peer";
     server.send(&line, &[]).await.is_error(400, text);
     server.api.fail_with(|| ApiError::Forgotten { cause: "disk full".to_owned() });
     let text = "cannot save the list of permanently removed peers (`peers rm --forget`): disk full";

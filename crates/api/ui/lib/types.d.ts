@@ -74,6 +74,8 @@ export interface Problem {
 }
 export interface Health {
   safe: boolean;
+  not_known: string | null;
+  survives_losses: number | null;
   at_factor: number;
   below_factor: number;
   below_minimum: number;
@@ -96,6 +98,7 @@ export interface Drain {
   bytes_left: number;
   seconds_left: number | null;
   safe_to_switch_off: boolean;
+  not_known: string | null;
   problems: Problem[] | null;
 }
 export interface Plan {

@@ -8,7 +8,7 @@ import { Copyable, foreign, hint, loaded, table, warning } from "../parts/basics
 import { fill, peerName, problemList } from "../parts/cluster.js";
 import { closable } from "../parts/dialog.js";
 import { checkbox, Form } from "../parts/forms.js";
-import { useRef, useState } from "../vendor/hooks.js";
+import { useState } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
 
 /** @import { Drain, Invitation, PeerContent, Plan } from "../lib/types.js" */
@@ -30,18 +30,17 @@ export function StartDrain({ peer, close }) {
 
 /** @param {{peer: PeerContent, close: () => void}} props */
 export function DrainProgress({ peer, close }) {
-  // The last check of a drain reads the whole pinset, so it is not repeated once it has succeeded.
-  const finished = useRef(/** @type {Drain | undefined} */ (undefined));
-  const drain = useLoad("", useApp().tick, async (signal) => {
-    /** @type {Drain} */
-    const now = finished.current ?? (await object("GET", `peers/${peer.peer}/drain`, { signal }));
-    if (now.safe_to_switch_off) finished.current = now;
-    return now;
-  });
+  const drain = useLoad(
+    "",
+    useApp().tick,
+    (signal) => /** @type {Promise<Drain>} */ (object("GET", `peers/${peer.peer}/drain`, { signal })),
+  );
   return closable(
     close,
-    loaded(drain, ({ safe_to_switch_off, pins_left, bytes_left, seconds_left, problems }) => {
-      if (safe_to_switch_off) return h("p", { class: "note good" }, "This peer is safe to switch off.");
+    loaded(drain, ({ safe_to_switch_off, not_known, pins_left, bytes_left, seconds_left, problems }) => {
+      if (safe_to_switch_off)
+        return [h("p", { class: "note good" }, "This peer is safe to switch off."), problemList(problems)];
+      if (not_known) return [warning(`It is not known whether this peer can go: ${not_known}.`), problemList(problems)];
       const time = seconds_left ? `, ${duration(seconds_left)}` : "";
       return [
         warning(

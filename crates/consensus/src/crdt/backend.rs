@@ -58,6 +58,8 @@ pub enum CrdtInput {
     },
     /// Take a step of a reconciliation or a pruning, and report [`CrdtOutput::History`] with this number.
     History(u64, Box<HistoryInput>),
+    /// Another peer has stored this peer's blocks up to this priority.
+    Delivered(u64),
     /// Put the pending operations into a delta.
     Pack,
     /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
@@ -108,6 +110,8 @@ pub struct CrdtBackend {
     pub(super) is_follower: bool,
     /// The run of the blocks that this peer writes.
     pub(super) run: Option<u64>,
+    /// While some of this peer's blocks may be undelivered, a priority that none of them exceeds.
+    pub(super) undelivered_to: Option<u64>,
     pub(super) floor: Floor,
     pub(super) chore: Option<Chore>,
     /// Whether a reconciliation is running. It is not resumed after a reload: the next one finds what is left.
@@ -150,6 +154,7 @@ impl CrdtBackend {
             configured: packing,
             is_follower: false,
             run: None,
+            undelivered_to: None,
             floor: Floor::default(),
             chore: None,
             is_reconciling: false,
@@ -269,6 +274,7 @@ impl Backend for CrdtBackend {
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
         (self.floor, self.chore, self.unfinished) =
             (Floor::read(view)?, Chore::read(view)?, Unfinished::read(view)?);
+        self.undelivered_to = super::undelivered_above(view)?.map(|_| self.max_priority);
         self.is_reconciling = false;
         let heads = staged.prefix(Tree::Heads, &[])?;
         self.head_heights =
@@ -311,6 +317,10 @@ impl Backend for CrdtBackend {
                 self.take_history(mutation, *input)?;
                 self.urgent = true;
                 self.outputs.push(CrdtOutput::History { number, is_reconciling: self.is_reconciling });
+                Ok(())
+            }
+            CrdtInput::Delivered(priority) => {
+                self.on_delivered(mutation.staged, priority);
                 Ok(())
             }
             CrdtInput::Pack => {

@@ -32,6 +32,9 @@ pub struct Floor {
     /// For each run, the priority of its last pruned block.
     #[prost(btree_map = "fixed64, uint64", tag = "4")]
     pub runs: BTreeMap<u64, u64>,
+    /// For each run, the first bytes of that block's ID. Earlier releases drop these.
+    #[prost(btree_map = "fixed64, fixed64", tag = "5")]
+    pub tips: BTreeMap<u64, u64>,
 }
 
 impl Floor {
@@ -57,24 +60,32 @@ impl Floor {
         let mut cursor = Cursor::all(Tree::Merged);
         while !cursor.is_done() {
             let rows = cursor.next_page(store, MAX_PAGE)?;
-            let rows = rows.iter().filter_map(|(_, row)| MergedRow::decode(row));
-            rows.filter(|row| cut.includes(row)).for_each(|row| floor.raise(row.stamp));
+            let rows =
+                rows.iter().filter_map(|(id, row)| BlockId::from_slice(id).zip(MergedRow::decode(row)));
+            for (id, row) in rows.filter(|(_, row)| cut.includes(row)) {
+                floor.raise(row.stamp, Some(id.short()));
+            }
         }
         Ok(floor)
     }
 
-    fn raise(&mut self, Stamp { priority, run }: Stamp) {
-        self.height = self.height.max(priority);
-        if let Some(last) = run.map(|run| self.runs.entry(run).or_default()) {
-            *last = priority.max(*last);
+    fn raise(&mut self, stamp: Stamp, tip: Option<u64>) {
+        self.height = self.height.max(stamp.priority);
+        if let Some(run) = stamp.run.filter(|_| !self.covers(stamp)) {
+            self.runs.insert(run, stamp.priority);
+            self.tips.remove(&run);
+            self.tips.extend(tip.map(|tip| (run, tip)));
         }
     }
 
     /// Makes this floor prune all that `other` does.
     pub(super) fn merge(&mut self, other: &Self) {
-        (self.number, self.time) = (self.number.max(other.number), self.time.max(other.time));
+        // The time is that of the later pruning, so one that a wrong clock wrote does not stay.
+        (self.number, self.time) = (self.number, self.time).max((other.number, other.time));
         self.height = self.height.max(other.height);
-        other.runs.iter().for_each(|(&run, &priority)| self.raise(Stamp { priority, run: Some(run) }));
+        for (&run, &priority) in &other.runs {
+            self.raise(Stamp { priority, run: Some(run) }, other.tips.get(&run).copied());
+        }
     }
 
     /// Returns whether the history was ever pruned.
@@ -94,7 +105,7 @@ impl Floor {
 
     /// Returns a number by which two peers can tell whether their floors differ.
     pub(super) fn digest(&self) -> u64 {
-        BlockId::of(&self.encode_to_vec()).short()
+        BlockId::of(&Self { tips: BTreeMap::new(), ..self.clone() }.encode_to_vec()).short()
     }
 }
 

@@ -94,10 +94,7 @@ impl CrdtBackend {
     ) -> Result<(), StoreError> {
         let Accepted { key, value, previous } = change;
         let waiting = self.pending(mutation.staged, key)?;
-        let since = match &waiting {
-            Some(PendingRow::Add { since } | PendingRow::Remove { since, .. }) => *since,
-            None => mutation.now,
-        };
+        let since = waiting.as_ref().map_or(mutation.now, PendingRow::since);
         if value.is_some() {
             match (&waiting, previous) {
                 // Nothing to save: there is no previous value, or it was never published in a block.

@@ -14,6 +14,7 @@ mod ranges;
 mod session;
 mod taking;
 
+pub(crate) use answering::has_all;
 pub use answering::{Source, status_question};
 pub use messages::{
     Answer, Asked, Checked, Compared, Comparison, Entries, Entry, FloorMark, Listed, Part, Question, Range,

@@ -178,6 +178,12 @@ pub enum PendingRow {
 }
 
 impl PendingRow {
+    /// Returns when the first operation that the row stands for was accepted.
+    pub fn since(&self) -> UnixMillis {
+        let (Self::Add { since } | Self::Remove { since, .. }) = self;
+        *since
+    }
+
     /// Encodes the row.
     pub fn encode(&self) -> Vec<u8> {
         match self {

@@ -45,7 +45,12 @@ impl CrdtInbox {
             let view = store.snapshot()?;
             let life =
                 questions.process.zip(*questions.life.borrow()).map(|(process, store)| process ^ store);
-            Source { life }.answer(&*view, &question)
+            let answer = Source { life }.answer(&*view, &question)?;
+            drop(view);
+            if is_trusted && matches!(&question.asked, Some(Asked::Status(asked)) if asked.wants_sync) {
+                store.sync()?;
+            }
+            Ok(answer)
         });
         let answer = answered.await.ok()?.ok()?;
         if let (Some(theirs), Some(Said::Status(ours))) = (theirs, &answer.said)

@@ -92,6 +92,7 @@ fn start(store: Arc<MemoryStore>, batching: Option<Batching>) -> Running {
         gossip: None,
         rpc: nobody,
         local,
+        may_listen: tokio::sync::watch::channel(true).1,
     };
     let worker = CrdtWorker::start(engine, parts, commits, messages, stop.clone()).unwrap();
     let consensus = CrdtConsensus::new(

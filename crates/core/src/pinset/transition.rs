@@ -154,6 +154,10 @@ impl Mutation<'_> {
                 (row.state, row.error, row.next_attempt) = (TrackedState::PinError, error, Some(now));
                 (row.attempts, row.verified, row.is_damaged) = (1, None, true);
             }
+            TrackerInput::Damaged { .. } if old.state.is_kept() => {
+                let row = TrackerRow { verified: None, is_damaged: true, ..old.clone() };
+                return Ok(self.annotate(&key, &old, row));
+            }
             // Kubo goes on listing a pin whose blocks are damaged. The retry mends them.
             TrackerInput::Pinned { .. } if old.state.wants_pin() && old.is_damaged => {
                 (row.state, row.error) = (TrackedState::PinError, "this copy is damaged".to_owned());

@@ -9,26 +9,41 @@ pub struct Census {
     pub below_factor: u64,
     /// Pins with fewer living copies than their minimum.
     pub below_minimum: u64,
-    /// Pins with exactly one living copy.
-    pub single_copy: u64,
-    /// Pins without a living copy.
-    pub no_copy: u64,
+    /// The pins by the number of their living copies. The last entry also has those with more.
+    by_copies: [u64; 32],
 }
 
 impl Census {
-    /// Counts so many pins with `living` copies each, which need `min` and should have `wanted`. A negative number takes
-    /// pins out again.
-    pub fn count(&mut self, pins: i64, living: usize, (min, wanted): (usize, usize)) {
+    /// Counts so many pins, which need `min` copies and should have `wanted`. Each has living copies on `allocated` of its
+    /// holders, and `surplus` more. A negative number takes pins out again.
+    pub fn count(&mut self, pins: i64, (allocated, surplus): (usize, usize), (min, wanted): (usize, usize)) {
+        let living = allocated + surplus;
+        let place = living.min(self.by_copies.len() - 1);
         for (total, applies) in [
-            (&mut self.at_factor, living >= wanted),
-            (&mut self.below_factor, living < wanted),
+            (&mut self.at_factor, allocated >= wanted),
+            (&mut self.below_factor, allocated < wanted),
             (&mut self.below_minimum, living < min),
-            (&mut self.single_copy, living == 1),
-            (&mut self.no_copy, living == 0),
+            (&mut self.by_copies[place], true),
         ] {
             if applies {
                 *total = total.saturating_add_signed(pins);
             }
         }
+    }
+
+    /// Returns the number of pins without a living copy.
+    pub fn no_copy(&self) -> u64 {
+        self.by_copies[0]
+    }
+
+    /// Returns the number of pins with exactly one living copy.
+    pub fn single_copy(&self) -> u64 {
+        self.by_copies[1]
+    }
+
+    /// Returns how many peers can be lost at once, whichever they are, so that every pin keeps a copy. `None` without
+    /// pins, or if a pin has no copy now.
+    pub fn survives_losses(&self) -> Option<usize> {
+        self.by_copies.iter().position(|pins| *pins > 0)?.checked_sub(1)
     }
 }

@@ -22,7 +22,7 @@ pub enum CopyState {
     Fetching,
     /// The content does not fit.
     NoRoom,
-    /// It could not get the content.
+    /// It could not get the content, or cannot mend its damaged copy.
     NotFetched {
         /// How often it has tried.
         attempts: u32,
@@ -35,6 +35,7 @@ pub struct Look {
     /// The pin.
     pub pin: Pin,
     /// The state of each copy. A peer is missing if it did not answer, does not know of the pin yet, or has another error.
+    /// If no holder's copy is complete, the complete copies on other peers are here too.
     pub copies: BTreeMap<PeerId, CopyState>,
     /// Size of the content in bytes; 0 if nobody knows it.
     pub size: u64,
@@ -72,7 +73,7 @@ impl Rule<'_> {
     pub(super) fn next_step(&self, look: &Look) -> Step {
         let Some(HolderSet { min, max, .. }) = HolderSet::of(&look.pin) else { return Step::Rest };
         let (standing, copy) = (|peer| self.standings.of(peer), |peer| look.copies.get(peer).copied());
-        let has_source = look.pin.allocations.iter().any(|peer| look.is_complete_on(peer));
+        let has_source = look.copies.keys().any(|peer| look.is_complete_on(peer));
         let is_unfit = |peer| match copy(peer) {
             Some(CopyState::NoRoom) => true,
             Some(CopyState::NotFetched { attempts }) => has_source && attempts >= ATTEMPTS,
@@ -86,15 +87,22 @@ impl Rule<'_> {
             }
         }
         let unfit = look.pin.allocations.iter().filter(|peer| is_unfit(peer)).count();
+        let has_part_at_most = |peer| match copy(peer) {
+            Some(CopyState::Fetching) => standing(peer) == Standing::Leaving { is_up: true },
+            state => matches!(state, Some(CopyState::NotFetched { .. })),
+        };
+        // Then nobody waits for a complete copy. The release rule keeps what they have, and the keepers fetch what there is.
+        let others_are_no_source = !has_source && !others.is_empty() && others.iter().all(has_part_at_most);
+        if others_are_no_source && keepers.len() == max {
+            return Step::Narrow(keepers);
+        }
 
         if keepers.len() < max && (!others.is_empty() || (keepers.len() < min && self.heals)) {
             // Each peer that tries keeps what it got. So content that fits nowhere must not go round the whole cluster.
             let fresh = if unfit > max { Vec::new() } else { self.choose(look, &keepers, &others, max) };
             let comes_from_outside = unfit > 0 || !look.pin.options.origins.is_empty();
             if !has_source && !comes_from_outside {
-                let never_came = |peer| matches!(look.copies.get(peer), Some(CopyState::NotFetched { .. }));
-                let may_swap =
-                    !others.is_empty() && others.iter().all(never_came) && keepers.len() + fresh.len() >= min;
+                let may_swap = others_are_no_source && keepers.len() + fresh.len() >= min;
                 return if may_swap {
                     Step::Narrow([keepers, fresh].concat())
                 } else {
@@ -117,7 +125,14 @@ impl Rule<'_> {
         // A peer that gives up its copy does so only on the word of peers that may confirm.
         let must_confirm =
             others.iter().filter_map(|peer| self.sites.0.get(peer)).any(|site| site.may_confirm);
+        let has_surplus = |peer: &&PeerId| {
+            !look.pin.allocations.contains(peer)
+                && self.standings.of(peer) == Standing::Staying
+                && self.sites.0.get(peer).is_some_and(|site| site.may_confirm)
+        };
         let mut staying = keepers.to_vec();
+        // These need neither room nor a transfer.
+        staying.extend(look.copies.keys().filter(has_surplus).take(max - keepers.len()));
         while staying.len() < max {
             let holders = [&staying, others].concat();
             let admit = |peer: &PeerId, site: &Site| {

@@ -46,8 +46,8 @@ pub enum ApiError {
     CannotRemovePeers,
     /// `peers rm --forget` named the peer that received the request.
     #[error(
-        "a peer cannot permanently remove itself: stop it, then run `peers rm --forget` with its ID on the other \
-         peers"
+        "a peer cannot permanently remove itself: run `peers rm --forget` with its ID on another \
+         peer"
     )]
     ForgetSelf,
     /// A peer was not removed, because it has copies that pins need.

@@ -67,7 +67,23 @@ pub trait History: Send + Sync + 'static {
     /// Asks `peer` about its history. If it trusts this peer, that also makes it take over this peer's last pruning.
     fn standing(&self, peer: PeerId) -> BoxFuture<'_, Result<Standing, CallError>>;
 
-    /// Prunes the history up to this peer's present heads, once all `writers` have them. Returns when that is durable;
+    /// Waits until this peer has stored all blocks that `peer` has now. Returns false if that takes more than 2 s.
+    fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>>;
+
+    /// Waits until the blocks that are known to be missing now have arrived. Returns false if that takes more than 2 s,
+    /// or a reconciliation is unfinished.
+    fn is_whole(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Puts all changes that were acknowledged so far into blocks, whatever `batching` says. Returns whether that worked.
+    fn pack_all(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Waits until one of `peers` has stored all blocks that this peer has now. Returns false if that takes more than 5 s.
+    fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Returns whether this peer has written blocks that no [`History::hand_over`] has covered.
+    fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Prunes the history up to this peer's present heads, once it and all `writers` have each other's. Returns when that is durable;
     /// the rows are deleted afterwards.
     fn prune(&self, writers: Vec<PeerId>) -> BoxFuture<'_, Result<(), PruneError>>;
 }

@@ -2,7 +2,7 @@
 
 pub use super::{
     content::ContentBlock,
-    ipfs_error::{IpfsError, says_no_room, says_not_fetched},
+    ipfs_error::{IpfsError, says_damaged, says_no_room, says_not_fetched},
 };
 
 use super::content::LongCid;
@@ -140,7 +140,8 @@ pub trait IpfsConnector: ContentBlocks {
     /// Queries a CID's pin status with a single `pin/ls`, restricted to the pin type that `depth` requires.
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>>;
 
-    /// Returns those of `pins` that the daemon holds. Kubo is asked for many at a time.
+    /// Returns those of `pins` that the daemon holds. The answer rests on its disk, not only on its list of pins. Kubo is
+    /// asked for many at a time.
     fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {
         Box::pin(async move {
             let mut held = Vec::new();

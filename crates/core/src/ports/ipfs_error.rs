@@ -153,10 +153,16 @@ impl IpfsError {
 }
 
 /// Returns whether the error in a pin's status says that the content does not fit, on the embedded node or on Kubo's disk.
+/// A disk that is read-only has no room either.
 pub fn says_no_room(error: &str) -> bool {
-    ["no space for more content", "no space left on device", "disk quota exceeded"]
+    ["no space for more content", "no space left on device", "disk quota exceeded", "ead-only file system"]
         .iter()
         .any(|text| error.contains(text))
+}
+
+/// Returns whether the error in a pin's status says that the scrub has found the copy damaged.
+pub fn says_damaged(error: &str) -> bool {
+    error.contains("this copy is damaged")
 }
 
 /// Returns whether the error in a pin's status says that the daemon works, but could not get the content. The texts are

@@ -24,6 +24,11 @@ pub trait KeptBlocks: Send + Sync + 'static {
     /// Releases an upload's blocks, so that garbage collection may remove any that are not pinned. Retry on error.
     fn release<'a>(&'a self, stream: &'a KeptStream) -> BoxFuture<'a, Result<(), IpfsError>>;
 
+    /// Returns whether a pin of the daemon is there only to protect an upload.
+    fn is_guard(&self, _pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
+
     /// Releases the newest finished upload whose last block is `last`, if there is one.
     fn release_newest(&self, last: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {

@@ -15,6 +15,13 @@ pub struct Problem {
     pub example: Option<Cid>,
 }
 
+impl Problem {
+    /// Makes a problem that concerns no pins in particular.
+    pub fn general(cause: impl Into<String>) -> Self {
+        Self { pins: 0, cause: cause.into(), example: None }
+    }
+}
+
 /// A peer and its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerContent {
@@ -41,6 +48,8 @@ pub struct PeerContent {
 pub struct ContentHealth {
     /// The pins, by their living copies.
     pub census: Census,
+    /// Why the census may be incomplete or out of date.
+    pub doubt: Option<String>,
     /// Copies that the planner has in flight.
     pub moving_copies: u64,
     /// Their bytes.
@@ -72,7 +81,13 @@ pub struct Drain {
     pub time_left: Option<Duration>,
     /// Whether the peer can be switched off.
     pub is_safe: bool,
-    /// What holds the drain up.
+    /// Why that is not known, though nothing is left to move.
+    pub doubt: Option<String>,
+    /// Whether the peer or its IPFS daemon does not answer.
+    pub is_silent: bool,
+    /// Some of the pins that only its IPFS daemon has, and that are not in the pinset.
+    pub unknown_pins: Vec<Cid>,
+    /// What holds the drain up. If it is safe, the blocks that no peer has.
     pub problems: Vec<Problem>,
 }
 

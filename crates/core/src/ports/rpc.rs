@@ -85,6 +85,8 @@ pub struct Holdings {
     pub bytes: u64,
     /// How many of them have no known size yet.
     pub unmeasured: u64,
+    /// Whether it has found content missing from its disk, and does not know yet how much.
+    pub has_losses: bool,
     /// The work of its planner.
     pub progress: Progress,
 }

@@ -17,8 +17,8 @@ const MAX_WAIT: Duration = Duration::from_mins(10);
 /// What the tracker knows of how far the pinset is.
 #[derive(Debug)]
 pub(super) struct CatchingUp {
-    /// Whether the consensus says that the pinset is behind, as Raft does while it replays its log.
-    is_behind: bool,
+    /// Whether the pinset may be behind: the peer has not heard from the others yet, or replays Raft's log.
+    pub(super) is_behind: bool,
     /// Since when blocks have been missing at every look.
     missing_since: Option<UnixMillis>,
     /// Whether the store must be read again.
@@ -28,10 +28,6 @@ pub(super) struct CatchingUp {
 impl CatchingUp {
     pub(super) fn new() -> Self {
         Self { is_behind: false, missing_since: None, is_outdated: true }
-    }
-
-    pub(super) fn set_behind(&mut self, is_behind: bool) {
-        self.is_behind = is_behind;
     }
 
     /// Notes that a pin was removed, perhaps by a block whose ancestors are missing.

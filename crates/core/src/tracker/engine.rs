@@ -125,9 +125,9 @@ impl Tracker {
         self.fill(now, view, commands)
     }
 
-    /// Notes whether the consensus says that the pinset lacks changes on which the cluster has agreed.
+    /// Notes whether the pinset may lack changes that other peers have acknowledged.
     pub fn set_behind(&mut self, is_behind: bool) {
-        self.catching_up.set_behind(is_behind);
+        self.catching_up.is_behind = is_behind;
     }
 
     /// Names the members that can confirm a pin that is on every peer.
@@ -383,7 +383,7 @@ impl Tracker {
             let Some(key) = self.next_pin(now, view)? else { break };
             self.consider(key, Action::Pin, now, view, commands)?;
         }
-        if self.settling.len() + releases::PAGE <= MAX_SETTLING {
+        if self.settling.len() + releases::PAGE <= MAX_SETTLING && !self.catching_up.is_behind {
             commands.extend(self.releases.ask(now, view)?.map(TrackerCommand::Ask));
         }
         Ok(())

@@ -100,6 +100,11 @@ pub struct ClusterConfig {
     #[serde(with = "AnyDuration")]
     #[schemars(extend("ours" = true))]
     pub repin_grace_period: Duration,
+    /// How long unpinning, expiry, releases and garbage collection wait for silent peers, which may have changed the pinset.
+    #[default(10 * MINUTE)]
+    #[serde(with = "AnyDuration")]
+    #[schemars(extend("ours" = true))]
+    pub catch_up_timeout: Duration,
     /// How many copies may be in flight in the whole cluster, for healing, drains and rebalancing together.
     #[default(1000)]
     #[serde(with = "AtLeast::<1>")]

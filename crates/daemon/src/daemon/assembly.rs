@@ -169,6 +169,7 @@ impl Assembly {
             names: content.node.is_some().then(|| names.clone()),
             consensus: consensus.port.clone(),
             members: consensus.members.clone(),
+            key: prepared.identity.keypair().clone(),
             trust: trust.clone(),
             store: opened.store.clone(),
             ipfs: ipfs.clone(),
@@ -183,7 +184,12 @@ impl Assembly {
             batches: consensus.batches.clone(),
             ready: consensus.ready.clone(),
         };
-        let peer = Peer::new(settings::peer(prepared, opened.path.clone()), parts);
+        let peer =
+            Peer::new(settings::peer(prepared, opened.path.clone(), bootstrap.names_another(id)), parts);
+        if let Some(node) = &content.node {
+            let in_touch = peer.contact.in_touch();
+            node.keep_garbage_while(move || !*in_touch.borrow());
+        }
         let drops = Drops { swarm: swarm.clone(), crdt: inbox, board: board.clone() };
         let worker_parts = WorkerParts { writer, tracker_feed, arrivals };
         let assembly = Self {

@@ -43,7 +43,7 @@ impl Assembly {
             ipfs: self.ipfs.clone(),
             port: self.consensus.tracker.clone(),
             witnesses: Arc::new(self.peer.confirming.clone()),
-            ready: self.consensus.ready.clone(),
+            ready: self.peer.contact.in_touch(),
             in_flight: self.in_flight.clone(),
             informers: self.informers.clone(),
             scratch: self.opened.path.clone(),
@@ -52,7 +52,13 @@ impl Assembly {
         let tracker = TrackerWorker::start(tracker, parts, tracker_feed, jobs.stopping())
             .map_err(DaemonError::Runtime)?;
         let (store, stop) = (&self.opened.store, jobs.stopping());
-        let consensus = self.consensus.start_worker(prepared, store, &self.swarm, stop)?;
+        let consensus = self.consensus.start_worker(
+            prepared,
+            store,
+            &self.swarm,
+            self.peer.contact.may_listen(),
+            stop,
+        )?;
         let workers = [("tracker", Some(tracker)), ("consensus", consensus), ("pinset", Some(writer))];
         let workers = workers.into_iter().filter_map(|(name, worker)| Some((name, worker?)));
         let started = workers.map(|(name, worker)| {
@@ -82,6 +88,8 @@ impl Assembly {
             raise_alerts(self.board.clone(), config.monitor.check_interval),
         );
         jobs.run_until_stop("facts", OnEnd::Stop, self.peer.facts.clone().keep_up());
+        jobs.run_until_stop("contact", OnEnd::Stop, self.peer.contact.clone().watch());
+        jobs.run_until_stop("twins", OnEnd::Stop, self.peer.twins.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
         if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {
             let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
@@ -139,6 +147,7 @@ impl Assembly {
             store: self.opened.store.clone(),
             consensus: self.consensus.port.clone(),
             network: self.swarm.network(),
+            contact: self.peer.contact.clone(),
             local: prepared.identity.id(),
             interval: config.cluster.state_sync_interval,
         };

@@ -112,6 +112,7 @@ impl OpenedConsensus {
         let running = match kind {
             Opened::Crdt { pinset, inbox, work } => {
                 let history = CrdtHistory {
+                    inbox: inbox.clone(),
                     pinset: pinset.clone(),
                     store: store.clone(),
                     rpc: swarm.rpc(),
@@ -160,6 +161,7 @@ impl RunningConsensus {
         prepared: &Prepared,
         store: &Arc<dyn Datastore>,
         swarm: &Swarm,
+        may_listen: watch::Receiver<bool>,
         stop: CancellationToken,
     ) -> Result<Option<WorkerThread>, DaemonError> {
         let Some((pinset, work)) = self.work.take() else { return Ok(None) };
@@ -171,6 +173,7 @@ impl RunningConsensus {
             gossip: (!prepared.config.cluster.follower_mode).then(|| swarm.gossip()),
             rpc: swarm.rpc(),
             local: prepared.identity.id(),
+            may_listen,
         };
         let worker = CrdtWorker::start(engine, parts, feed, messages, stop).map_err(DaemonError::Runtime)?;
         Ok(Some(worker))

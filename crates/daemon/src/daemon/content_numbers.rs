@@ -21,8 +21,8 @@ const GAUGES: [(&str, &str, Read); 12] = [
     ("pins_below_minimum", "Pins with fewer living copies than their minimum", |health| {
         health.census.below_minimum
     }),
-    ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy),
-    ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy),
+    ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy()),
+    ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy()),
     ("pins_stuck", "Pins that the planner cannot help", |health| health.stuck),
     ("peers_silent", "Peers that should hold pins and do not answer", |health| {
         health.peers.iter().filter(|peer| !peer.is_up && peer.pins > 0).count() as u64
@@ -51,7 +51,11 @@ pub(super) async fn run(registry: Registry, peer: Arc<dyn RepairApi>, interval: 
         // The pause comes first: right after the start, the other peers have not been heard.
         tokio::time::sleep(pause).await;
         let began = Instant::now();
-        let health = round(peer.content_health()).await;
+        // Pins that are known to lack copies must raise their alert even so.
+        let health = round(peer.content_health())
+            .await
+            .ok()
+            .filter(|health| health.doubt.is_none() || health.census.below_minimum > 0);
         gauges.iter().for_each(|(gauge, read)| {
             gauge.set(health.as_ref().map_or(f64::NAN, |health| read(health) as f64))
         });

@@ -38,6 +38,11 @@ impl Bootstrap {
         self.addresses.iter().filter(|_| self.trusted).filter_map(peer).collect()
     }
 
+    /// Returns whether there is a peer to join other than `local`. Often all peers share one command line.
+    pub(super) fn names_another(&self, local: PeerId) -> bool {
+        self.addresses.iter().any(|address| Named::by(address) != Some(Named::Peer(local)))
+    }
+
     /// Warns that bootstrap peers found through `/dnsaddr` will not be trusted. Does nothing if all peers are trusted.
     pub(super) fn warn_of_untrusted(&self, trust: &Trust) {
         let domains = self.addresses.iter().filter(|address| Named::by(address) == Some(Named::Domain));

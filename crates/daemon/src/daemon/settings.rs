@@ -7,8 +7,8 @@ use crate::{
 use cluster_consensus::crdt::{Batching, EngineConfig};
 use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
 use cluster_peer::{
-    DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer, PlaceOn,
-    TagsInformer,
+    ContactConfig, DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer,
+    PlaceOn, TagsInformer,
 };
 use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
@@ -70,7 +70,7 @@ pub(super) fn trust(consensus: &ConsensusConfig, joined: &[PeerId]) -> Trust {
     }
 }
 
-pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf) -> PeerConfig {
+pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool) -> PeerConfig {
     let cluster = &prepared.config.cluster;
     PeerConfig {
         id: prepared.identity.id(),
@@ -95,6 +95,15 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf) -> PeerConf
             _ => PlaceOn::All,
         },
         ping_interval: cluster.monitor_ping_interval,
+        contact: ContactConfig {
+            patience: cluster.catch_up_timeout,
+            announce_interval: prepared
+                .config
+                .consensus
+                .crdt()
+                .map_or(Duration::ZERO, |crdt| crdt.rebroadcast_interval),
+            joins,
+        },
         scratch,
         operator: OperatorConfig {
             secret: cluster.secret.clone(),

@@ -10,9 +10,14 @@ use crate::{
 use cluster_core::{Multiaddr, PeerId, go_duration};
 use cluster_peer::{PeerSettings, Question};
 use cluster_runtime::now;
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, future::join_all, stream};
 use multiaddr::Protocol;
-use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+    time::Duration,
+};
 
 const VISITS_AT_ONCE: usize = 16;
 
@@ -40,14 +45,17 @@ impl Report {
             (peer, answer.await)
         };
         let mut known = known_peers(base, config, command_line);
-        known.remove(&own);
+        let mut twins = self.twins_among(config, own, known.remove(&own).unwrap_or_default()).await;
         let (ours, mut silent) = (shared(config), 0);
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
         while let Some((peer, answer)) = answers.next().await {
             *(if answer.is_ok() { &mut self.peers_reached } else { &mut silent }) += 1;
             match answer {
                 Ok(None) => {}
-                Ok(Some((apart, theirs))) => self.compare(own, &ours, (peer, &theirs), Duration::from_millis(apart)),
+                Ok(Some((apart, theirs))) => {
+                    self.compare(own, &ours, (peer, &theirs), Duration::from_millis(apart));
+                    twins.extend(theirs.twins);
+                }
                 Err(error @ VisitError::OtherSecret(_)) => self.found(
                     "secret",
                     format!("the peer {peer}: {error}"),
@@ -60,6 +68,13 @@ impl Report {
                 ),
             }
         }
+        for twin in twins {
+            self.found(
+                "identity",
+                format!("two peers have the identity {twin}, as after cloning a machine or a folder"),
+                "stop the copy, and give it a new identity (`init` in a new folder)",
+            );
+        }
         let (min, peers) = (ours.replication.0, self.peers_reached + silent + 1);
         if !ours.follower && usize::try_from(min).is_ok_and(|min| min > peers) {
             self.found(
@@ -68,6 +83,28 @@ impl Report {
                 "add peers with `cluster-ctl peers invite`, or lower cluster.replication_factor_min",
             );
         }
+    }
+
+    /// Visits this peer itself, and the other `addresses` with its ID. Returns the IDs that two processes use.
+    async fn twins_among(
+        &self,
+        config: &Config,
+        own: PeerId,
+        mut addresses: Vec<Multiaddr>,
+    ) -> BTreeSet<String> {
+        addresses.extend(config.cluster.listen_multiaddress.iter().filter(|_| self.running).cloned());
+        let ask = async |address: Multiaddr| {
+            let (calls, _) = visit(config.cluster.secret.as_ref(), own, &[address]).await.ok()?;
+            Question::Settings.ask::<PeerSettings>(own, &*calls).await.ok()
+        };
+        let answers = Vec::from_iter(join_all(addresses.into_iter().map(ask)).await.into_iter().flatten());
+        let processes = BTreeSet::from_iter(answers.iter().map(|answer| answer.process));
+        let is_doubled = processes.len() > usize::from(self.running);
+        answers
+            .into_iter()
+            .flat_map(|answer| answer.twins)
+            .chain(is_doubled.then(|| own.to_string()))
+            .collect()
     }
 
     fn compare(

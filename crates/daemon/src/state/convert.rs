@@ -7,7 +7,7 @@ use super::{
     BesideGo, StateError,
     fill::fill,
     go_store, old_states,
-    opened::{OpenedState, make_ready},
+    opened::{OpenedState, facts_of, make_ready},
     progress::Progress,
 };
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
 use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
     Pin,
+    facts::{Fact, Facts},
     pinset::{counters::Counters, read},
     ports::datastore::{Cursor, Snapshot, Tree},
 };
@@ -54,6 +55,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
         let progress = Progress::of_pins_to_store("converting", total);
         fill(prepared, wanted, &store, &opened.path, pins(&*view).inspect(|_| progress.advance(1)))?
     };
+    convert_facts(prepared, facts_of(Some(&*opened.store)), wanted).store(&*store)?;
     drop(store);
     opened.store.close()?;
     let place = old_states::make_room(prepared)?;
@@ -63,6 +65,23 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
         "converted the state to {} consensus; the previous state is kept in {}", wanted.name(), place.display()
     );
     Ok(())
+}
+
+/// Raft has no followers: whoever has the secret can join, and is then trusted.
+fn convert_facts(prepared: &Prepared, mut facts: Facts, wanted: ConsensusKind) -> Facts {
+    if wanted == ConsensusKind::Raft && facts.holds(Fact::OnlyListedTrusted) {
+        facts.merge(facts.change(
+            Fact::OnlyListedTrusted,
+            false,
+            prepared.identity.id(),
+            cluster_runtime::now(),
+        ));
+        eprintln!(
+            "this cluster has had followers. With Raft, whoever has the cluster secret can change the pinset: give the \
+             members a new cluster.secret"
+        );
+    }
+    facts
 }
 
 /// Reads all pins, page by page.

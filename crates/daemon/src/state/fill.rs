@@ -35,7 +35,8 @@ pub(super) fn fill(
     let (config, local) = (&prepared.config, prepared.identity.id());
     match consensus {
         ConsensusKind::Crdt => {
-            let backend = CrdtBackend::new(Packing::Immediate);
+            // A run of its own makes the blocks differ from those of an earlier import, whose pins may have been removed.
+            let backend = CrdtBackend::new(Packing::Immediate).in_run(rand::random());
             write_all(writer(store.clone(), config, local, backend)?, scratch, pins)
         }
         ConsensusKind::Raft => {

@@ -8,7 +8,7 @@ use super::{
     StateError, StateImport, cleanup, export,
     fill::{fill, sort_failed},
     go_store,
-    opened::{OldState, make_ready},
+    opened::{OldState, facts_of, make_ready},
     output, pin_reader,
     progress::Progress,
 };
@@ -68,6 +68,7 @@ fn import(
         row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
     });
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
+    facts_of(old.store.as_deref()).store(&*store)?;
     drop((store, progress));
     if let Some(store) = &old.store {
         keep_pins(&**store, &prepared.base)?;

@@ -4,6 +4,7 @@ use super::{BesideGo, StateError, go_store};
 use crate::{Config, config::ConsensusKind, prepared::Prepared};
 use cluster_core::{
     PeerId,
+    facts::Facts,
     pinset::{Backend, Writer, WriterConfig, events, format, mutation::LaneRule},
     ports::{
         consensus::AppliedOn,
@@ -112,6 +113,12 @@ impl OldState {
     pub(super) fn close(self) -> Result<(), StateError> {
         Ok(self.store.map_or(Ok(()), |store| store.close())?)
     }
+}
+
+/// Reads the facts of a store that is being replaced, if it still can be read. The new store gets them, so that no revoked
+/// token or removed peer comes back, and nobody is trusted who was not.
+pub(super) fn facts_of(store: Option<&dyn Datastore>) -> Facts {
+    store.and_then(|store| Facts::load(&*store.snapshot().ok()?).ok()).unwrap_or_default()
 }
 
 /// For each consensus, the store trees that only it writes to. Used to detect which consensus a store belongs to.

@@ -61,7 +61,6 @@ impl BlockStore {
             tracing::info!(target: "node", blocks, "built the index from the packs");
         }
         packs.resume();
-        self.due.on_suspect(packs.cut_short()?);
         Ok(())
     }
 

@@ -89,6 +89,10 @@ impl BlockStore {
         self.compact(cancel)
     }
 
+    pub(crate) fn keep_garbage_while(&self, is_behind: Box<dyn Fn() -> bool + Send + Sync>) {
+        _ = self.due.is_behind.set(is_behind);
+    }
+
     /// Collects the oldest garbage until there is room for `need`. Returns whether there is.
     pub(crate) fn make_room(&self, need: Need, cancel: &Cancel) -> Result<bool> {
         let shortfall = || self.space.measured_shortfall(&*self.index, need);
@@ -96,6 +100,9 @@ impl BlockStore {
             return Ok(true);
         }
         self.check_pins_are_known()?;
+        if self.due.is_behind.get().is_some_and(|is_behind| is_behind()) {
+            return Ok(false);
+        }
         let before = self.figures().bytes;
         // Less would not be worth the copying of a pack.
         let mut least = self.space.pack_size() / 4;

@@ -26,7 +26,7 @@ use std::{fs, io, path::Path, sync::Arc};
 const FORMAT_NUMBER: u8 = 3;
 
 pub(super) const PACKS_FOLDER: &str = "packs";
-const INDEX: &str = "index";
+pub(super) const INDEX: &str = "index";
 
 /// Where an index that was set aside stays until the pins are known.
 const OLD_INDEX: &str = "index.old";
@@ -97,7 +97,7 @@ impl BlockStore {
             true => {
                 Err(condemn_index(&index_folder, "its index and its packs were copied at different times"))
             }
-            false => store.catch_up().map(|()| store),
+            false => store.catch_up().and_then(|()| store.look_for_short_packs()).map(|()| store),
         }
     }
 }

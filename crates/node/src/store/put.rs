@@ -14,6 +14,7 @@ impl BlockStore {
     /// If there is no room for them, stores nothing, and returns what they need.
     pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<Option<Need>> {
         verify(blocks)?;
+        self.check_folder()?;
         let mut seen = HashSet::new();
         let stored = blocks
             .iter()

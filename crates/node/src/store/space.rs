@@ -145,7 +145,9 @@ impl Space {
 /// Returns the size of the disk that holds `folder`, and how many bytes are available on it.
 fn disk(folder: &Path) -> Result<(u64, u64)> {
     let disk = rustix::fs::statvfs(folder).map_err(|error| file_failed(folder, &error.into()))?;
-    Ok((disk.f_blocks.saturating_mul(disk.f_frsize), disk.f_bavail.saturating_mul(disk.f_frsize)))
+    let available =
+        if disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY) { 0 } else { disk.f_bavail };
+    Ok((disk.f_blocks.saturating_mul(disk.f_frsize), available.saturating_mul(disk.f_frsize)))
 }
 
 impl BlockStore {
@@ -160,6 +162,7 @@ impl BlockStore {
 
     /// Garbage counts as free: it goes as soon as somebody asks for its space, and nobody asks a full peer.
     pub(crate) fn repo_stat(&self) -> Result<RepoStat> {
+        self.check_folder()?;
         self.release_aborted();
         self.space.measure_index(&*self.index)?;
         let (garbage, (used, limit)) = (self.collectable_bytes()?, self.space.used_and_limit()?);

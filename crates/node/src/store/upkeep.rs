@@ -15,8 +15,12 @@ use cluster_core::{
 use cluster_runtime::now;
 use parking_lot::Mutex;
 use std::{
+    collections::{BTreeMap, VecDeque},
     ops::Bound::{Excluded, Unbounded},
-    sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
+    },
     time::{Duration, Instant},
 };
 
@@ -39,7 +43,11 @@ pub(super) struct PendingUpkeep {
     /// When the lost blocks were last read again.
     restored: Mutex<Option<Instant>>,
     /// Packs to verify at once.
-    suspect_packs: Mutex<Vec<u64>>,
+    suspect_packs: Mutex<VecDeque<u64>>,
+    /// The packs that were found too short, with their lengths then.
+    pub(super) short_packs: Mutex<BTreeMap<u64, u64>>,
+    /// Says whether the pinset may be behind, so that garbage may turn out to be needed.
+    pub(super) is_behind: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Pins that lack a block, and that the caller does not know of yet.
     broken: Mutex<Vec<Cid>>,
 }
@@ -54,6 +62,8 @@ impl PendingUpkeep {
             verified_at: 0.into(),
             last_stamp: Mutex::default(),
             suspect_packs: Mutex::default(),
+            short_packs: Mutex::default(),
+            is_behind: OnceLock::new(),
             broken: Mutex::default(),
             restored: Mutex::default(),
         }
@@ -74,8 +84,12 @@ impl PendingUpkeep {
         self.has_uncounted.store(true, SeqCst);
     }
 
-    pub(super) fn on_suspect(&self, packs: Vec<u64>) {
-        self.suspect_packs.lock().extend(packs);
+    pub(super) fn on_suspect(&self, pack: u64) {
+        self.suspect_packs.lock().push_back(pack);
+    }
+
+    pub(super) fn has_suspects(&self) -> bool {
+        !self.suspect_packs.lock().is_empty()
     }
 
     pub(super) fn on_broken(&self, pin: Cid) {
@@ -90,8 +104,13 @@ fn run_if(is_due: &AtomicBool, work: impl FnOnce() -> Result<()>) -> Result<()> 
 
 impl BlockStore {
     pub(crate) fn upkeep(&self, cancel: &Cancel) -> Result<Vec<Cid>> {
-        let suspect_packs = std::mem::take(&mut *self.due.suspect_packs.lock());
-        suspect_packs.into_iter().try_for_each(|pack| self.verify(pack, cancel).map(drop))?;
+        self.check_folder()?;
+        // A pack stays listed while it is verified, so that no pin is confirmed meanwhile.
+        let next_suspect = || self.due.suspect_packs.lock().front().copied();
+        while let Some(pack) = next_suspect() {
+            self.verify(pack, cancel)?;
+            self.due.suspect_packs.lock().pop_front();
+        }
         self.verify_next_if_due(cancel)?;
         if self.due.restored.lock().is_none_or(|last| last.elapsed() >= RESTORE_EVERY) {
             *self.due.restored.lock() = Some(Instant::now());

@@ -34,18 +34,25 @@ impl Destinations {
         let rejected = |rejection: Rejection| ApiError::Submit(SubmitError::Rejected(rejection));
         let factors = pinning.factors(&wish.pin);
         let policy = factors.policy().map_err(|error| rejected(error.into()))?;
+        let departing = roster.departing();
         let (mut allocations, wanted) = match policy {
             ReplicationPolicy::Everywhere => {
-                (roster.heard().into_iter().filter(|peer| roster.is_admitted(peer)).collect(), 1)
+                let admitted = roster.heard().into_iter().filter(|peer| roster.is_admitted(peer));
+                (admitted.filter(|peer| !departing.contains(peer)).collect(), 1)
             }
             ReplicationPolicy::Between { min, .. } => {
                 let candidates = pinning.candidates(&wish.pin.user_allocations, &[]);
-                (allocate(policy, holders, &candidates).map_err(rejected)?, min)
+                let holders =
+                    Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
+                (allocate(policy, &holders, &candidates).map_err(rejected)?, min)
             }
         };
+        if allocations.is_empty() {
+            return Err(rejected(Rejection::NotEnoughPeers { needed: 1, wanted: 1, available: 0 }));
+        }
         let everywhere = policy == ReplicationPolicy::Everywhere;
         let me = roster.local;
-        if !wish.is_local || (roster.leaving().contains(&me) && !everywhere) {
+        if !wish.is_local || departing.contains(&me) {
             return Ok(Self { receivers: allocations.clone(), allocations, everywhere, wanted });
         }
         if wish.pin.user_allocations.is_empty() && !allocations.contains(&me) {

@@ -38,21 +38,42 @@ impl Walk {
         &mut self,
         blocks: &dyn ContentBlocks,
     ) -> Result<Option<usize>, IpfsError> {
-        while self.open.pop_if(|cid| self.followed.contains(&cid.to_bytes())).is_some() {}
-        let Some(&cid) = self.open.last() else { return Ok(None) };
-        let data = blocks.get_block(cid).await?;
-        let intact = move || data.filter(|data: &Bytes| cid_format::matches(&cid, data) != Some(false));
-        let Ok(Some(data)) = cluster_runtime::blocking(intact).await else {
+        let Some(cid) = self.peek() else { return Ok(None) };
+        let Some(data) = read_intact(blocks, cid).await? else {
             return Err(IpfsError::Damaged { cid: cid.into(), remedy: "fetching it from another peer" });
         };
-        self.open.pop();
-        let links = if self.is_recursive { links(&cid, &data).unwrap_or_default() } else { Vec::new() };
+        self.pass(Some(&data));
+        Ok(Some(data.len()))
+    }
+
+    /// Returns the next block.
+    pub(super) fn peek(&mut self) -> Option<LongCid> {
+        while self.open.pop_if(|cid| self.followed.contains(&cid.to_bytes())).is_some() {}
+        self.open.last().copied()
+    }
+
+    /// Goes on to the links of the next block, or without its `data` past them.
+    pub(super) fn pass(&mut self, data: Option<&Bytes>) {
+        let (Some(cid), Some(data), true) = (self.open.pop(), data, self.is_recursive) else { return };
+        let links = links(&cid, data).unwrap_or_default();
         if !links.is_empty() {
             self.followed.insert(cid.to_bytes());
             self.open.extend(links.into_iter().rev());
         }
-        Ok(Some(data.len()))
     }
+}
+
+/// Reads a block; `None` if it is missing or wrong. Kubo does not check what it reads.
+pub(crate) async fn read_intact(
+    blocks: &dyn ContentBlocks,
+    cid: LongCid,
+) -> Result<Option<Bytes>, IpfsError> {
+    let data = match blocks.get_block(cid).await {
+        Err(IpfsError::Damaged { .. }) => None,
+        read => read?,
+    };
+    let intact = move || data.filter(|data| cid_format::matches(&cid, data) != Some(false));
+    Ok(cluster_runtime::blocking(intact).await.ok().flatten())
 }
 
 /// Replaces each block of a pin that is missing or wrong by that of `others`, which verify what they return.

@@ -43,7 +43,7 @@ impl SmallPins {
 
     /// Returns the blocks that a peer has sent: all of a small pin, and the root of any other.
     pub(super) async fn fetch(&self, request: &PinRequest) -> Option<Vec<ContentBlock>> {
-        let lane = &self.lanes[rand::random_range(..LANES)];
+        let lane = &self.lanes[cluster_runtime::random() as usize % LANES];
         let root = lane.call(lengthen(&request.cid)).await??;
         let mut below = links(&root.cid, &root.data).unwrap_or_default();
         if request.depth == PinDepth::DIRECT

@@ -13,16 +13,15 @@ use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format;
 use futures_util::{FutureExt, future::select_all};
 use parking_lot::Mutex;
-use rand::seq::SliceRandom;
 use std::{
     collections::{HashMap, HashSet},
     fmt,
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 use tokio::{
     sync::Semaphore,
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 /// How many searches for blocks run at once. Each holds a few MiB. Further ones wait.
@@ -173,7 +172,7 @@ impl Sources {
             .iter()
             .flat_map(|peers| peers.connected(self.only_nodes).map(|peer| peers.exchange.source(peer)));
         let mut all: Vec<_> = peers.map(|peer| named(peer.into(), false)).collect();
-        all.shuffle(&mut rand::rng());
+        all.sort_by_cached_key(|_| cluster_runtime::random());
         all.extend(self.outside.iter().map(|source| named(source.clone(), true)));
         let (mut failed, lacking) = (self.failed.lock(), lacking.0.lock());
         failed.retain(|_, at| at.elapsed() < ASKED_LAST_FOR);

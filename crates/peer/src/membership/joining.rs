@@ -17,6 +17,10 @@ impl Membership {
     /// If no peer can be reached, or none takes this peer in.
     pub async fn join(&self, address: Multiaddr) -> Result<PeerId, ApiError> {
         match Named::by(&address) {
+            // An old line in a start script must not undo what the cluster has decided.
+            Some(Named::Peer(peer)) if self.trust.is_retired(&peer) => {
+                Err(ConnectError::Forgotten { peer }.into())
+            }
             Some(Named::Peer(peer)) => {
                 self.readmit(peer).await?;
                 self.join_through(peer, vec![address]).await
@@ -73,6 +77,7 @@ impl Membership {
             self.meet_members_of(peer).await?;
         }
         self.metrics.count_as_member(peer, 2 * self.ping_interval);
+        self.contact.on_joined();
         Ok(peer)
     }
 

@@ -55,8 +55,10 @@ impl Operator {
         if self.trust.effective() == Trust::Everyone {
             let known = self.network.known_peers().into_iter().map(|known| known.id);
             let trusted = known.chain(self.roster.heard()).filter(|peer| self.trust.is_trusted(peer));
-            let facts = trusted.map(Fact::Trusted).chain([Fact::OnlyListedTrusted]);
-            let writes = facts.map(|fact| Write::fact(fact, true)).collect();
+            let writes = trusted
+                .map(|peer| self.facts.vouch(peer))
+                .chain([Write::fact(Fact::OnlyListedTrusted, true)])
+                .collect();
             self.facts.write(|_| Ok(writes)).await?;
             notes.push(
                 "Until now, the cluster trusted every peer that has the secret. From now on it trusts the peers that it \
@@ -81,7 +83,7 @@ impl Operator {
             return Ok(());
         }
         let check = |known: &Facts| match known.pass_ends(access::hash(pass)) {
-            Some(end) if now() < end => Ok(vec![Write::fact(Fact::Trusted(peer), true)]),
+            Some(end) if now() < end => Ok(()),
             _ => {
                 let cause = "it is more than 24 hours old; ask for a new one".to_owned();
                 Err(ApiError::Impossible { what: "use the invitation", cause })
@@ -89,7 +91,7 @@ impl Operator {
         };
         // Strangers may ask, so they get no further than this cheap check.
         check(&self.roster.facts())?;
-        self.facts.write(check).await
+        self.facts.write(|known| check(known).map(|()| vec![self.facts.vouch(peer)])).await
     }
 
     fn own_addresses(&self) -> Vec<Multiaddr> {

@@ -1,7 +1,7 @@
 //! The call `Cluster.Ask`, whose question and answer are JSON (reference/wire-protocol.md#questions).
 
 use super::Operator;
-use crate::roster::call_failed;
+use crate::{inventory::Inquiry, roster::call_failed};
 use cluster_core::{
     PeerId,
     ports::{
@@ -20,6 +20,9 @@ use std::cmp::Reverse;
 /// How many peers are asked for their audit logs at once.
 const ASKED_AT_ONCE: usize = 32;
 
+/// The error for a question that a later release asks.
+pub(crate) const UNKNOWN_QUESTION: &str = "the question is unknown";
+
 /// A question to a peer.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -35,6 +38,13 @@ pub enum Question {
     },
     /// Answered with entries of the audit log, and only to trusted peers.
     Audit(AuditQuery),
+    /// About what the peer holds. Answered only to trusted peers.
+    Inventory(Inquiry),
+    /// Answered with the IDs that the peer has seen two processes use.
+    Hello {
+        /// The random number of the caller's process.
+        process: u64,
+    },
 }
 
 impl std::fmt::Debug for Question {
@@ -72,27 +82,34 @@ pub struct PeerSettings {
     pub trusted: Option<Vec<String>>,
     /// Its clock, in milliseconds since 1970.
     pub time: u64,
+    /// The random number of its process.
+    pub process: u64,
+    /// The IDs that it knows two processes to use.
+    pub twins: Vec<String>,
 }
 
 impl Operator {
     pub(crate) async fn answer(&self, from: PeerId, question: &[u8]) -> Result<Vec<u8>, CallError> {
-        let answer =
-            match serde_json::from_slice(question).map_err(|_| call_failed("the question is unknown"))? {
-                Question::Settings => serde_json::to_vec(&self.settings()),
-                Question::Redeem { pass, peer } => {
-                    self.redeem(&pass, peer.parse().map_err(call_failed)?).await.map_err(call_failed)?;
-                    serde_json::to_vec(&self.settings())
-                }
-                Question::Audit(_) if !self.roster.is_trusted(&from) => {
-                    return Err(CallError::Refused { method: "Cluster.Ask" });
-                }
-                Question::Audit(mut query) => {
-                    query.limit = query.limit.min(AuditQuery::MAX_LIMIT);
-                    let pinning = self.pinning.clone();
-                    let read = blocking(move || pinning.audit.read(&query)).await.map_err(call_failed)?;
-                    serde_json::to_vec(&read.map_err(call_failed)?)
-                }
-            };
+        let answer = match serde_json::from_slice(question).map_err(|_| call_failed(UNKNOWN_QUESTION))? {
+            Question::Settings => serde_json::to_vec(&self.settings()),
+            Question::Redeem { pass, peer } => {
+                self.redeem(&pass, peer.parse().map_err(call_failed)?).await.map_err(call_failed)?;
+                serde_json::to_vec(&self.settings())
+            }
+            Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
+            Question::Audit(_) | Question::Inventory(_) if !self.roster.is_trusted(&from) => {
+                return Err(CallError::Refused { method: "Cluster.Ask" });
+            }
+            Question::Inventory(inquiry) => {
+                serde_json::to_vec(&Box::pin(self.inventory.answer(inquiry)).await.map_err(call_failed)?)
+            }
+            Question::Audit(mut query) => {
+                query.limit = query.limit.min(AuditQuery::MAX_LIMIT);
+                let pinning = self.pinning.clone();
+                let read = blocking(move || pinning.audit.read(&query)).await.map_err(call_failed)?;
+                serde_json::to_vec(&read.map_err(call_failed)?)
+            }
+        };
         answer.map_err(call_failed)
     }
 
@@ -101,7 +118,14 @@ impl Operator {
             Trust::Everyone => None,
             Trust::Only(peers) => Some(peers.iter().map(ToString::to_string).collect()),
         };
-        PeerSettings { trusted, time: now().0, ..self.config.settings.clone() }
+        let twins = self.twins.list().iter().map(ToString::to_string).collect();
+        PeerSettings {
+            trusted,
+            time: now().0,
+            process: self.twins.process,
+            twins,
+            ..self.config.settings.clone()
+        }
     }
 
     pub(super) async fn gather_audit(&self, query: AuditQuery) -> Result<AuditTrail, ApiError> {

@@ -61,7 +61,14 @@ impl PeerCalls for Peer {
     }
 
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
-        Box::pin(async move { self.local_status.confirm(keys).await.map_err(call_failed) })
+        Box::pin(async move {
+            let mut confirmation = self.local_status.confirm(keys).await.map_err(call_failed)?;
+            // Nobody may give up a copy for one that is about to go.
+            if self.health.roster.is_departing() {
+                confirmation.pins.clear();
+            }
+            Ok(confirmation)
+        })
     }
 
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
@@ -109,7 +116,8 @@ impl PeerCalls for Peer {
 
     fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let informers = self.informers.clone();
+            let (informers, _arriving) =
+                (self.informers.clone(), self.operator.inventory.work.uploads.clone());
             let blocks = blocks.inspect(move |block| informers.on_stored(block.data.len() as u64));
             let mut blocks = Box::pin(blocks.peekable());
             let notice = blocks.as_mut().peek().await.and_then(|first| UploadNotice::of(&first.cid));

@@ -94,7 +94,7 @@ impl Pinning {
                 )),
             });
         };
-        let (may_hold, leaving) = (self.roster.may_hold(), self.roster.leaving());
+        let (may_hold, leaving) = (self.roster.may_hold(), self.roster.departing());
         pin.allocations.retain(|peer| may_hold(peer) && !leaving.contains(peer));
         pin.options.expire_at.take_if(|at| at.millis() <= now());
         // Otherwise the pin that this one once replaced would be kept for it again.

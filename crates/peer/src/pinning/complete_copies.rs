@@ -40,7 +40,7 @@ impl CompleteCopies {
             let (sender, answer) = oneshot::channel();
             let mut open = self.open.lock();
             let questions = open.entry(peer).or_insert_with(|| {
-                tokio::spawn(self.clone().put_questions(peer));
+                cluster_runtime::spawn(self.clone().put_questions(peer));
                 Vec::new()
             });
             questions.push((key.clone(), sender));

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 impl Pinning {
     /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
     pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let blacklist = [excluded, &self.removals.peers(), &self.roster.leaving()].concat();
+        let blacklist = [excluded, &self.roster.departing()].concat();
         let placement = Placement { priority: wanted, blacklist: &blacklist };
         self.metrics.rank(&self.allocate_by, placement, self.roster.may_hold())
     }

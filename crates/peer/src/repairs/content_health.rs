@@ -2,9 +2,12 @@
 //! each pin has if all running peers are complete. Only the copies that are not complete are then listed, and taken off.
 
 use super::{Repairs, survey::Answers};
-use crate::gather::{Source, merge};
+use crate::{
+    contact::Changes,
+    gather::{Source, merge},
+};
 use cluster_core::{
-    PeerId, StatusFilter, TrackerStatus,
+    PeerId, PinKey, StatusFilter, TrackerStatus,
     facts::Fact,
     go_duration,
     pinset::{
@@ -18,7 +21,7 @@ use cluster_core::{
         rpc::CallError,
     },
 };
-use futures_util::TryStreamExt;
+use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -44,14 +47,23 @@ impl Living {
         BTreeSet::from_iter(holders.filter_map(|peer| self.0.get(peer))).len()
     }
 
-    fn count(&self, census: &mut Census, pins: i64, set: &HolderSet, lacking: &[PeerId]) {
-        census.count(pins, self.copies(set, lacking), (set.min, set.peers.len().clamp(set.min, set.max)));
+    fn count(&self, census: &mut Census, pins: i64, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) {
+        let (allocated, wanted) = (self.copies(set, lacking), set.peers.len().clamp(set.min, set.max));
+        let with_surplus = HolderSet { peers: [&set.peers, surplus].concat(), ..*set };
+        // Surplus copies beyond the factor are about to go.
+        let surplus = self.copies(&with_surplus, lacking).min(wanted).saturating_sub(allocated);
+        census.count(pins, (allocated, surplus), (set.min, wanted));
+    }
+
+    /// Moves one pin from among those that are complete on all their running holders.
+    fn correct(&self, census: &mut Census, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) {
+        self.count(census, -1, set, &[], &[]);
+        self.count(census, 1, set, lacking, surplus);
     }
 }
 
-fn about_the_cluster(cause: &str) -> Problem {
-    Problem { pins: 0, cause: cause.to_owned(), example: None }
-}
+/// The peers that have a complete surplus copy of a pin.
+type Surplus = BTreeMap<PinKey, Vec<PeerId>>;
 
 /// Returns the number of pins that `peer` should hold.
 fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
@@ -61,6 +73,7 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 impl Repairs {
     pub(crate) async fn content_health(&self) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies")?;
+        let may_be_behind = self.contact.catch_up(Changes::Sent).await.err();
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let mut answers = self.ask(&situation, |_| true).await;
@@ -71,8 +84,10 @@ impl Repairs {
         let mut problems = self.problems_of_peers(&situation, &answers);
         let mut groups = Vec::from_iter(sets.iter().map(|(set, pins)| (set, *pins, Vec::new())));
         for (peer, mut unknown) in behind {
-            let cause =
-                format!("{} has not heard of them: check that it trusts their author", self.name_of(&peer));
+            let cause = format!(
+                "{} has not heard of them: check that it trusts their author",
+                self.roster.name_of(&peer)
+            );
             problems.push(Problem { pins: unknown, cause, example: None });
             // Nobody can tell which pins these are, so assume the worst.
             groups
@@ -86,15 +101,30 @@ impl Repairs {
             groups.extend(split);
         }
         let mut census = Census::default();
-        groups
-            .iter()
-            .for_each(|(set, pins, lacking)| living.count(&mut census, pins.cast_signed(), set, lacking));
-        problems.extend(self.take_off_incomplete(&answers, &living, &mut census).await?);
+        groups.iter().for_each(|(set, pins, lacking)| {
+            living.count(&mut census, pins.cast_signed(), set, lacking, &[])
+        });
+        let mut surplus = self.surplus(&answers, &census).await;
+        problems.extend(self.take_off_incomplete(&answers, &living, &mut surplus, &mut census).await?);
+        for (pin, _) in self.pinset.pins_of(surplus.keys().cloned().collect()).await? {
+            if let Some((set, peers)) = HolderSet::of(&pin).zip(surplus.get(&pin.key())) {
+                living.correct(&mut census, &set, &[], peers);
+            }
+        }
+        let losing =
+            answers.iter().find(|(_, answer)| answer.holdings.as_ref().is_some_and(|has| has.has_losses));
+        let losses = losing.map(|(peer, _)| {
+            format!(
+                "{} has found content missing from its disk, and is finding out how much",
+                self.roster.name_of(peer)
+            )
+        });
 
         let progress = self.progress_in(&situation, &answers);
         problems.extend(self.problems_of_planner(&situation, &progress));
         Ok(ContentHealth {
             census,
+            doubt: may_be_behind.or(losses).or(self.twins_problem().map(|twins| twins.cause)),
             moving_copies: progress.copies,
             moving_bytes: progress.bytes,
             stuck: progress.stuck.iter().map(|stuck| stuck.pins).sum(),
@@ -104,6 +134,27 @@ impl Repairs {
             is_rebalancing: situation.is_rebalancing,
             peers: situation.peers.keys().map(|peer| self.describe(*peer, &counters, &answers)).collect(),
         })
+    }
+
+    /// Asks for the surplus copies, unless all allocated copies are there.
+    async fn surplus(&self, answers: &Answers, census: &Census) -> Surplus {
+        let mut surplus = Surplus::new();
+        let ours = || answers.iter().filter_map(|(peer, answer)| Some((*peer, answer.holdings.as_ref()?)));
+        if census.below_factor > 0 || ours().any(|(_, has)| has.pinned < has.assigned) {
+            let ask = async |peer| (peer, self.surplus_on(peer, None).await);
+            for (peer, roots) in join_all(Vec::from_iter(ours().map(|(peer, _)| ask(peer)))).await {
+                roots.iter().for_each(|root| surplus.entry(root.key()).or_default().push(peer));
+            }
+        }
+        surplus
+    }
+
+    /// What one of two twins answers says nothing about the other. Untrusted twins must not hold up anything.
+    pub(super) fn twins_problem(&self) -> Option<Problem> {
+        let twin = self.roster.name_of(self.twins.list().iter().find(|peer| self.roster.is_trusted(peer))?);
+        Some(Problem::general(format!(
+            "two running peers have the identity of {twin}: stop the copy, and give it a new one"
+        )))
     }
 
     /// Lists the peers that know of fewer pins than they should hold, and go on doing so, each with the difference.
@@ -135,6 +186,7 @@ impl Repairs {
         &self,
         answers: &Answers,
         living: &Living,
+        surplus: &mut Surplus,
         census: &mut Census,
     ) -> Result<Option<Problem>, ApiError> {
         use TrackerStatus::{PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
@@ -170,13 +222,17 @@ impl Repairs {
                 let Some(pin) = pins.get(&status.pin.cid) else { continue };
                 let (set, lacking) =
                     (HolderSet::of(pin), Vec::from_iter(status.peers.iter().map(|on_peer| on_peer.peer)));
-                living.count(census, -1, set.as_ref().unwrap_or(&everywhere), &[]);
-                living.count(census, 1, set.as_ref().unwrap_or(&everywhere), &lacking);
+                living.correct(
+                    census,
+                    set.as_ref().unwrap_or(&everywhere),
+                    &lacking,
+                    &surplus.remove(&pin.key()).unwrap_or_default(),
+                );
                 if let Some(on_peer) = status.peers.iter().find(|on_peer| on_peer.status == PinError) {
                     let cause = || {
                         format!(
                             "a holder has failed, such as {}: {}",
-                            self.name_of(&on_peer.peer),
+                            self.roster.name_of(&on_peer.peer),
                             on_peer.error
                         )
                     };
@@ -203,12 +259,12 @@ impl Repairs {
             situation.peers.iter().filter(|(peer, seen)| seen.pins > 0 && !answers.contains_key(peer));
         let problem = absent.map(|(peer, seen)| {
             let (name, prospect) = (
-                self.name_of(peer),
+                self.roster.name_of(peer),
                 if seen.is_leaving { "its copies are being replaced" } else { &prospect },
             );
             let cause = match (seen.is_heard, seen.is_up) {
                 (_, true) => format!(
-                    "{name} has not said what it holds: it has just stopped, or does not trust this peer"
+                    "{name} has not said what it holds: it or its IPFS daemon has just stopped, or it does not trust this peer"
                 ),
                 (true, _) => format!("the IPFS daemon of {name} is down; {prospect}"),
                 _ => format!("{name} is silent; {prospect}"),
@@ -235,7 +291,7 @@ impl Repairs {
         let paused = "repairs are paused: `cluster-ctl repair resume` lets copies move again";
         let general = [(situation.is_cut_off(), cut_off), (situation.is_paused, paused)];
         stuck
-            .chain(general.into_iter().filter(|(is_so, _)| *is_so).map(|(_, cause)| about_the_cluster(cause)))
+            .chain(general.into_iter().filter(|(is_so, _)| *is_so).map(|(_, cause)| Problem::general(cause)))
             .collect()
     }
 
@@ -251,13 +307,6 @@ impl Repairs {
             bytes: answer
                 .map_or(0, |answer| answer.holdings.as_ref().map_or(answer.repo.repo_size, |has| has.bytes)),
             capacity: answer.map_or(0, |answer| answer.repo.storage_max),
-        }
-    }
-
-    fn name_of(&self, peer: &PeerId) -> String {
-        match self.roster.last_ping(peer).peername.as_str() {
-            "" => peer.to_string(),
-            name => format!("{name} ({peer})"),
         }
     }
 }

@@ -1,7 +1,11 @@
 //! Finds out what the planner needs to know: from pings and counters, from the peers, and from the pinset.
 
 use super::Repairs;
-use crate::{confirming::NO_SUCH_METHOD, status::PinCall};
+use crate::{
+    confirming::NO_SUCH_METHOD,
+    inventory::{Inquiry, Root},
+    status::PinCall,
+};
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
     facts::Fact,
@@ -13,12 +17,15 @@ use cluster_core::{
     planner::{CopyState, Look, PageRequest, Seen, Site, Sites, Situation, Source},
     ports::{
         cluster_api::{ApiError, PinStatusOnPeer},
-        ipfs_connector::{RepoStat, says_no_room, says_not_fetched},
+        ipfs_connector::{RepoStat, says_damaged, says_no_room, says_not_fetched},
         rpc::{CallError, Holdings},
     },
 };
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
 
 /// How long a peer may take to say what it holds.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
@@ -173,11 +180,53 @@ impl Repairs {
                 look.size = look.size.max(status.on_peer.size);
             }
         }
+        self.look_for_sources(&mut looks, situation).await;
         looks
             .iter_mut()
             .filter(|look| look.size == 0)
             .for_each(|look| look.size = self.pinning.typical_size());
         looks
+    }
+
+    /// Adds the surplus copies of the pins that have no other complete copy. Where a complete copy cannot be fetched, has its
+    /// holder check it: Kubo does not notice by itself that it sends a damaged block.
+    async fn look_for_sources(&self, looks: &mut [Look], situation: &Situation) {
+        let is_any = |look: &Look, state: fn(&CopyState) -> bool| look.copies.values().any(state);
+        let orphans = looks.iter().filter(|look| !is_any(look, |state| *state == CopyState::Complete));
+        let orphans = Vec::from_iter(orphans.map(|look| Root::of(&look.pin)));
+        let failing = Vec::from_iter(
+            looks.iter().filter(|look| is_any(look, |state| matches!(state, CopyState::NotFetched { .. }))),
+        );
+        let ask = async |peer: PeerId| {
+            let suspects = Vec::from_iter(
+                failing.iter().filter(|look| look.is_complete_on(&peer)).map(|look| Root::of(&look.pin)),
+            );
+            if !suspects.is_empty() {
+                _ = Inquiry::Verify(suspects).put::<()>(&self.roster, peer).await;
+            }
+            (
+                peer,
+                if orphans.is_empty() {
+                    Vec::new()
+                } else {
+                    self.surplus_on(peer, Some(orphans.clone())).await
+                },
+            )
+        };
+        let up = situation.peers.iter().filter(|(_, seen)| seen.is_up && !seen.is_foreign);
+        for (peer, surplus) in join_all(Vec::from_iter(up.map(|(peer, _)| ask(*peer)))).await {
+            let surplus = HashSet::<PinKey>::from_iter(surplus.iter().map(Root::key));
+            for look in
+                looks.iter_mut().filter(|look| !surplus.is_empty() && surplus.contains(&look.pin.key()))
+            {
+                look.copies.insert(peer, CopyState::Complete);
+            }
+        }
+    }
+
+    /// Lists the complete surplus copies on `peer`; none if it does not answer.
+    pub(super) async fn surplus_on(&self, peer: PeerId, among: Option<Vec<Root>>) -> Vec<Root> {
+        Inquiry::Surplus(among).put(&self.roster, peer).await.ok().flatten().unwrap_or_default()
     }
 }
 
@@ -187,7 +236,7 @@ fn state_of(status: &PinStatusOnPeer) -> Option<CopyState> {
         Pinned => CopyState::Complete,
         Pinning | PinQueued | UnexpectedlyUnpinned => CopyState::Fetching,
         PinError if says_no_room(&status.error) => CopyState::NoRoom,
-        PinError if says_not_fetched(&status.error) => {
+        PinError if says_not_fetched(&status.error) || says_damaged(&status.error) => {
             CopyState::NotFetched { attempts: status.attempt_count }
         }
         _ => return None,

@@ -34,6 +34,9 @@ const PAGE_BYTES: usize = 128 * 1024;
 /// Timeout for verifying a single pin with the IPFS daemon. On timeout, the stored status is returned.
 const CHECK_LIMIT: Duration = Duration::from_secs(1);
 
+/// How many pins are looked for on the disk before the counters are believed.
+const SAMPLE: usize = 4;
+
 /// When the IPFS daemon is queried about a pin.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Check {
@@ -231,7 +234,26 @@ impl LocalStatus {
             [Counter::State(TrackedState::Pinned), Counter::Bytes, Counter::Unmeasured]
                 .map(|counter| if self.watch.lost_before().is_some() { 0 } else { counters.get(counter) });
         let assigned = counters.get(Counter::Peer(self.id)) + counters.get(Counter::Everywhere);
-        Ok(Holdings { repo, assigned, pinned, bytes, unmeasured, progress })
+        // A second look rules out a pin that was unpinned on purpose during the first.
+        let has_losses =
+            pinned > 0 && (self.watch.has_losses() || (!self.has_sample().await && !self.has_sample().await));
+        Ok(Holdings { repo, assigned, pinned, bytes, unmeasured, has_losses, progress })
+    }
+
+    /// Returns whether the disk has the first few pins that the store calls pinned.
+    async fn has_sample(&self) -> bool {
+        let sample = read_store(&self.store, |store| {
+            let page =
+                read::TrackedCursor::of(&[TrackedState::Pinned], BTreeSet::new()).next_page(store, SAMPLE)?;
+            Ok(confirmable(&*store.snapshot()?, page.into_iter().map(|tracked| tracked.key).collect())?)
+        });
+        let Ok(sample) = sample.await else { return false };
+        let expected = sample.len();
+        let has_all = self.ipfs.held(sample).await.is_ok_and(|held| held.len() == expected);
+        if !has_all {
+            self.watch.doubt();
+        }
+        has_all
     }
 
     /// Returns which of `keys` are allocated to this peer and held by its IPFS daemon

@@ -55,7 +55,7 @@ pub struct TrackerParts {
     pub port: Arc<dyn TrackerPort>,
     /// Asked before a copy is given up.
     pub witnesses: Arc<dyn Witnesses>,
-    /// Whether the pinset has caught up with the cluster.
+    /// Whether the pinset has caught up with the cluster. Until then, nothing is unpinned or released.
     pub ready: watch::Receiver<bool>,
     /// The in-flight requests to the IPFS daemon. Updated by the worker and read by status queries.
     pub in_flight: InFlight,

@@ -85,6 +85,7 @@ impl Cluster {
             allocate_by: vec!["freespace".to_owned()],
             place_on: PlaceOn::All,
             ping_interval: Duration::from_secs(15),
+            contact: Default::default(),
             scratch: std::env::temp_dir(),
             operator: cluster_peer::OperatorConfig {
                 audit_folder: env!("CARGO_TARGET_TMPDIR").into(),
@@ -97,6 +98,7 @@ impl Cluster {
             consensus: pins.clone(),
             members: None,
             ready: watch::channel(true).1,
+            key: cluster_core::Keypair::generate_ed25519(),
             trust: Arc::new(TrustSet::fixed(ids[0], Trust::Everyone)),
             store: Arc::new(MemoryStore::new()),
             ipfs,

@@ -189,7 +189,7 @@ pub(crate) fn holdings() -> Holdings {
     let busy_for = std::time::Duration::from_millis(1500);
     let progress = Progress { copies: 1, bytes: 2, copies_done: 3, bytes_done: 1 << 40, busy_for, stuck };
     let repo = RepoStat { repo_size: 5, storage_max: u64::MAX };
-    Holdings { repo, assigned: 9, pinned: 8, bytes: 300, unmeasured: 4, progress }
+    Holdings { repo, assigned: 9, pinned: 8, bytes: 300, unmeasured: 4, has_losses: true, progress }
 }
 
 impl PeerCalls for FakePeer {

@@ -39,7 +39,7 @@ fn the_commands_of_the_manual_work() {
     let (status, printed) = machine.try_run("cluster-ctl health content").unwrap();
     assert!(status.code() == Some(3) && printed.starts_with(&format!("NOT SAFE: {lost} pins")), "{printed}");
     machine.set("LOST", fleet.id(3));
-    assert!(run_all(&machine, "Lose a disk", &["drain"]).contains("safe to switch off"));
+    run_all(&machine, "Lose a disk", &["rm"]);
     fleet.until_whole(fleet.id(3));
     fleet.assert_readable(2);
 

@@ -80,6 +80,12 @@ pub fn status_question(view: &dyn Snapshot) -> Result<(Question, Vec<BlockId>), 
     Ok((state.question(heads, false), ids))
 }
 
+/// Returns whether the pinset has the changes of all `blocks` and of their ancestors.
+pub(crate) fn has_all(view: &dyn Snapshot, blocks: &[Entry]) -> Result<bool, StoreError> {
+    let state = State::read(view)?;
+    blocks.iter().try_fold(true, |all, block| Ok(all && state.has(block)?))
+}
+
 /// What a peer has seen.
 pub(super) struct State<'a> {
     view: &'a dyn Snapshot,
@@ -122,7 +128,8 @@ impl<'a> State<'a> {
     }
 
     pub(super) fn question(&self, blocks: Vec<Entry>, wants_floor: bool) -> Question {
-        let asked = StatusQuestion { floor: FloorMark::of(&self.floor), blocks, wants_floor };
+        let asked =
+            StatusQuestion { floor: FloorMark::of(&self.floor), blocks, wants_floor, wants_sync: false };
         Question { asked: Some(Asked::Status(asked)), ..Question::default() }
     }
 

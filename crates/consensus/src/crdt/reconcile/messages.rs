@@ -69,6 +69,9 @@ pub struct StatusQuestion {
     pub blocks: Vec<Entry>,
     #[prost(bool, tag = "3")]
     pub wants_floor: bool,
+    /// Whether what the answer says must be on the disk.
+    #[prost(bool, tag = "4")]
+    pub wants_sync: bool,
 }
 
 /// Enough of a floor to compare it with another.
@@ -138,11 +141,11 @@ impl Entry {
         Self { key, priority, run, value: Vec::new() }
     }
 
-    pub(super) fn stamp(&self) -> Stamp {
+    pub(in crate::crdt) fn stamp(&self) -> Stamp {
         Stamp { priority: self.priority, run: self.run }
     }
 
-    pub(super) fn block(&self) -> Option<BlockId> {
+    pub(in crate::crdt) fn block(&self) -> Option<BlockId> {
         self.key.last_chunk().copied().map(BlockId)
     }
 }

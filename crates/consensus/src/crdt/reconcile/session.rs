@@ -9,6 +9,7 @@ use super::{
     },
     ranges::{MAX_READ, PAGE, Parts, Rows, total},
 };
+use crate::crdt::undelivered::{is_forked, undelivered_above};
 use cluster_core::{
     PeerId, UnixMillis,
     pinset::ranges::RangeDigest,
@@ -44,7 +45,8 @@ enum Open {
     /// With each range's prefix and this peer's digests in it.
     Compare(Vec<(Vec<u8>, Option<Parts>)>),
     List,
-    Check(Vec<Entry>),
+    /// With each element, and whether the source would take it for pruned by mistake.
+    Check(Vec<(Entry, bool)>),
 }
 
 /// The state of a reconciliation.
@@ -66,6 +68,7 @@ pub(super) struct Session {
     /// Rows that wait for their batch, with its size.
     arrived: Vec<Entry>,
     removed: Vec<Entry>,
+    forked: Vec<Entry>,
     bytes: usize,
     staged_at: UnixMillis,
     /// Number of the source's rows that are accounted for.
@@ -85,6 +88,7 @@ impl Session {
             to_check: VecDeque::new(),
             arrived: Vec::new(),
             removed: Vec::new(),
+            forked: Vec::new(),
             bytes: 0,
             staged_at: now,
             done: 0,
@@ -139,6 +143,7 @@ impl Session {
             part: self.part,
             arrived: take(&mut self.arrived),
             removed: take(&mut self.removed),
+            forked: take(&mut self.forked),
             progress,
         }
     }
@@ -179,7 +184,13 @@ impl Session {
             }
             entries.extend(page.into_iter().filter_map(|(key, row)| rows.entry(key, &row)));
         }
-        self.open = (!entries.is_empty()).then(|| Open::Check(entries.clone()));
+        let doubt = self.start.as_ref().map(|(_, status)| &status.floor).zip(undelivered_above(rows.view)?);
+        let judge = |entry: &Entry| {
+            let is_forked = doubt.map(|(floor, above)| is_forked(rows.view, floor, above, entry));
+            Ok((entry.clone(), is_forked.transpose()? == Some(true)))
+        };
+        let judged = entries.iter().map(judge).collect::<Result<Vec<_>, StoreError>>()?;
+        self.open = (!entries.is_empty()).then_some(Open::Check(judged));
         Ok(self.open.as_ref().map(|_| Asked::Check(Entries { entries })))
     }
 
@@ -202,10 +213,11 @@ impl Session {
             }
             (Open::List, Said::Listed(listed)) => self.on_listed(listed)?,
             (Open::Check(entries), Said::Checked(checked)) if checked.is_removed.len() == entries.len() => {
-                for (entry, _) in
+                for ((entry, is_forked), _) in
                     entries.into_iter().zip(checked.is_removed).filter(|(_, is_removed)| *is_removed)
                 {
                     self.bytes += entry.key.len() + DERIVED_BYTES;
+                    self.forked.extend(is_forked.then(|| entry.clone()));
                     self.removed.push(entry);
                 }
             }

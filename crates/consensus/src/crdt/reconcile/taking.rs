@@ -10,7 +10,11 @@ use crate::crdt::{
 };
 use cluster_core::{
     PinKey,
-    pinset::{Staged, mutation::Mutation},
+    pinset::{
+        Staged,
+        backend::Accepted,
+        mutation::{Before, Mutation},
+    },
     ports::{
         datastore::{Snapshot, StoreError, Tree},
         history::{Progress, UNFINISHED_KEY},
@@ -42,6 +46,8 @@ pub enum HistoryInput {
         arrived: Vec<Entry>,
         /// Elements of this peer that were removed.
         removed: Vec<Entry>,
+        /// Those of them that the source may never have seen, because this peer's run has forked.
+        forked: Vec<Entry>,
         /// How far the reconciliation is then.
         progress: Progress,
     },
@@ -109,9 +115,10 @@ impl CrdtBackend {
                 let heads = heads.into_iter().map(|head| head.key).collect();
                 self.set_unfinished(mutation.staged, Some(Unfinished { heads, done: 0, total }));
             }
-            HistoryInput::Rows { part, arrived, removed, progress: Progress { done, total } }
+            HistoryInput::Rows { part, arrived, removed, forked, progress: Progress { done, total } }
                 if self.is_reconciling =>
             {
+                forked.iter().try_for_each(|element| self.publish_again(mutation, element))?;
                 match part {
                     Part::Elements => self.take_changes(mutation, &arrived, &removed)?,
                     Part::Tombstones => self.take_changes(mutation, &[], &arrived)?,
@@ -169,6 +176,18 @@ impl CrdtBackend {
         if !walks.is_empty() {
             self.set_chore(staged, Some(Chore::dropping(walks)));
         }
+    }
+
+    /// Writes the pin of `element` anew, if that is its present version. The new block is above the source's floor.
+    fn publish_again(&mut self, mutation: &mut Mutation<'_>, element: &Entry) -> Result<(), StoreError> {
+        let row = mutation.staged.get(Tree::Elements, &element.key)?.as_deref().and_then(ElementRow::decode);
+        let key = ElementRow::pin_of(&element.key).filter(|_| row.is_some_and(|row| row.value.is_none()));
+        let Some(key) = key else { return Ok(()) };
+        let Some(pin) = Before::read(mutation.staged, &key)? else { return Ok(()) };
+        self.add_pending(
+            mutation,
+            Accepted { key: &key, value: Some(pin.value()), previous: Some(pin.value()) },
+        )
     }
 
     fn take_changes(

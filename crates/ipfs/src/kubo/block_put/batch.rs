@@ -26,8 +26,11 @@ const PIECE: usize = 64 << 10;
 /// The `raw` multicodec. All content blocks are uploaded as raw, so that the daemon neither rejects unknown codecs nor
 /// follows links. Their real CIDs still work, because the blockstore is keyed by multihash.
 const RAW: u64 = 0x55;
-const DAG_CBOR: u64 = 0x71;
+pub(super) const DAG_CBOR: u64 = 0x71;
 const SHA2_256: u64 = 0x12;
+
+/// The text with which a guard block begins, after three bytes of CBOR.
+pub(super) const GUARD_MARK: &str = "kept until its content is pinned";
 
 /// A group of blocks uploaded to the daemon in a single `dag/import` request.
 #[derive(Debug, Default)]
@@ -72,7 +75,7 @@ impl Batch {
         };
         let links: Vec<LongCid> = self.blocks.iter().map(|block| block.cid).filter(is_accepted).collect();
         let unique = format!("{:032x}", rand::random::<u128>());
-        let data = serde_ipld_dagcbor::to_vec(&("kept until its content is pinned", unique, links));
+        let data = serde_ipld_dagcbor::to_vec(&(GUARD_MARK, unique, links));
         let data = data.map_err(|error| IpfsError::Record { cause: error.to_string() })?;
         let hash = Multihash::wrap(SHA2_256, &Sha256::digest(&data));
         let hash = hash.map_err(|error| IpfsError::Record { cause: error.to_string() })?;

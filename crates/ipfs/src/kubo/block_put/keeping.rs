@@ -1,11 +1,13 @@
 //! Removes the temporary pins that protect uploaded blocks from garbage collection.
 
+use super::batch::{DAG_CBOR, GUARD_MARK};
 use crate::kubo::Kubo;
 use cluster_core::ports::{
     BoxFuture,
     ipfs_connector::IpfsError,
     kept_blocks::{KeptBlocks, KeptStream},
 };
+use cluster_unixfs::LongCid;
 
 impl KeptBlocks for Kubo {
     fn ended(&self) -> BoxFuture<'_, Result<Vec<KeptStream>, IpfsError>> {
@@ -14,6 +16,13 @@ impl KeptBlocks for Kubo {
                 Some(records) => records.ended().await,
                 None => Ok(Vec::new()),
             }
+        })
+    }
+
+    fn is_guard(&self, pin: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>> {
+        Box::pin(async move {
+            let block = if pin.codec() == DAG_CBOR { self.read_block(pin).await? } else { None };
+            Ok(block.is_some_and(|block| block.get(3..3 + GUARD_MARK.len()) == Some(GUARD_MARK.as_bytes())))
         })
     }
 

@@ -21,6 +21,7 @@ struct Fields<'a> {
     pinned: Number,
     bytes: Number,
     unmeasured: Number,
+    losses: Number,
     moving: Number,
     moving_bytes: Number,
     done: Number,
@@ -40,6 +41,7 @@ impl Wire for Holdings {
             fields.uint("pinned", self.pinned);
             fields.uint("bytes", self.bytes);
             fields.uint("unmeasured", self.unmeasured);
+            fields.uint("losses", self.has_losses.into());
             fields.uint("moving", progress.copies);
             fields.uint("moving_bytes", progress.bytes);
             fields.uint("done", progress.copies_done);
@@ -68,6 +70,7 @@ impl Wire for Holdings {
             pinned: fields.pinned.unsigned(),
             bytes: fields.bytes.unsigned(),
             unmeasured: fields.unmeasured.unsigned(),
+            has_losses: fields.losses.unsigned() > 0,
             progress: Progress {
                 copies: fields.moving.unsigned(),
                 bytes: fields.moving_bytes.unsigned(),

@@ -5,10 +5,14 @@ use super::{
     Context, CrdtInput, Datastore, EngineInput, Happening, Input, Item, Name, Peer, Result, Tree, World,
 };
 use cluster_consensus::crdt::{
-    Cut, Floor,
+    Cut, Floor, UNDELIVERED_KEY,
     reconcile::{HistoryInput, Question, Source, status_question},
 };
-use cluster_core::{PeerId, pinset::format};
+use cluster_core::{
+    PeerId,
+    pinset::format,
+    ports::datastore::{Batch, Durability},
+};
 use std::sync::Arc;
 
 impl World {
@@ -125,6 +129,10 @@ impl World {
         self.on_crash(peer)?;
         self.say(peer, || "gets its old backup".to_owned());
         format::forget_releases(&store)?;
+        // A real backup is made of a stopped peer, whose run cannot go on.
+        let mut batch = Batch::new();
+        batch.delete(Tree::Meta, UNDELIVERED_KEY);
+        store.commit(batch, Durability::Flushed)?;
         let replica = &mut self.replicas[peer];
         (replica.store, replica.model, replica.was_restored) = (Arc::new(store), model, true);
         self.summary.restores += 1;

@@ -1,0 +1,157 @@
+//! Judges whether this peer may lack changes that others have acknowledged. While it may, it destroys nothing
+//! (reference/copies.md#a-peer-that-may-be-behind).
+
+use crate::{PeerId, UnixMillis};
+use std::{collections::BTreeMap, time::Duration};
+
+/// Another peer that may change the pinset.
+#[derive(Debug)]
+struct Writer {
+    /// Since when it is connected or heard.
+    present_since: Option<UnixMillis>,
+    /// Since when it may have changes that this peer lacks.
+    missed_since: Option<UnixMillis>,
+    was_reached: bool,
+}
+
+/// Which writers this peer has *reached*: asked for their changes, and got them. All times are from a steady clock.
+#[derive(Debug)]
+pub struct Touch {
+    /// How long anything waits for a writer.
+    patience: Duration,
+    behind_since: Option<UnixMillis>,
+    has_met: bool,
+    writers: BTreeMap<PeerId, Writer>,
+}
+
+impl Touch {
+    /// Begins at the start of the peer, which has then heard from nobody.
+    pub fn new(now: UnixMillis, patience: Duration) -> Self {
+        Self { patience, behind_since: Some(now), has_met: false, writers: BTreeMap::new() }
+    }
+
+    /// Takes in all writers, each with whether it is present. Returns whether one of them is new.
+    pub fn observe(&mut self, now: UnixMillis, writers: &BTreeMap<PeerId, bool>) -> bool {
+        self.writers.retain(|peer, _| writers.contains_key(peer));
+        let has_new = self.writers.len() < writers.len();
+        for (peer, is_present) in writers {
+            let new = Writer { present_since: None, missed_since: Some(now), was_reached: false };
+            let writer = self.writers.entry(*peer).or_insert(new);
+            writer.present_since = is_present.then(|| writer.present_since.unwrap_or(now));
+            if !is_present {
+                writer.missed_since.get_or_insert(now);
+            }
+        }
+        if self.is_cut_off(now) {
+            self.fall_behind(now);
+        }
+        has_new
+    }
+
+    /// Lists the writers that have come, and are yet to be reached.
+    pub fn to_reach(&self, now: UnixMillis) -> Vec<PeerId> {
+        self.list(|writer| writer.missed_since.is_some() && self.is_recent(now, writer.present_since))
+    }
+
+    /// Notes whether this peer has got all changes of `peer` that it asked for.
+    pub fn on_asked(&mut self, now: UnixMillis, peer: &PeerId, is_reached: bool) {
+        let Some(writer) = self.writers.get_mut(peer) else { return };
+        writer.missed_since = (!is_reached).then(|| writer.missed_since.unwrap_or(now));
+        writer.was_reached |= is_reached;
+        self.has_met |= is_reached;
+    }
+
+    /// Notes a sign that changes are missing.
+    pub fn fall_behind(&mut self, now: UnixMillis) {
+        self.behind_since.get_or_insert(now);
+    }
+
+    /// Notes that nothing is known to be missing. That is enough once all writers are reached, or one that `is_in_touch`
+    /// itself.
+    pub fn on_whole(&mut self, now: UnixMillis, is_in_touch: impl Fn(&PeerId) -> bool) {
+        let is_vouched = self.list(|writer| writer.missed_since.is_none()).iter().any(is_in_touch);
+        if !self.is_cut_off(now) && (is_vouched || self.awaited(now).is_empty()) {
+            self.behind_since = None;
+        }
+    }
+
+    /// Returns whether this peer is yet to hear from the others, after its start or after it was cut off.
+    pub fn is_behind(&self, now: UnixMillis) -> bool {
+        self.is_recent(now, self.behind_since)
+    }
+
+    /// Returns whether there are writers, and none was reached since the start. No time heals this.
+    pub fn has_met_nobody(&self) -> bool {
+        !self.has_met && !self.writers.is_empty()
+    }
+
+    /// Lists the writers that may have changes which this peer lacks.
+    pub fn missed(&self) -> Vec<PeerId> {
+        self.list(|writer| writer.missed_since.is_some())
+    }
+
+    /// Lists those of them that are still worth waiting for.
+    pub fn awaited(&self, now: UnixMillis) -> Vec<PeerId> {
+        self.list(|writer| self.is_recent(now, writer.missed_since))
+    }
+
+    /// Lists the writers that came less than `time` ago.
+    pub fn come_within(&self, now: UnixMillis, time: Duration) -> Vec<PeerId> {
+        self.list(|writer| writer.present_since.is_some_and(|since| now.since(since) < time))
+    }
+
+    /// Writers that were never reached do not count: the peerstore may name many that are long gone.
+    fn is_cut_off(&self, now: UnixMillis) -> bool {
+        let is_gone = |writer: &Writer| {
+            writer.was_reached && writer.present_since.is_none() && self.is_recent(now, writer.missed_since)
+        };
+        self.list(is_gone).len() > 1 + self.list(|writer| writer.present_since.is_some()).len()
+    }
+
+    fn is_recent(&self, now: UnixMillis, since: Option<UnixMillis>) -> bool {
+        since.is_some_and(|since| now.since(since) < self.patience)
+    }
+
+    fn list(&self, admit: impl Fn(&Writer) -> bool) -> Vec<PeerId> {
+        self.writers.iter().filter(|(_, writer)| admit(writer)).map(|(peer, _)| *peer).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PATIENCE: Duration = Duration::from_secs(600);
+    const START: UnixMillis = UnixMillis(1000);
+
+    /// Returns a peer that has two writers, and has reached the first.
+    fn half_reached() -> (Touch, [PeerId; 2]) {
+        let (mut touch, peers) = (Touch::new(START, PATIENCE), [PeerId::random(), PeerId::random()]);
+        assert!(touch.observe(START, &[(peers[0], true), (peers[1], false)].into()));
+        assert!(touch.has_met_nobody() && touch.to_reach(START) == [peers[0]]);
+        touch.on_asked(START, &peers[0], true);
+        (touch, peers)
+    }
+
+    #[test]
+    fn a_peer_that_has_just_started_too_vouches_for_nothing() {
+        let (mut touch, _) = half_reached();
+        touch.on_whole(START, |_| false);
+        assert!(touch.is_behind(START) && !touch.is_behind(START.plus(PATIENCE)));
+        touch.on_whole(START, |_| true);
+        assert!(!touch.is_behind(START));
+    }
+
+    #[test]
+    fn only_the_smaller_side_of_a_partition_falls_behind() {
+        let (mut touch, [one, other]) = half_reached();
+        touch.on_asked(START, &other, true);
+        touch.on_whole(START, |_| false);
+        let later = START.plus(2 * PATIENCE);
+        touch.observe(later, &[(one, true), (other, false)].into());
+        assert!(!touch.is_behind(later) && touch.awaited(later) == [other]);
+        touch.observe(later, &[(one, false), (other, false)].into());
+        touch.on_whole(later, |_| true);
+        assert!(touch.is_behind(later) && !touch.is_behind(later.plus(PATIENCE)));
+    }
+}
