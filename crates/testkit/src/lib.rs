@@ -16,6 +16,7 @@ pub mod kubo;
 pub mod many_peers;
 pub mod mock_kubo;
 pub mod name_server;
+pub mod operator_simulator;
 #[cfg(target_os = "linux")]
 pub mod own_network;
 pub mod planner_simulator;

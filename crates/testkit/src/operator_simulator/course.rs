@@ -1,0 +1,177 @@
+//! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
+
+use super::{
+    faults,
+    machine::{Machine, Standing, new_store},
+    meetings,
+    network::rewire,
+    recovery::{self, Later},
+    retiring, using, verdict,
+    world::{Tally, World},
+};
+use crate::simulation::Trace;
+use anyhow::{Context, Result, bail};
+use cluster_core::{
+    Keypair,
+    facts::{Fact, Facts},
+    ports::{BoxFuture, ClusterApi, Datastore, RepairApi, repair_api::Order},
+    trust::Trust,
+};
+use cluster_runtime::spawn;
+use std::{future::ready, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const FIRST_PINS: usize = 6;
+const ACTS_IN_A_RUN: usize = 30;
+
+/// How long the cluster may take to keep its promises once all faults have ended.
+const REST_LIMIT: Duration = Duration::from_mins(5);
+
+type Act = fn(Arc<World>) -> BoxFuture<'static, Option<()>>;
+
+type Copying = fn(&Arc<World>) -> Option<Later>;
+
+/// Each act with its weight.
+const ACTS: [(usize, Act); 24] = [
+    (5, |world| Box::pin(meetings::eventful_drain(world))),
+    (3, |world| Box::pin(meetings::rename_during_a_drain(world))),
+    (3, |world| Box::pin(meetings::expiry_lifted_meanwhile(world))),
+    (2, |world| Box::pin(meetings::removal_and_after(world))),
+    (8, |world| Box::pin(using::add(world))),
+    (4, |world| Box::pin(using::rename(world))),
+    (4, |world| Box::pin(using::set_expiry(world))),
+    (8, |world| Box::pin(using::lift_expiry(world))),
+    (4, |world| Box::pin(using::unpin(world))),
+    (5, |world| Box::pin(using::undo_unpin(world))),
+    (6, |world| Box::pin(using::collect_garbage(world))),
+    (2, |world| Box::pin(using::create_token(world))),
+    (3, |world| Box::pin(using::revoke_token(world))),
+    (5, |world| Box::pin(verdict::ask_for_health(world))),
+    (8, |world| Box::pin(retiring::invite(world))),
+    (2, |world| Box::pin(retiring::drain(world))),
+    (2, |world| Box::pin(retiring::remove(world))),
+    (6, |world| Box::pin(retiring::remove_gone(world))),
+    (4, |world| Box::pin(retiring::haunt(world))),
+    (2, |world| Box::pin(recovery::prune(world))),
+    (5, |world| Box::pin(ready(faults::reboot(&world)))),
+    (3, |world| {
+        faults::partition(&world);
+        Box::pin(ready(Some(())))
+    }),
+    (3, |world| Box::pin(ready(faults::rot(&world)))),
+    (2, |world| {
+        if world.chance(70) {
+            Box::pin(ready(faults::vanish(&world)))
+        } else {
+            Box::pin(ready(faults::die(&world)))
+        }
+    }),
+];
+
+/// The acts whose second half comes later.
+const COPIES: [Copying; 3] = [recovery::back_up, recovery::take_snapshot, recovery::export];
+
+pub(super) async fn play(seed: u64, trace: Trace) -> Result<Tally> {
+    let world = World::new(seed, trace);
+    world.say(format_args!("{:?}", world.setup));
+    let played = Box::pin(run(&world)).await;
+    // The machines and the world hold each other.
+    std::mem::take(&mut *world.machines.lock()).iter().for_each(|machine| machine.stop());
+    let failure = world.failure.lock().take();
+    if let Some(failure) = failure.or(played.err().map(|error| format!("{error:#}"))) {
+        bail!("seed {seed}: {failure}");
+    }
+    Ok(world.tally.lock().clone())
+}
+
+async fn run(world: &Arc<World>) -> Result<()> {
+    spawn(verdict::watch(world.clone()));
+    let founder =
+        Machine::add(world, Keypair::ed25519_from_bytes(world.bytes::<32>())?, Trust::Everyone, false, None)?;
+    sleep(Duration::from_secs(if world.setup.is_raft { 8 } else { 1 })).await;
+    if world.setup.lists_trust {
+        founder.command(async |peer| peer.operator()?.invite(true).await).await.context("no answer")??;
+    }
+    while world.members().iter().filter(|machine| !machine.is_follower).count() < 3
+        && retiring::invite(world.clone()).await.is_some()
+    {}
+    sleep(Duration::from_secs(3)).await;
+    for _ in 0..FIRST_PINS {
+        using::add(world.clone()).await;
+    }
+
+    let mut copies: Vec<Later> = Vec::new();
+    for _ in 0..ACTS_IN_A_RUN {
+        if world.failure.lock().is_some() {
+            return Ok(());
+        }
+        match world.below(100) {
+            0..10 if !world.setup.is_raft => copies.extend(world.pick(COPIES).and_then(|copy| copy(world))),
+            10..22 if !copies.is_empty() => {
+                let before = world.promises.lock().new_histories;
+                copies.remove(0)(world.clone()).await;
+                copies.retain(|_| world.promises.lock().new_histories == before);
+            }
+            _ => {
+                let act = world.pick(ACTS.iter().flat_map(|(weight, act)| std::iter::repeat_n(act, *weight)));
+                act.context("no act")?(world.clone()).await;
+            }
+        }
+        world.pause(0..if world.chance(88) { 600 } else { 9_000 }).await;
+    }
+    come_to_rest(world).await
+}
+
+async fn come_to_rest(world: &Arc<World>) -> Result<()> {
+    world.promises.lock().is_closing = true;
+    while Arc::strong_count(&world.busy) > 1 {
+        sleep(Duration::from_secs(1)).await;
+    }
+    world.say("all faults have ended");
+    let has_lost_changes = world.promises.lock().has_lost_changes;
+    for follower in world.members().iter().filter(|machine| machine.is_follower && has_lost_changes) {
+        follower.stop();
+        rewire(world);
+        follower.state.lock().folder.store = new_store(&follower.id)?;
+        follower.start(world, None);
+    }
+    let began = Instant::now();
+    loop {
+        finish_what_was_begun(world).await;
+        sleep(Duration::from_secs(4)).await;
+        match verdict::judge(world).await {
+            Err(error) if began.elapsed() < REST_LIMIT && world.failure.lock().is_none() => {
+                world.say(format_args!("not yet: {error:#}"))
+            }
+            judged => return judged,
+        }
+    }
+}
+
+/// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
+async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
+    let machine = world.writer()?;
+    let facts = Facts::load(&*machine.store().snapshot().ok()?).ok()?;
+    for other in world.all() {
+        let peer = other.id;
+        let through = other.state.lock().joins.and_then(|through| world.machine(&through));
+        if other.is_member() && through.is_some_and(|through| !through.is_member()) && peer != machine.id {
+            other.stop();
+            other.state.lock().joins = Some(machine.id);
+            other.start(world, None);
+        }
+        if other.is_member() && facts.holds(Fact::Drains(peer)) {
+            machine.command(async move |api| api.order(Order::Undrain(peer)).await).await;
+        }
+        let is_forgotten = world
+            .members()
+            .iter()
+            .any(|member| member.running().is_some_and(|running| running.trust.is_forgotten(&peer)));
+        if other.standing() == Standing::Removed && !(is_forgotten && facts.holds(Fact::Retired(peer))) {
+            other.stop();
+            other.state.lock().standing = Standing::Gone;
+        }
+    }
+    while retiring::remove_gone(world.clone()).await.is_some() {}
+    Some(())
+}

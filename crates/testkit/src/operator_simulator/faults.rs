@@ -1,0 +1,115 @@
+//! What goes wrong by itself.
+
+use super::{
+    machine::{Machine, Standing},
+    network::rewire,
+    promises::{Blocks, Due},
+    retiring::pick_leaving,
+    world::World,
+};
+use bytes::Bytes;
+use cluster_unixfs::LongCid;
+use std::{ops::Range, sync::Arc};
+use tokio::time::Instant;
+
+pub(super) fn reboot(world: &Arc<World>) -> Option<()> {
+    stop_for(world, &world.pick(world.members())?, 200..if world.chance(50) { 4_000 } else { 30_000 });
+    Some(())
+}
+
+pub(super) fn stop_for(world: &Arc<World>, machine: &Arc<Machine>, millis: Range<u64>) {
+    let (world, machine) = (world.clone(), machine.clone());
+    world.note("reboots", &machine);
+    machine.stop();
+    rewire(&world);
+    world.clone().meanwhile(async move {
+        world.pause(millis).await;
+        if machine.is_member() {
+            world.say(format_args!("{machine} is back"));
+            machine.start(&world, None);
+        }
+    });
+}
+
+pub(super) fn partition(world: &Arc<World>) {
+    split(world, |_| world.chance(35), 1_000..25_000);
+}
+
+pub(super) fn cut_off(world: &Arc<World>, machine: &Machine, millis: Range<u64>) {
+    split(world, |other| other.id == machine.id, millis);
+}
+
+/// Puts some machines on a side of their own for a while. Those that they invite meanwhile come back with them.
+fn split(world: &Arc<World>, is_moved: impl Fn(&Machine) -> bool, millis: Range<u64>) {
+    let change_sides = |world: &World, (from, to): (u64, u64), is_moved: &dyn Fn(&Machine) -> bool| {
+        let moved =
+            world.all().into_iter().filter(|machine| machine.state.lock().side == from && is_moved(machine));
+        Vec::from_iter(moved.map(|machine| {
+            let mut state = machine.state.lock();
+            (state.side, state.upsets) = (to, state.upsets + 1);
+            machine.number
+        }))
+    };
+    let (world, side) = (world.clone(), 1 + world.below(1 << 30));
+    world.note("partitions", format_args!("{:?}", change_sides(&world, (0, side), &is_moved)));
+    world.clone().meanwhile(async move {
+        world.pause(millis).await;
+        world.say(format_args!("{:?} are in reach again", change_sides(&world, (side, 0), &|_| true)));
+    });
+}
+
+/// Notes that copies of `blocks` are gone without anybody knowing.
+pub(super) fn excuse(world: &World, blocks: Vec<LongCid>) {
+    let mut promises = world.promises.lock();
+    // Nobody mends what is not in the pinset.
+    let strays = promises
+        .pins
+        .values_mut()
+        .filter(|pin| pin.due != Due::Present && pin.dag.iter().any(|cid| blocks.contains(cid)));
+    strays.for_each(|pin| pin.blocks = Blocks::NotOwed);
+    promises.excused.extend(blocks);
+}
+
+pub(super) fn rot(world: &Arc<World>) -> Option<()> {
+    rot_on(world, &*world.pick(world.members())?)
+}
+
+pub(super) fn rot_on(world: &World, machine: &Machine) -> Option<()> {
+    let cid = *world.pick(machine.content.lock().blocks.keys())?;
+    world.note("rotten blocks", format_args!("{cid} on {machine}"));
+    machine.content.lock().blocks.insert(cid, Bytes::new());
+    excuse(world, vec![cid]);
+    Some(())
+}
+
+pub(super) fn vanish(world: &Arc<World>) -> Option<()> {
+    let machine = world.pick(world.members())?;
+    world.note("vanished disks", &machine);
+    let gone = std::mem::take(&mut machine.content.lock().blocks);
+    machine.content.lock().pins.clear();
+    let mut promises = world.promises.lock();
+    promises
+        .pins
+        .values_mut()
+        .filter(|pin| pin.dag.iter().any(|cid| gone.contains_key(cid)))
+        .for_each(|pin| pin.vanished = Some(Instant::now()));
+    Some(())
+}
+
+pub(super) fn die(world: &Arc<World>) -> Option<()> {
+    // Raft would lose its majority.
+    let machine = (!world.setup.is_raft).then(|| pick_leaving(world))??;
+    destroy_unasked(world, &machine);
+    Some(())
+}
+
+/// Destroys a machine without a verdict. What only it had is lost.
+pub(super) fn destroy_unasked(world: &World, machine: &Machine) {
+    world.note("dead machines", machine);
+    machine.stop();
+    machine.state.lock().standing = Standing::Gone;
+    let blocks = std::mem::take(&mut machine.content.lock().blocks);
+    machine.content.lock().pins.clear();
+    excuse(world, blocks.into_keys().collect());
+    world.promises.lock().on_lost_store();
+}

@@ -1,0 +1,256 @@
+//! The IPFS daemon of a machine, block by block. Kubo fetches from other Kubos by itself, and never notices rot. The embedded
+//! node fetches nothing, drops a rotten block when it reads it, and keeps the blocks of a pin that it could not complete.
+
+use super::{assembly::PIN_TIMEOUT, machine::Machine, world::World};
+use bytes::Bytes;
+use cluster_core::{
+    Cid, Multiaddr, PeerId, PinDepth,
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks, IpfsConnector, KeptBlocks,
+        ipfs_connector::{
+            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
+            ProgressSink, RepoStat,
+        },
+        kept_blocks::KeptStream,
+    },
+};
+use cluster_unixfs::{LongCid, cid_format::lengthen, links::links};
+use futures_util::{StreamExt, stream};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+use tokio::time::Instant;
+
+type Reply<'a, T> = BoxFuture<'a, Result<T, IpfsError>>;
+
+/// The disk of a daemon.
+#[derive(Clone, Default)]
+pub(super) struct Content {
+    pub(super) is_node: bool,
+    /// A rotten block is empty.
+    pub(super) blocks: BTreeMap<LongCid, Bytes>,
+    pub(super) pins: BTreeSet<Cid>,
+    unfinished: BTreeSet<Cid>,
+    uploads: Vec<(KeptStream, Vec<LongCid>)>,
+}
+
+impl Content {
+    pub(super) fn new(is_node: bool) -> Self {
+        Self { is_node, ..Self::default() }
+    }
+
+    pub(super) fn intact(&self, cid: &LongCid) -> Option<Bytes> {
+        self.blocks.get(cid).filter(|data| !data.is_empty()).cloned()
+    }
+
+    pub(super) fn read(&mut self, cid: &LongCid) -> Option<Bytes> {
+        if self.is_node && self.blocks.get(cid).is_some_and(Bytes::is_empty) {
+            let broken =
+                Vec::from_iter(self.pins.iter().filter(|pin| self.below(pin).contains(cid)).copied());
+            self.pins.retain(|pin| !broken.contains(pin));
+            self.unfinished.extend(broken);
+            self.blocks.remove(cid);
+        }
+        self.blocks.get(cid).cloned()
+    }
+
+    /// Lists the root, and the blocks that it links to if it can be read. No DAG here is deeper.
+    pub(super) fn below(&self, root: &Cid) -> Vec<LongCid> {
+        let root = lengthen(root);
+        let below = self.intact(&root).and_then(|data| links(&root, &data).ok());
+        [root].into_iter().chain(below.unwrap_or_default()).collect()
+    }
+
+    fn collect_garbage(&mut self) {
+        let roots = Vec::from_iter(self.pins.union(&self.unfinished));
+        // Neither kind collects while it cannot tell what a pin needs.
+        if self.pins.iter().all(|root| self.intact(&lengthen(root)).is_some()) {
+            let uploaded = self.uploads.iter().flat_map(|(_, blocks)| blocks.clone());
+            let needed =
+                BTreeSet::from_iter(roots.into_iter().flat_map(|root| self.below(root)).chain(uploaded));
+            self.blocks.retain(|cid, _| needed.contains(cid));
+        }
+    }
+}
+
+pub(super) struct Daemon {
+    world: Arc<World>,
+    machine: Arc<Machine>,
+    pub(super) is_node: bool,
+}
+
+impl Daemon {
+    pub(super) fn new(world: &Arc<World>, machine: &Arc<Machine>) -> Self {
+        Self { world: world.clone(), machine: machine.clone(), is_node: machine.content.lock().is_node }
+    }
+
+    fn with<T: Send + 'static>(&self, work: impl FnOnce(&mut Content) -> T + Send + 'static) -> Reply<'_, T> {
+        Box::pin(async move {
+            self.world.pause(0..3).await;
+            Ok(work(&mut self.machine.content.lock()))
+        })
+    }
+
+    fn block_of_another_kubo(&self, cid: &LongCid) -> Option<Bytes> {
+        let mut others =
+            self.world.all().into_iter().filter(|other| self.world.is_connected(&self.machine, other));
+        others.find_map(|other| Some(other.content.lock()).filter(|content| !content.is_node)?.intact(cid))
+    }
+
+    /// Pins `root` if no block is missing. Returns those that are.
+    fn try_to_pin(&self, root: Cid) -> Vec<LongCid> {
+        let mut content = self.machine.content.lock();
+        content.read(&lengthen(&root));
+        let missing =
+            Vec::from_iter(content.below(&root).into_iter().filter(|cid| !content.blocks.contains_key(cid)));
+        if missing.is_empty() && content.intact(&lengthen(&root)).is_some() {
+            content.pins.insert(root);
+        }
+        content.unfinished.extend(self.is_node.then_some(root));
+        missing
+    }
+}
+
+impl ContentBlocks for Daemon {
+    fn has_block(&self, cid: LongCid) -> Reply<'_, bool> {
+        self.with(move |content| content.blocks.contains_key(&cid))
+    }
+
+    fn get_block(&self, cid: LongCid) -> Reply<'_, Option<Bytes>> {
+        self.with(move |content| content.read(&cid))
+    }
+
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> Reply<'_, ()> {
+        Box::pin(async move {
+            let blocks: Vec<_> = blocks.collect().await;
+            let (id, last) =
+                (cluster_runtime::random().to_string(), blocks.last().ok_or(IpfsError::NoBlocks)?.cid);
+            let upload = KeptStream { id, ended: cluster_runtime::now(), last: Some(last) };
+            let store = move |content: &mut Content| {
+                content.uploads.push((upload, blocks.iter().map(|block| block.cid).collect()));
+                content.blocks.extend(blocks.into_iter().map(|block| (block.cid, block.data)));
+            };
+            self.with(store).await
+        })
+    }
+}
+
+impl KeptBlocks for Daemon {
+    fn ended(&self) -> Reply<'_, Vec<KeptStream>> {
+        self.with(|content| content.uploads.iter().map(|(upload, _)| upload.clone()).collect())
+    }
+
+    fn release<'a>(&'a self, released: &'a KeptStream) -> Reply<'a, ()> {
+        let id = released.id.clone();
+        self.with(move |content| content.uploads.retain(|(upload, _)| upload.id != id))
+    }
+}
+
+impl IpfsConnector for Daemon {
+    fn id(&self) -> Reply<'_, IpfsId> {
+        let id = if self.is_node {
+            Some(self.machine.id)
+        } else {
+            crate::simulation::peer_id(self.machine.number).ok()
+        };
+        Box::pin(std::future::ready(
+            id.map(|id| IpfsId { id, addresses: Vec::new() }).ok_or(IpfsError::NoBlocks),
+        ))
+    }
+
+    fn pin(&self, PinRequest { cid: root, .. }: PinRequest, progress: ProgressSink) -> Reply<'_, ()> {
+        Box::pin(async move {
+            let began = Instant::now();
+            while began.elapsed() < PIN_TIMEOUT {
+                self.world.pause(0..10).await;
+                let missing = self.try_to_pin(root);
+                let mut content = self.machine.content.lock().pins.contains(&root).then_some(Ok(()));
+                content = content.or(missing
+                    .first()
+                    .filter(|_| self.is_node)
+                    .map(|cid| Err(IpfsError::MissingBlock(Box::new(*cid)))));
+                if let Some(ended) = content {
+                    if ended.is_ok() {
+                        progress(PinProgress { blocks: 1, bytes: Some(100), ..PinProgress::default() });
+                    }
+                    return ended;
+                }
+                self.world.pause(100..600).await;
+                let fetched = Vec::from_iter(
+                    missing.into_iter().filter_map(|cid| Some((cid, self.block_of_another_kubo(&cid)?))),
+                );
+                self.machine.content.lock().blocks.extend(fetched);
+            }
+            Err(IpfsError::Stalled {
+                node: self.machine.to_string(),
+                path: "pin/add".to_owned(),
+                after: PIN_TIMEOUT,
+            })
+        })
+    }
+
+    fn pin_with(
+        &self,
+        request: PinRequest,
+        blocks: Vec<ContentBlock>,
+        progress: ProgressSink,
+    ) -> Reply<'_, ()> {
+        self.machine.content.lock().blocks.extend(blocks.into_iter().map(|block| (block.cid, block.data)));
+        self.pin(request, progress)
+    }
+
+    fn unpin(&self, cid: Cid) -> Reply<'_, ()> {
+        self.with(move |content| _ = (content.pins.remove(&cid), content.unfinished.remove(&cid)))
+    }
+
+    fn pin_status(&self, cid: Cid, _: PinDepth) -> Reply<'_, IpfsPinStatus> {
+        self.with(move |content| {
+            match content.pins.contains(&cid) && content.blocks.contains_key(&lengthen(&cid)) {
+                true => IpfsPinStatus::Recursive,
+                false => IpfsPinStatus::Unpinned,
+            }
+        })
+    }
+
+    fn pin_ls(&self, status: IpfsPinStatus) -> BoxStream<'_, Result<IpfsPin, IpfsError>> {
+        let pins = self
+            .machine
+            .content
+            .lock()
+            .pins
+            .clone()
+            .into_iter()
+            .filter(move |_| status == IpfsPinStatus::Recursive);
+        stream::iter(pins.map(move |cid| Ok(IpfsPin { cid, status }))).boxed()
+    }
+
+    fn resolve(&self, path: String) -> Reply<'_, Cid> {
+        Box::pin(std::future::ready(Err(IpfsError::Unresolved { cause: path })))
+    }
+
+    fn swarm_connect(&self, _: Multiaddr) -> Reply<'_, ()> {
+        self.with(|_| ())
+    }
+
+    fn swarm_peers(&self) -> Reply<'_, Vec<PeerId>> {
+        self.with(|_| Vec::new())
+    }
+
+    fn collect_garbage(&self) -> BoxStream<'_, Result<GcItem, IpfsError>> {
+        self.machine.content.lock().collect_garbage();
+        stream::empty().boxed()
+    }
+
+    fn kept_blocks(&self) -> Option<&dyn KeptBlocks> {
+        Some(self)
+    }
+
+    fn repo_stat(&self) -> Reply<'_, RepoStat> {
+        self.with(|content| RepoStat { repo_size: 100 * content.blocks.len() as u64, storage_max: 1 << 20 })
+    }
+
+    fn config_value(&self, _: String) -> Reply<'_, Option<String>> {
+        self.with(|_| None)
+    }
+}

@@ -1,0 +1,190 @@
+//! A machine: its disks, and the process of its peer.
+
+use super::{
+    assembly::{self, Running},
+    ipfs::Content,
+    world::World,
+};
+use anyhow::Result;
+use cluster_core::{
+    Keypair, PeerId,
+    pinset::{events, format},
+    ports::Datastore,
+    trust::Trust,
+};
+use cluster_datastore::MemoryStore;
+use cluster_peer::Peer;
+use cluster_runtime::simulation::{self, Host, HostClock, spawn_on};
+use parking_lot::Mutex;
+use std::{collections::BTreeSet, fmt, path::Path, sync::Arc, time::Duration};
+use tokio::time::timeout;
+
+/// How long the operator waits for a command.
+const COMMAND_LIMIT: Duration = Duration::from_secs(100);
+
+/// What a peer keeps in its folder.
+pub(super) struct Folder {
+    pub(super) store: MemoryStore,
+    pub(super) forgotten: BTreeSet<PeerId>,
+    pub(super) peerstore: BTreeSet<PeerId>,
+}
+
+impl Folder {
+    pub(super) fn copy(&self) -> Self {
+        _ = self.store.sync();
+        Self {
+            store: self.store.power_cut(),
+            forgotten: self.forgotten.clone(),
+            peerstore: self.peerstore.clone(),
+        }
+    }
+}
+
+/// Where a machine stands in the operator's books.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    Member,
+    /// A drain or a removal runs.
+    Leaving,
+    /// Destroyed, and yet to be removed from the cluster.
+    Gone,
+    /// Removed. Its content is wiped, but its peer may still run.
+    Removed,
+}
+
+pub(super) struct State {
+    pub(super) standing: Standing,
+    pub(super) folder: Folder,
+    /// Only machines on the same side reach each other.
+    pub(super) side: u64,
+    /// The peer of `--bootstrap`.
+    pub(super) joins: Option<PeerId>,
+    /// The run of the Merkle-CRDT, which is in the memory of the process.
+    pub(super) run: u64,
+    /// How often it has stopped or changed sides.
+    pub(super) upsets: u64,
+    pub(super) host: Option<Host>,
+    pub(super) running: Option<Arc<Running>>,
+}
+
+pub(super) struct Machine {
+    pub(super) number: usize,
+    pub(super) key: Keypair,
+    pub(super) id: PeerId,
+    pub(super) is_follower: bool,
+    /// Whom its configuration trusts.
+    pub(super) trust: Trust,
+    pub(super) content: Mutex<Content>,
+    pub(super) state: Mutex<State>,
+}
+
+impl fmt::Display for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "p{}", self.number)
+    }
+}
+
+pub(super) fn new_store(id: &PeerId) -> Result<MemoryStore> {
+    let store = MemoryStore::new();
+    format::ensure(&store, Path::new(""))?;
+    cluster_consensus::crdt::upgrade(&store)?;
+    format::bind_peer(&store, &id.to_bytes())?;
+    events::begin_history(&store, 1)?;
+    store.sync()?;
+    Ok(store)
+}
+
+impl Machine {
+    /// Sets a machine up, and starts it.
+    pub(super) fn add(
+        world: &Arc<World>,
+        key: Keypair,
+        trust: Trust,
+        is_follower: bool,
+        joins: Option<PeerId>,
+    ) -> Result<Arc<Self>> {
+        let (id, number) = (key.public().to_peer_id(), world.machines.lock().len());
+        let folder =
+            Folder { store: new_store(&id)?, forgotten: BTreeSet::new(), peerstore: BTreeSet::new() };
+        let state = State {
+            standing: Standing::Member,
+            folder,
+            side: 0,
+            joins,
+            run: 0,
+            upsets: 0,
+            host: None,
+            running: None,
+        };
+        let content = Content::new(world.chance(world.setup.nodes));
+        world.note(
+            "machines",
+            format_args!("p{number} is {id}, node: {}, follower: {is_follower}", content.is_node),
+        );
+        let machine = Arc::new(Self {
+            number,
+            key,
+            id,
+            is_follower,
+            trust,
+            content: Mutex::new(content),
+            state: Mutex::new(state),
+        });
+        world.machines.lock().push(machine.clone());
+        machine.start(world, None);
+        Ok(machine)
+    }
+
+    pub(super) fn standing(&self) -> Standing {
+        self.state.lock().standing
+    }
+
+    pub(super) fn is_member(&self) -> bool {
+        matches!(self.standing(), Standing::Member | Standing::Leaving)
+    }
+
+    pub(super) fn running(&self) -> Option<Arc<Running>> {
+        self.state.lock().running.clone()
+    }
+
+    pub(super) fn store(&self) -> MemoryStore {
+        self.state.lock().folder.store.clone()
+    }
+
+    /// Starts the peer unless it runs. It goes on with `run` if its memory has come back.
+    pub(super) fn start(self: &Arc<Self>, world: &Arc<World>, run: Option<u64>) {
+        let mut state = self.state.lock();
+        if state.host.is_some() {
+            return;
+        }
+        let host = simulation::host(HostClock::default(), 2);
+        (state.host, state.run) = (Some(host), run.unwrap_or_else(cluster_runtime::random));
+        let (world, machine) = (world.clone(), self.clone());
+        drop(spawn_on(host, async move {
+            if let Err(error) = Box::pin(assembly::run(&world, &machine, host)).await {
+                world.fail(format!("{machine} does not start: {error:#}"));
+            }
+        }));
+    }
+
+    /// Cuts the power.
+    pub(super) fn stop(&self) {
+        let mut state = self.state.lock();
+        let (Some(host), running) = (state.host.take(), state.running.take()) else { return };
+        (state.folder.store, state.upsets) = (state.folder.store.power_cut(), state.upsets + 1);
+        drop(state);
+        simulation::kill(host);
+        drop(running);
+    }
+
+    /// Gives the peer a command. Returns `None` if there is no answer.
+    pub(super) async fn command<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &self,
+        command: impl FnOnce(Arc<Peer>) -> F,
+    ) -> Option<T> {
+        let answer = self
+            .running()
+            .map(|running| spawn_on(running.host, timeout(COMMAND_LIMIT, command(running.peer.clone()))))?;
+        answer.await.ok()?.ok()
+    }
+}

@@ -1,0 +1,151 @@
+//! What all parts of a run share.
+
+use super::{machine::Machine, promises::Promises};
+use crate::{dice::Dice, simulation::Trace};
+use cluster_core::PeerId;
+use cluster_runtime::simulation::{Host, spawn_on};
+use parking_lot::Mutex;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    ops::{AddAssign, Range},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::{Instant, sleep};
+
+/// How often each thing has happened.
+#[derive(Debug, Default, Clone)]
+pub struct Tally(BTreeMap<&'static str, u64>);
+
+impl AddAssign for Tally {
+    fn add_assign(&mut self, other: Self) {
+        other.0.into_iter().for_each(|(name, count)| *self.0.entry(name).or_default() += count);
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from_iter(self.0.iter().map(|(name, count)| format!("{count} {name}"))).join(", "))
+    }
+}
+
+/// What kind of cluster a seed has.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Setup {
+    pub(super) is_raft: bool,
+    pub(super) batches: bool,
+    /// Whether a follower was invited, so that only listed peers are trusted.
+    pub(super) lists_trust: bool,
+    /// Either machines go back to snapshots, or prunings are forced. Both together may lose a pin (reference/history.md).
+    pub(super) has_snapshots: bool,
+    /// The share of machines with an embedded node, in percent.
+    pub(super) nodes: u64,
+}
+
+pub(super) struct World {
+    pub(super) setup: Setup,
+    trace: Trace,
+    began: Instant,
+    dice: Mutex<Dice>,
+    pub(super) machines: Mutex<Vec<Arc<Machine>>>,
+    /// The open connections, by the numbers of the machines, the lower one first.
+    pub(super) links: Mutex<BTreeSet<(usize, usize)>>,
+    pub(super) promises: Mutex<Promises>,
+    pub(super) tally: Mutex<Tally>,
+    /// The first promise that was broken.
+    pub(super) failure: Mutex<Option<String>>,
+    /// Each act that goes on in the background holds a clone.
+    pub(super) busy: Arc<()>,
+}
+
+impl World {
+    pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
+        let mut dice = Dice::new(seed);
+        let (is_raft, nodes) = (dice.chance(25), [0, 50, 100][dice.index(3)]);
+        let [batches, lists_trust, has_snapshots] =
+            [30, 50, 60].map(|percent| !is_raft && dice.chance(percent));
+        let (machines, links, promises, tally, failure, busy) = Default::default();
+        let setup = Setup { is_raft, batches, lists_trust, has_snapshots, nodes };
+        Arc::new(Self {
+            setup,
+            trace,
+            began: Instant::now(),
+            dice: Mutex::new(dice),
+            machines,
+            links,
+            promises,
+            tally,
+            failure,
+            busy,
+        })
+    }
+
+    /// Prints an event, and counts it as `kind`.
+    pub(super) fn note(&self, kind: &'static str, detail: impl fmt::Display) {
+        *self.tally.lock().0.entry(kind).or_default() += 1;
+        self.say(format_args!("{kind}: {detail}"));
+    }
+
+    pub(super) fn say(&self, event: impl fmt::Display) {
+        if self.trace == Trace::On {
+            eprintln!("{:8.3} {event}", self.began.elapsed().as_secs_f64());
+        }
+    }
+
+    pub(super) fn fail(&self, reason: String) {
+        self.say(format_args!("BROKEN: {reason}"));
+        self.failure.lock().get_or_insert(reason);
+    }
+
+    pub(super) fn chance(&self, percent: u64) -> bool {
+        self.dice.lock().chance(percent)
+    }
+
+    pub(super) fn below(&self, end: u64) -> u64 {
+        self.dice.lock().below(end)
+    }
+
+    pub(super) fn bytes<const N: usize>(&self) -> [u8; N] {
+        self.dice.lock().bytes()
+    }
+
+    pub(super) fn pick<T>(&self, among: impl IntoIterator<Item = T>) -> Option<T> {
+        let mut all = Vec::from_iter(among);
+        let place = self.dice.lock().index(all.len());
+        (place < all.len()).then(|| all.swap_remove(place))
+    }
+
+    pub(super) async fn pause(&self, millis: Range<u64>) {
+        sleep(Duration::from_millis(millis.start + self.below(millis.end - millis.start))).await;
+    }
+
+    /// Lets an act go on beside the next ones.
+    pub(super) fn meanwhile(&self, act: impl Future<Output = ()> + Send + 'static) {
+        let busy = self.busy.clone();
+        drop(spawn_on(Host::WORLD, async move {
+            act.await;
+            drop(busy);
+        }));
+    }
+
+    pub(super) fn all(&self) -> Vec<Arc<Machine>> {
+        self.machines.lock().clone()
+    }
+
+    pub(super) fn machine(&self, id: &PeerId) -> Option<Arc<Machine>> {
+        self.machines.lock().iter().find(|machine| machine.id == *id).cloned()
+    }
+
+    /// Lists the machines that are neither destroyed nor removed.
+    pub(super) fn members(&self) -> Vec<Arc<Machine>> {
+        self.all().into_iter().filter(|machine| machine.is_member()).collect()
+    }
+
+    /// Picks a running member that takes changes.
+    pub(super) fn writer(&self) -> Option<Arc<Machine>> {
+        self.pick(
+            self.members().into_iter().filter(|machine| !machine.is_follower && machine.running().is_some()),
+        )
+    }
+}
