@@ -161,6 +161,12 @@ impl History for CrdtHistory {
         })
     }
 
+    fn give_up_missing_blocks(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.pinset.backend(CrdtInput::History(0, Box::new(HistoryInput::GiveUp))).await;
+        })
+    }
+
     fn pack_all(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
         let began = now();
         Box::pin(until(HAND_OVER, move || async move {

@@ -1,6 +1,7 @@
 //! Knows whether this peer has the changes that the others have acknowledged
 //! (reference/copies.md#a-peer-that-may-be-behind). Whatever destroys content or gives a verdict asks here first.
 
+mod lost_blocks;
 mod watching;
 
 use crate::{
@@ -163,8 +164,10 @@ impl Contact {
         if self.roster.is_retired() {
             return Err(REMOVED.to_owned());
         }
-        let is_in_touch = self.until_in_touch(MOMENT).await;
-        let writers = self.writers().await;
+        self.until_in_touch(MOMENT).await;
+        // A writer may have fallen silent since the job last looked.
+        let writers = self.observe().await;
+        let is_in_touch = *self.state.in_touch.borrow();
         let present = writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer);
         let asked = Vec::from_iter(present.map(|writer| self.get_changes(writer, changes)));
         let answers: Vec<_> = stream::iter(asked).buffer_unordered(ASKED_AT_ONCE).collect().await;

@@ -74,6 +74,9 @@ pub trait History: Send + Sync + 'static {
     /// or a reconciliation is unfinished.
     fn is_whole(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
 
+    /// Stops fetching the blocks that are missing now. The changes that have arrived stay in the pinset.
+    fn give_up_missing_blocks(&self) -> BoxFuture<'_, ()>;
+
     /// Puts all changes that were acknowledged so far into blocks, whatever `batching` says. Returns whether that worked.
     fn pack_all(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
 

@@ -3,7 +3,7 @@
 use super::{ASKED_AT_ONCE, Changes, Contact};
 use cluster_core::PeerId;
 use cluster_runtime::{random, round, steady_now};
-use futures_util::future::{join, join_all};
+use futures_util::future::{join_all, join3};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -31,16 +31,22 @@ impl Contact {
                 sleep(if is_settled { PAUSE } else { PAUSE_WHILE_BEHIND }).await;
             }
         };
-        join(watching, self.note_deliveries()).await;
+        join3(watching, self.note_deliveries(), self.give_up_lost_blocks()).await;
     }
 
-    async fn look(&self, arrival: &mut Arrival) {
-        let (writers, touch) = (self.writers().await, &self.state.touch);
-        if touch.lock().observe(steady_now(), &writers) {
+    /// Notes which writers are present now, and returns them as [`Self::writers`] does.
+    pub(super) async fn observe(&self) -> BTreeMap<PeerId, bool> {
+        let writers = self.writers().await;
+        if self.state.touch.lock().observe(steady_now(), &writers) {
             // After a crash, this peer must know whom to wait for.
             self.network.save_addresses().await;
         }
         self.publish();
+        writers
+    }
+
+    async fn look(&self, arrival: &mut Arrival) {
+        let (writers, touch) = (self.observe().await, &self.state.touch);
         let (mut come, is_behind) = {
             let touch = touch.lock();
             (touch.to_reach(steady_now()), touch.is_behind(steady_now()))

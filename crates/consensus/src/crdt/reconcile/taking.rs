@@ -23,7 +23,7 @@ use cluster_core::{
 use prost::Message;
 use std::collections::BTreeMap;
 
-/// Key of the row that a store has once a reconciliation has begun in it.
+/// Key of the row that a store has once a reconciliation has begun in it, or it has given up missing blocks.
 const RECONCILED_KEY: &[u8] = b"crdt/reconciled";
 
 /// A step of a reconciliation or a pruning, for the pinset's writer.
@@ -62,6 +62,8 @@ pub enum HistoryInput {
     },
     /// End the reconciliation, which stays unfinished.
     Abort,
+    /// Drop the open walks, whose blocks nobody has. Ignored while there is a chore.
+    GiveUp,
     /// Prune the history. Ignored while there is a chore or an unfinished reconciliation.
     Prune {
         /// The new floor.
@@ -111,7 +113,6 @@ impl CrdtBackend {
                 self.is_reconciling = true;
                 self.drop_walks(mutation.staged);
                 self.put_max_priority(mutation.staged, max_priority.min(MAX_PRIORITY));
-                mutation.staged.put(Tree::Meta, RECONCILED_KEY.to_vec(), Vec::new());
                 let heads = heads.into_iter().map(|head| head.key).collect();
                 self.set_unfinished(mutation.staged, Some(Unfinished { heads, done: 0, total }));
             }
@@ -134,6 +135,7 @@ impl CrdtBackend {
                 self.set_unfinished(mutation.staged, None);
             }
             HistoryInput::Abort => self.is_reconciling = false,
+            HistoryInput::GiveUp if self.chore.is_none() => self.drop_walks(mutation.staged),
             HistoryInput::Prune { floor, heads }
                 if self.chore.is_none()
                     && self.unfinished.is_none()
@@ -170,6 +172,7 @@ impl CrdtBackend {
 
     /// Drops the open walks, which may wait for blocks that nobody has any more.
     fn drop_walks(&mut self, staged: &mut Staged) {
+        staged.put(Tree::Meta, RECONCILED_KEY.to_vec(), Vec::new());
         let walks = Vec::from_iter(std::mem::take(&mut self.walks).into_keys());
         (self.walk_stalled, self.open_removals) = (false, false);
         walks.iter().for_each(|walk| staged.delete(Tree::Frontier, WalkRow::key(*walk)));
