@@ -6,7 +6,7 @@ mod disks;
 mod trust;
 
 use crate::healing::fleet::{Fleet, health};
-use cluster_client::api_types::Drain;
+use cluster_client::api_types::{Drain, History};
 use cluster_testkit::service::Programs;
 use cluster_tests::content_peer::{
     ContentPeer,
@@ -172,4 +172,26 @@ fn importing_the_first_file_again_brings_a_removed_pin_back() {
     fleet.peers[0].peer.stop().unwrap();
     import(&mut fleet.peers[0]);
     until_listed(&fleet.peers[1], &cid);
+}
+
+#[test]
+#[ignore = "needs faketime: cargo operator-acts"]
+fn a_pruning_with_the_clock_a_year_ahead_does_not_stop_the_regular_ones() {
+    // `faketime` itself would stay between this test and the peer, and swallow the signal that stops it.
+    const A_YEAR_AHEAD: &str = "library=$(faketime -m -f +0 printenv LD_PRELOAD) && \
+        LD_PRELOAD=$library FAKETIME=+365d FAKETIME_DONT_FAKE_MONOTONIC=1 exec \"$@\"";
+    let mut fleet = Fleet::start("crdt", &[Node], &[("CLUSTER_CRDT_PRUNEINTERVAL", "1s")]);
+    let mut prunings = Vec::new();
+    for script in [A_YEAR_AHEAD, "exec \"$@\""] {
+        let peer = &mut fleet.peers[0].peer;
+        peer.launch_by(&["sh", "-c", script, "sh"].map(str::to_owned));
+        peer.stop().and_then(|()| peer.start()).unwrap();
+        (0..3).for_each(|_| drop(fleet.add(1, -1, &[])));
+        let history = || {
+            serde_json::from_slice::<History>(&fleet.peers[0].rest("GET", "/history").unwrap().body).unwrap()
+        };
+        fleet.peers[0].until("the history is pruned", || Ok(history().blocks == 1)).unwrap();
+        prunings.push(history().pruned_at);
+    }
+    assert!(prunings[1] < prunings[0], "{prunings:?}");
 }

@@ -13,8 +13,8 @@ use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
 use cluster_core::{
     Keypair,
-    facts::{Fact, Facts},
-    ports::{BoxFuture, ClusterApi, Datastore, RepairApi, repair_api::Order},
+    facts::Fact,
+    ports::{BoxFuture, ClusterApi, RepairApi, repair_api::Order},
     trust::Trust,
 };
 use cluster_runtime::spawn;
@@ -32,7 +32,8 @@ type Act = fn(Arc<World>) -> BoxFuture<'static, Option<()>>;
 type Copying = fn(&Arc<World>) -> Option<Later>;
 
 /// Each act with its weight.
-const ACTS: [(usize, Act); 24] = [
+const ACTS: [(usize, Act); 25] = [
+    (1, |world| Box::pin(meetings::death_between_two_blocks(world))),
     (5, |world| Box::pin(meetings::eventful_drain(world))),
     (3, |world| Box::pin(meetings::rename_during_a_drain(world))),
     (3, |world| Box::pin(meetings::expiry_lifted_meanwhile(world))),
@@ -150,12 +151,18 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
 
 /// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
 async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
-    let machine = world.writer()?;
-    let facts = Facts::load(&*machine.store().snapshot().ok()?).ok()?;
+    let machine = world.joined_writer()?;
+    let facts = recovery::facts_of(&machine).ok()?;
+    let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
     for other in world.all() {
         let peer = other.id;
+        // A removed peer's voucher proves nothing, so whom only it knew of must be invited anew (reference/access.md).
+        let is_orphan = other.inviter.is_some_and(|inviter| eldest.trust.is_retired(&inviter));
+        if other.is_member() && !other.is_follower && is_orphan && !eldest.trust.is_trusted(&peer) {
+            faults::destroy_unasked(world, &other);
+        }
         let through = other.state.lock().joins.and_then(|through| world.machine(&through));
-        if other.is_member() && through.is_some_and(|through| !through.is_member()) && peer != machine.id {
+        if other.is_member() && through.is_some_and(|through| through.id != machine.id) {
             other.stop();
             other.state.lock().joins = Some(machine.id);
             other.start(world, None);

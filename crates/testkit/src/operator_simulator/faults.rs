@@ -3,8 +3,10 @@
 use super::{
     machine::{Machine, Standing},
     network::rewire,
-    promises::{Blocks, Due},
+    promises::{Blocks, Due, PinPromise},
+    recovery::facts_of,
     retiring::pick_leaving,
+    using::stored_pin,
     world::World,
 };
 use bytes::Bytes;
@@ -111,5 +113,25 @@ pub(super) fn destroy_unasked(world: &World, machine: &Machine) {
     let blocks = std::mem::take(&mut machine.content.lock().blocks);
     machine.content.lock().pins.clear();
     excuse(world, blocks.into_keys().collect());
-    world.promises.lock().on_lost_store();
+    lose_store(world, machine);
+}
+
+/// Gives up the changes that may be only in the store of `machine`.
+pub(super) fn lose_store(world: &World, machine: &Machine) {
+    let mut promises = world.promises.lock();
+    // A settled change is among them if the others were set back, and have not got it again.
+    if promises.set_back.is_some_and(|at| !promises.is_settled(at)) {
+        let others = Vec::from_iter(
+            world.members().into_iter().filter(|other| other.id != machine.id && !other.is_follower),
+        );
+        for cid in Vec::from_iter(promises.pins.keys().copied()) {
+            if others.iter().all(|other| stored_pin(other, &cid) != stored_pin(machine, &cid)) {
+                promises.change(&cid, PinPromise::give_up);
+            }
+        }
+        if others.iter().all(|other| facts_of(other).ok() != facts_of(machine).ok()) {
+            promises.tokens.iter_mut().for_each(|token| token.due = Due::Either);
+        }
+    }
+    promises.on_lost_store();
 }

@@ -74,6 +74,7 @@ pub(super) struct Machine {
     pub(super) is_follower: bool,
     /// Whom its configuration trusts.
     pub(super) trust: Trust,
+    pub(super) inviter: Option<PeerId>,
     pub(super) content: Mutex<Content>,
     pub(super) state: Mutex<State>,
 }
@@ -127,6 +128,7 @@ impl Machine {
             id,
             is_follower,
             trust,
+            inviter: joins,
             content: Mutex::new(content),
             state: Mutex::new(state),
         });

@@ -1,7 +1,7 @@
 //! Acts that aim at one machine from several sides at once. Independent acts would rarely meet like this.
 
 use super::{
-    faults::{cut_off, rot_on, stop_for},
+    faults::{cut_off, destroy_unasked, rot_on, stop_for},
     machine::{Machine, Standing},
     promises::{Blocks, Due},
     retiring::{drain_of, haunt, pick_leaving, remove, remove_gone},
@@ -9,7 +9,13 @@ use super::{
     verdict::until_agreed,
     world::World,
 };
-use cluster_core::Cid;
+use cluster_core::{
+    Cid,
+    ports::{
+        Datastore,
+        datastore::{Batch, Durability, MAX_PAGE, Tree},
+    },
+};
 use std::sync::Arc;
 
 /// Picks a settled pin of which `machine` has the only copy.
@@ -74,4 +80,30 @@ pub(super) async fn removal_and_after(world: Arc<World>) -> Option<()> {
     until_agreed(&world, 15).await;
     until_agreed(&world, 5).await;
     haunt(world).await
+}
+
+/// A machine dies when the others have fetched its last block of the history, but not the one before.
+pub(super) async fn death_between_two_blocks(world: Arc<World>) -> Option<()> {
+    let machine = (!world.setup.is_raft).then(|| pick_leaving(&world))??;
+    let heads = || {
+        machine
+            .store()
+            .snapshot()
+            .and_then(|view| view.prefix(Tree::Heads, &[], MAX_PAGE))
+            .unwrap_or_default()
+    };
+    cut_off(&world, &machine, 400..500);
+    let known = heads();
+    for _ in 0..2 {
+        let mut lost = Batch::new();
+        heads()
+            .into_iter()
+            .filter(|head| !known.contains(head))
+            .for_each(|(id, _)| lost.delete(Tree::Blocks, id));
+        _ = machine.store().commit(lost, Durability::Flushed);
+        add_through(&world, &machine).await;
+    }
+    world.pause(1_000..2_500).await;
+    destroy_unasked(&world, &machine);
+    Some(())
 }

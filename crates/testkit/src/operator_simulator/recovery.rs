@@ -2,7 +2,7 @@
 
 use super::{
     assembly::writer_config,
-    faults::excuse,
+    faults::{excuse, lose_store},
     machine::{Machine, Standing, new_store},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
@@ -43,15 +43,13 @@ pub(super) type Later =
 fn set_back(world: &World, machine: &Machine, on_their_way: &[Cid]) {
     machine.stop();
     rewire(world);
-    let mut promises = world.promises.lock();
-    promises.on_lost_store();
-    on_their_way.iter().for_each(|cid| promises.change(cid, PinPromise::give_up));
-    drop(promises);
+    lose_store(world, machine);
+    on_their_way.iter().for_each(|cid| world.promises.lock().change(cid, PinPromise::give_up));
     // A removed peer and a peer that both have not heard of the removal cannot know better.
     world.all().iter().filter(|other| other.standing() == Standing::Removed).for_each(|ghost| ghost.stop());
 }
 
-fn facts_of(machine: &Machine) -> Result<Facts> {
+pub(super) fn facts_of(machine: &Machine) -> Result<Facts> {
     Ok(Facts::load(&*machine.store().snapshot()?)?)
 }
 

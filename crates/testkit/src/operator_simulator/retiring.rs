@@ -60,15 +60,17 @@ fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
     machine.state.lock().standing = Standing::Leaving;
     world.clone().meanwhile(async move {
         for _ in 0..if world.setup.is_raft { 30 } else { 0 } {
-            let Some(judge) = world.writer().filter(|judge| judge.id != peer) else {
-                world.pause(1000..3000).await;
-                continue;
-            };
-            let removal = Removal { forget: true, force: true };
-            match judge.command(async move |api| api.remove_peer(peer, removal).await).await {
-                Some(Ok(())) => break,
-                _ => world.pause(1000..3000).await,
+            if let Some(judge) = world.joined_writer().filter(|judge| judge.id != peer) {
+                let removal = Removal { forget: true, force: true };
+                if let Some(Ok(())) =
+                    judge.command(async move |api| api.remove_peer(peer, removal).await).await
+                {
+                    break;
+                }
+                // The refusal names the dead voters that stand in the way.
+                remove_gone(world.clone()).await;
             }
+            world.pause(1000..3000).await;
         }
         faults::destroy_unasked(&world, &machine);
     });
@@ -180,7 +182,7 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
 pub(super) async fn remove_gone(world: Arc<World>) -> Option<()> {
     let machine =
         world.pick(world.all().into_iter().filter(|machine| machine.standing() == Standing::Gone))?;
-    let (peer, judge) = (machine.id, world.writer()?);
+    let (peer, judge) = (machine.id, world.joined_writer()?);
     let answer = judge
         .command(async move |api| api.remove_peer(peer, Removal { forget: true, force: false }).await)
         .await;

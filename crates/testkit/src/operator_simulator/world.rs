@@ -144,8 +144,15 @@ impl World {
 
     /// Picks a running member that takes changes.
     pub(super) fn writer(&self) -> Option<Arc<Machine>> {
-        self.pick(
-            self.members().into_iter().filter(|machine| !machine.is_follower && machine.running().is_some()),
-        )
+        self.pick(self.writers())
+    }
+
+    /// Picks a writer that is not still waiting to be let in.
+    pub(super) fn joined_writer(&self) -> Option<Arc<Machine>> {
+        self.pick(self.writers().filter(|machine| machine.state.lock().joins.is_none()))
+    }
+
+    fn writers(&self) -> impl Iterator<Item = Arc<Machine>> {
+        self.members().into_iter().filter(|machine| !machine.is_follower && machine.running().is_some())
     }
 }

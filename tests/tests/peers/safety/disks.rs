@@ -2,12 +2,12 @@
 
 use super::{BRISK, until_drain, until_safe};
 use crate::healing::fleet::{Fleet, health};
-use cluster_testkit::content::random_bytes;
+use cluster_testkit::{content::random_bytes, own_network::OwnNetwork};
 use cluster_tests::{
     content_peer::{ContentPeer, Holder},
     one_peer::files_below,
 };
-use std::{fs, path::PathBuf};
+use std::{fs, path::PathBuf, process::Command};
 
 const FILES: u64 = 12;
 
@@ -83,4 +83,48 @@ fn a_node_whose_files_are_deleted_confirms_nothing() {
     fleet.peers[1].peer.kill().and_then(|()| fleet.peers[1].peer.start()).unwrap();
     until_drain(&fleet.peers[0], &leaving, |drain| drain.safe_to_switch_off);
     cids.iter().for_each(|cid| drop(fleet.peers[1].own_blocks(cid).unwrap()));
+}
+
+/// Runs a line of shell, in which `$0` is the folder with the blocks of `peer`.
+fn on_disk_of(peer: &ContentPeer, line: &str) {
+    assert!(Command::new("sh").args(["-c", line]).arg(blocks_of(peer)).status().unwrap().success(), "{line}");
+}
+
+#[test]
+fn a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted() {
+    let name = "safety::disks::a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted";
+    // There the test may mount file systems.
+    let Some(_mounts) = OwnNetwork::enter(name).unwrap() else { return };
+    let mut fleet = Fleet::start("crdt", &[Holder::Node, Holder::Node], &BRISK);
+    let leaving = fleet.id(0).to_owned();
+    fleet.peers[1].peer.stop().unwrap();
+    on_disk_of(
+        &fleet.peers[1],
+        "mv $0 $0.old && mkdir $0 $0.disk && mount -t tmpfs -o size=100m none $0.disk && cp -a $0.old/. $0.disk && \
+         mount --bind $0.disk $0",
+    );
+    for (fault, remedy) in [
+        ("mount -o remount,bind,ro $0", "mount -o remount,bind,rw $0"),
+        ("! cat /dev/zero 2>/dev/null >$0/filler", "rm $0/filler"),
+        ("umount --lazy $0", "mount --bind $0.disk $0"),
+    ] {
+        fleet.peers[1].peer.start().unwrap();
+        let cid = fleet.add(1, 1, &[0]).remove(0);
+        fleet.peers[0].until_pinned(&cid).unwrap();
+        until_safe(&fleet.peers[1]);
+        on_disk_of(&fleet.peers[1], fault);
+        fleet.ctl(&["peers", "drain", &leaving]);
+        let drain = until_drain(&fleet.peers[0], &leaving, |drain| {
+            drain.safe_to_switch_off || !drain.problems.is_empty()
+        });
+        println!("{fault}: {drain:?}");
+        assert!(!drain.safe_to_switch_off, "{fault}");
+
+        on_disk_of(&fleet.peers[1], remedy);
+        until_drain(&fleet.peers[0], &leaving, |drain| drain.safe_to_switch_off);
+        fleet.peers[1].peer.kill().and_then(|()| fleet.peers[1].peer.start()).unwrap();
+        fleet.assert_readable(1);
+        fleet.ctl(&["peers", "undrain", &leaving]);
+        fleet.peers[1].peer.stop().unwrap();
+    }
 }
