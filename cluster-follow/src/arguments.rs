@@ -3,7 +3,7 @@
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 use cluster_cli::Manuals;
-use cluster_daemon::config::IpfsKind;
+use cluster_config::IpfsKind;
 use std::path::PathBuf;
 
 /// Run follower peers of IPFS Clusters.

@@ -6,7 +6,8 @@ mod program;
 mod running;
 mod tasks;
 
-use cluster_daemon::{Environment, follow::FollowError, logging, memory, say};
+use cluster_config::Environment;
+use cluster_daemon::{follow::FollowError, logging, memory, say};
 use std::process::ExitCode;
 use tasks::TaskError;
 

@@ -3,7 +3,7 @@
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
 use cluster_cli::Program;
-use cluster_daemon::{Environment, program_folder};
+use cluster_config::{Environment, program_folder};
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 /// The parsed command line.

@@ -4,10 +4,8 @@ use cluster_client::{
     Client, ClientError, Credentials, Host, HostError, Scope, TrackerStatus,
     api_types::{CrdtHealth, Totals},
 };
-use cluster_daemon::{
-    Environment,
-    follow::{FollowError, Follower, SyncFigures, line},
-};
+use cluster_config::Environment;
+use cluster_daemon::follow::{FollowError, Follower, SyncFigures, line};
 use multiaddr::Protocol;
 use std::{
     io::{self, Write},

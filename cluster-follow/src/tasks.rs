@@ -5,12 +5,12 @@ use crate::{
     program::{GO_NAME, Parsed, Task},
     running::{Api, RunningError},
 };
+use cluster_config::{ConfigFormat, Environment};
 use cluster_daemon::{
-    Environment,
-    config::ConfigFormat,
     follow::{self, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState, StopAnswer},
-    printing, say,
+    say,
 };
+use cluster_runtime as printing;
 use std::{
     io::{self, BufWriter, Write},
     path::Path,

@@ -2,6 +2,7 @@
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 use cluster_cli::Manuals;
+use cluster_config::{ConsensusKind, IpfsKind};
 use cluster_daemon::{
     PeerId,
     command::{
@@ -9,7 +10,6 @@ use cluster_daemon::{
         RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert, StateCrdtDot,
         StateExport, StateImport, StateOptions, StateRestore, parse_allocation, parse_consensus,
     },
-    config::{ConsensusKind, IpfsKind},
     init::{InitOptions, JoinArgument},
 };
 use std::path::PathBuf;

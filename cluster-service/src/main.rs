@@ -3,7 +3,8 @@
 mod arguments;
 mod program;
 
-use cluster_daemon::{Environment, doctor::Report, logging, memory, say};
+use cluster_config::Environment;
+use cluster_daemon::{doctor::Report, logging, memory, say};
 use program::Parsed;
 use std::process::ExitCode;
 

@@ -3,7 +3,8 @@
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
 use cluster_cli::{Program, Stop};
-use cluster_daemon::{Command, Environment, program_folder};
+use cluster_config::{Environment, program_folder};
+use cluster_daemon::Command;
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 /// The parsed command line.

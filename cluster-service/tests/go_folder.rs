@@ -17,8 +17,8 @@ use std::{
 const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster-service");
 
 /// The configuration that `init` of Go IPFS Cluster 1.1.6 writes, and the RSA identity of an old peer.
-const GO_FILE: &str = include_str!("../../crates/daemon/tests/fixtures/go-service.json");
-const RSA: &str = include_str!("../../crates/daemon/tests/fixtures/rsa.json");
+const GO_FILE: &str = include_str!("../../crates/config/tests/fixtures/go-service.json");
+const RSA: &str = include_str!("../../crates/config/tests/fixtures/rsa.json");
 
 const PIN: &str = r#"{"cid":"QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn","name":"kept","type":"pin","max_depth":-1,
     "replication_factor_min":-1,"replication_factor_max":-1}"#;

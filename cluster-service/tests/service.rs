@@ -342,7 +342,7 @@ fn logs_as_json_are_an_object_a_line() {
 fn a_locked_folder_is_left_alone() {
     let (_parent, base) = new_base();
     run(&base, &["init"], &[], "");
-    let _held = cluster_daemon::ExecutionLock::acquire(&base).unwrap();
+    let _held = cluster_config::ExecutionLock::acquire(&base).unwrap();
     let lock = base.join("cluster.lock");
     for arguments in [&["daemon"][..], &["state", "export"], &["init", "-f"]] {
         let error = failed(&run(&base, arguments, &[], ""));

@@ -5,15 +5,14 @@
 //! turns their elements into pins. Changes of this peer: `pending` records them and `pack` writes them as a block.
 //!
 //! A peer that is far behind takes the state instead of the blocks (`reconcile`). Then no peer needs the old blocks:
-//! `floor` says which are pruned, and `chore` deletes them.
+//! `floor` says which are pruned, and `cleanup` deletes them.
 
 mod backend;
 mod block;
 mod block_id;
 mod broadcast;
-mod causes;
 pub mod check;
-mod chore;
+mod cleanup;
 mod dot;
 pub mod engine;
 mod floor;
@@ -22,6 +21,7 @@ mod mark;
 mod merge;
 mod pack;
 mod pending;
+mod pin_history;
 pub mod reconcile;
 mod repairs;
 pub mod rows;
@@ -33,12 +33,12 @@ pub use backend::{CrdtBackend, CrdtInput, CrdtOutput, MAX_OPEN_WALKS, Packing};
 pub use block::{Block, BlockError, Delta, Element, MAX_BLOCK, MAX_DELTA, MAX_PRIORITY, Tombstone};
 pub use block_id::{BlockId, BlockIdError};
 pub use broadcast::{Broadcast, BroadcastError};
-pub use causes::Causes;
 pub use dot::draw;
 pub use engine::{Batching, CrdtEngine, EngineConfig, EngineInput, EngineOutput};
 pub use floor::{Cut, Floor};
 pub use health::{WalkProgress, read_health, read_past, read_progress};
 pub use mark::Mark;
+pub use pin_history::PinHistory;
 pub use undelivered::UNDELIVERED_KEY;
 pub(crate) use undelivered::undelivered_above;
 pub use upgrade::upgrade;

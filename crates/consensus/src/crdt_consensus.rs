@@ -2,7 +2,7 @@
 
 use crate::{
     CrdtHistory,
-    crdt::{Causes, CrdtInput, read_health},
+    crdt::{CrdtInput, PinHistory, read_health},
 };
 use cluster_core::{
     PeerId, PinKey,
@@ -87,12 +87,13 @@ impl Consensus for CrdtConsensus {
     fn republish(&self, pins: Vec<PinKey>) -> BoxFuture<'_, Result<usize, StoreError>> {
         let store = self.store.clone();
         Box::pin(async move {
-            let read =
-                cluster_runtime::blocking(move || Causes::of(&*store.snapshot()?, &pins, MAX_REPUBLISHED));
-            let causes = read.await.unwrap_or(Err(StoreError::Closed))?;
-            let count = causes.len();
+            let read = cluster_runtime::blocking(move || {
+                PinHistory::of(&*store.snapshot()?, &pins, MAX_REPUBLISHED)
+            });
+            let pin_history = read.await.unwrap_or(Err(StoreError::Closed))?;
+            let count = pin_history.len();
             if count > 0 {
-                self.pinset.backend(CrdtInput::Republish(causes)).await;
+                self.pinset.backend(CrdtInput::Republish(pin_history)).await;
             }
             Ok(count)
         })

@@ -16,7 +16,7 @@ use cluster_core::{
     ports::{
         BoxFuture, Datastore, History, Rpc,
         datastore::{MAX_PAGE, StoreError, Tree},
-        history::{Past, PruneError, Standing},
+        history::{Past, PeerHistory, PruneError},
         rpc::CallError,
     },
 };
@@ -85,7 +85,7 @@ impl CrdtHistory {
         until(CATCH_UP, has).await?.then_some(()).ok_or(PruneError::Behind(Box::new(peer)))
     }
 
-    async fn standing_question(&self) -> Result<Question, CallError> {
+    async fn question_about_heads(&self) -> Result<Question, CallError> {
         Ok(self.read(|store| status_question(&*store.snapshot()?)).await.map_err(unreadable)?.0)
     }
 }
@@ -115,13 +115,13 @@ impl History for CrdtHistory {
         Box::pin(self.read(|store| read_past(&*store.snapshot()?)))
     }
 
-    fn standing(&self, peer: PeerId) -> BoxFuture<'_, Result<Standing, CallError>> {
+    fn history_of(&self, peer: PeerId) -> BoxFuture<'_, Result<PeerHistory, CallError>> {
         Box::pin(async move {
-            let question = self.standing_question().await?;
+            let question = self.question_about_heads().await?;
             let theirs = self.status(peer, &question).await?;
             let lacks_floor = matches!(&question.asked, Some(Asked::Status(ours)) if ours.floor.number > theirs.mark.number);
-            Ok(Standing {
-                has_pruned: !lacks_floor && !theirs.has_chore,
+            Ok(PeerHistory {
+                has_pruned: !lacks_floor && !theirs.has_cleanup,
                 is_catching_up: theirs.is_unfinished,
             })
         })
@@ -129,7 +129,7 @@ impl History for CrdtHistory {
 
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>> {
         Box::pin(async move {
-            let heads = self.status(peer, &self.standing_question().await?).await?.heads;
+            let heads = self.status(peer, &self.question_about_heads().await?).await?.heads;
             let has = || {
                 let heads = heads.clone();
                 self.read(move |store| {

@@ -56,3 +56,12 @@ impl Metric {
         self.valid && UnixNanos::from_millis(now) <= self.expires
     }
 }
+
+/// Whether the disk metric reports free or used space.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DiskMetric {
+    /// Free space in bytes. Allocation prefers peers with more free space.
+    FreeSpace,
+    /// Repository size in bytes. Allocation prefers peers with smaller repositories.
+    RepoSize,
+}

@@ -7,17 +7,17 @@
 mod balance;
 mod census;
 mod engine;
-mod lookout;
+mod liveness;
 mod progress;
-mod sites;
+mod spaces;
 mod step;
 mod sweep;
 
 pub use balance::Balance;
 pub use census::Census;
 pub use engine::{Planner, PlannerConfig, Repair};
-pub use lookout::{Candidacy, Role, Seen, Situation};
+pub use liveness::{Candidacy, Role, Seen, Situation};
 pub use progress::{Obstacle, Progress, Stuck};
-pub use sites::{Site, Sites};
-pub use step::{CopyState, Look};
+pub use spaces::{PeerSpace, PeerSpaces};
+pub use step::{CopyState, PinCopies};
 pub use sweep::{PageRequest, Source};

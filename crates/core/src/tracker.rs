@@ -7,7 +7,7 @@
 //! 1. The writer commits a row in a queued state and sends a *signal*. The tracker puts the pin's key into the *lane*
 //!    of that state, which is a queue.
 //! 2. When a request may start, the tracker takes a key out of a lane, reads its row again, and starts a [`Job`]: to
-//!    pin, to unpin, or to check whether the pin is still there. The worker in `cluster-peer` calls the IPFS daemon.
+//!    pin, to unpin, or to check whether the pin is still there. The worker in `cluster-coordination` calls the IPFS daemon.
 //! 3. The job ends. The tracker turns its result into a *transition* ([`TrackerInput`](crate::pinset::TrackerInput))
 //!    and hands it to the writer. Until the writer's next signal for the pin, the pin is *settling*: no other job
 //!    starts for it.

@@ -13,24 +13,19 @@ mod state;
 pub use config::{ConfigCommand, ConfigConvert, ConfigOptions};
 pub use error::CommandError;
 pub use ipfs::{IpfsCommand, NodeCommandError};
+pub use prepare::prepare;
 pub use state::StateOptions;
 
-pub use crate::{
-    prepared::Prepared,
-    state::{
-        CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand,
-        StateConvert, StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation,
-        parse_consensus,
-    },
+pub use cluster_config::Prepared;
+pub use cluster_state::{
+    CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
+    StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,
 };
 
-use crate::{
-    config::{Config, Environment, OpenApiError},
-    daemon::Bootstrap,
-    init::InitOptions,
-    state::BesideGo,
-};
+use crate::{daemon::Bootstrap, init::InitOptions};
+use cluster_config::{Config, Environment, OpenApiError};
 use cluster_core::{Multiaddr, Named};
+use cluster_state::BesideGo;
 use std::path::PathBuf;
 
 /// A subcommand of `cluster-service`, with its arguments.
@@ -115,7 +110,7 @@ fn run_daemon(options: DaemonOptions, environment: &Environment) -> Result<(), C
     if let Some(file) = &join_file {
         addresses.extend(parse_bootstrap(&std::fs::read_to_string(file).unwrap_or_default())?);
     }
-    let mut prepared = Prepared::load(&options.base, environment)?;
+    let mut prepared = prepare(&options.base, environment)?;
     options.adjust(&mut prepared.config);
     if !options.allow_open_api {
         check_open_apis(&prepared.config)?;

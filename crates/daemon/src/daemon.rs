@@ -3,27 +3,27 @@
 mod assembly;
 mod background_jobs;
 mod consensus;
-mod content_numbers;
+mod content_metrics;
 mod counts;
 mod drops;
 mod effects;
 mod error;
 mod events;
 mod forgotten_file;
-mod job_numbers;
+mod job_metrics;
 mod joining;
 mod listen;
 mod metrics_endpoint;
 mod names;
-mod node_numbers;
+mod node_metrics;
 mod node_pins;
 mod node_upkeep;
-mod numbers;
 mod opened_content;
+mod peer_metrics;
 mod public;
 mod public_file;
 mod raft_member;
-mod raft_numbers;
+mod raft_metrics;
 mod running_peer;
 pub(crate) mod settings;
 mod shared_settings;
@@ -32,11 +32,11 @@ mod traces;
 pub(crate) use counts::Counts;
 pub use error::DaemonError;
 pub use joining::Bootstrap;
-pub(crate) use public_file::PublicFile;
+pub(crate) use public_file::read_public_file;
 pub use raft_member::Membership;
 pub use running_peer::RunningPeer;
 
-use crate::prepared::Prepared;
+use cluster_config::Prepared;
 use cluster_runtime::StopSignal;
 use sd_notify::NotifyState;
 use std::time::Duration;
@@ -65,7 +65,7 @@ pub fn run(prepared: Prepared, bootstrap: &Bootstrap) -> Result<(), DaemonError>
     runtime.shutdown_timeout(Duration::from_secs(1));
     match result? {
         Membership::Kept => Ok(()),
-        Membership::Lost => Ok(crate::state::put_aside(&prepared)?),
+        Membership::Lost => Ok(cluster_state::put_aside(&prepared)?),
     }
 }
 

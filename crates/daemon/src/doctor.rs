@@ -5,7 +5,7 @@ mod content;
 mod machine;
 mod peers;
 
-use crate::{Config, Environment, ExecutionLock, Identity, config::OpenApiError};
+use cluster_config::{Config, Environment, ExecutionLock, Identity, OpenApiError};
 use rustix::process::Pid;
 use serde::Serialize;
 use std::{fmt::Display, fs, io, path::Path};

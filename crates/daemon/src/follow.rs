@@ -24,10 +24,9 @@ pub use remove::{RemoveAnswer, remove};
 pub use run::run;
 pub use stop::{StopAnswer, stop};
 
-use crate::{
-    Config, Environment, ExecutionLock, LockError,
-    config::{ConfigFiles, FOLLOWER_NODE, HttpApiConfig, Lookup},
-    lock::LockCause,
+use cluster_config::{
+    Config, ConfigFiles, Environment, ExecutionLock, FOLLOWER_NODE, HttpApiConfig, LockCause, LockError,
+    Lookup,
 };
 use std::{
     fs, io,
@@ -98,8 +97,14 @@ impl Follower {
     }
 
     fn load(&self, environment: &Environment, lookup: Lookup) -> Result<Config, FollowError> {
-        Config::load_follower(&self.base, &self.socket_text()?, environment, lookup)
-            .map_err(|source| FollowError::Config { path: self.base.clone(), source })
+        Config::load_follower(
+            &self.base,
+            &self.socket_text()?,
+            environment,
+            lookup,
+            crate::daemon::read_public_file,
+        )
+        .map_err(|source| FollowError::Config { path: self.base.clone(), source })
     }
 
     /// Locks the follower's folder. Fails immediately if it is already locked.
@@ -161,5 +166,5 @@ pub fn find_all(folder: &Path) -> Result<Vec<String>, FollowError> {
 
 /// Returns whether `base` has at least one configuration file. Having both TOML and JSON is reported later, on load.
 fn has_configuration(base: &Path) -> bool {
-    !matches!(ConfigFiles::of(base).existing(), Err(crate::ConfigError::Missing { .. }))
+    !matches!(ConfigFiles::of(base).existing(), Err(cluster_config::ConfigError::Missing { .. }))
 }

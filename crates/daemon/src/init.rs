@@ -10,15 +10,11 @@ pub use error::InitError;
 pub use join::{JoinArgument, JoinError};
 pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
-use crate::{
-    config::{
-        ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment,
-        IpfsKind, SourceUrl, TrustedPeers, source_text,
-    },
-    identity::Identity,
-    lock::ExecutionLock,
-};
 use choices::{parse_consensus, parse_datastore, parse_format, parse_peers, peers_named};
+use cluster_config::{
+    ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment,
+    ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
+};
 use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file};

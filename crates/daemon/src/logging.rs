@@ -9,7 +9,7 @@ mod status_line;
 pub use levels::{LogLevelError, LogLevels};
 pub(crate) use status_line::StatusLine;
 
-use crate::config::Environment;
+use cluster_config::Environment;
 use cluster_core::pasted::bare;
 use json_lines::JsonLines;
 use line_buffer::{LineBuffer, Lines};

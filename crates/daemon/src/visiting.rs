@@ -1,7 +1,7 @@
 //! Finds a peer at one of its addresses, without starting a peer, and says why that fails.
 
 use cluster_core::{ClusterSecret, Multiaddr, PeerId, ports::PeerCalls};
-use cluster_swarm::Visitor;
+use cluster_net::Visitor;
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use multiaddr::Protocol;
 use std::{sync::Arc, time::Duration};

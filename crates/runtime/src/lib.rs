@@ -8,6 +8,7 @@ mod feed;
 mod job_figures;
 mod new_file;
 mod pinset;
+mod printing;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod sorter;
@@ -26,6 +27,7 @@ pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
 pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
+pub use printing::print;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{blocking, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};

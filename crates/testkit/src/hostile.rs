@@ -22,7 +22,7 @@ use cluster_core::{
         swarm::{PeerEvent, Verdict},
     },
 };
-use cluster_swarm::{PubsubConfig, SwarmConfig};
+use cluster_net::{PubsubConfig, SwarmConfig};
 use libp2p::multiaddr::Protocol;
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
@@ -42,7 +42,7 @@ const PAUSE: Duration = Duration::from_millis(2);
 
 /// Returns the gossip topic on which a cluster with the default name announces its heads.
 pub fn heads_topic() -> String {
-    cluster_swarm::heads_topic(CLUSTER_NAME)
+    cluster_net::heads_topic(CLUSTER_NAME)
 }
 
 /// Publishes as fast as possible until `count` messages have been sent, not counting messages dropped because the send

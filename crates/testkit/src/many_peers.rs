@@ -1,8 +1,8 @@
 //! Runs many real peers in one process.
 
 use anyhow::{Context, Result};
+use cluster_config::Environment;
 use cluster_daemon::{
-    Environment,
     command::Prepared,
     daemon::{Bootstrap, RunningPeer},
 };
@@ -29,7 +29,7 @@ pub fn run(folders: &[PeerFolder], ready: impl FnOnce(), until: impl Future<Outp
         let mut peers = Vec::new();
         for folder in folders {
             let environment = Environment::of(folder.variables.clone());
-            let prepared = Prepared::load(&folder.base, &environment)?;
+            let prepared = cluster_daemon::command::prepare(&folder.base, &environment)?;
             let addresses = folder.join.iter().map(|address| address.parse()).collect::<Result<_, _>>();
             let addresses = addresses.context("an address to join is invalid")?;
             let bootstrap = Bootstrap { addresses, trusted: true, ..Bootstrap::default() };

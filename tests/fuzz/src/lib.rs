@@ -13,9 +13,9 @@ pub fn targets() -> impl Iterator<Item = Target> {
         cluster_names::fuzzing::TARGETS.as_slice(),
         cluster_consensus::fuzzing::TARGETS.as_slice(),
         cluster_api::fuzzing::TARGETS.as_slice(),
-        cluster_daemon::fuzzing::TARGETS.as_slice(),
-        cluster_public::fuzzing::TARGETS.as_slice(),
-        cluster_swarm::fuzzing::TARGETS.as_slice(),
+        cluster_config::fuzzing::TARGETS.as_slice(),
+        cluster_public_net::fuzzing::TARGETS.as_slice(),
+        cluster_net::fuzzing::TARGETS.as_slice(),
     ];
     all.into_iter().flatten().copied()
 }

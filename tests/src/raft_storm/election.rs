@@ -15,7 +15,7 @@ const POLL: Duration = Duration::from_millis(3);
 
 /// The state of Raft as a peer reports it.
 #[derive(Debug, Clone)]
-pub(super) struct Standing {
+pub(super) struct RaftStatus {
     pub(super) leader: Option<usize>,
     pub(super) term: u64,
     pub(super) leads: bool,
@@ -45,14 +45,14 @@ impl<'a> Watch<'a> {
     ///
     /// # Errors
     /// When it does not answer.
-    pub(super) fn standing_of(&mut self, cluster: &Cluster, peer: usize) -> Result<Standing> {
+    pub(super) fn standing_of(&mut self, cluster: &Cluster, peer: usize) -> Result<RaftStatus> {
         let (kills, mut connection) = self.connections.to(peer)?;
         let response = connection.request("GET", "/health/raft")?;
         self.connections.keep(peer, (kills, connection));
         ensure!(response.status == 200, "GET /health/raft of peer {peer}: status {}", response.status);
         let health: Value = serde_json::from_slice(&response.body)?;
         let members = health["members"].as_array().into_iter().flatten();
-        Ok(Standing {
+        Ok(RaftStatus {
             leader: health["leader"].as_str().and_then(|id| cluster.number_of(id)),
             term: health["term"].as_u64().context("no term")?,
             leads: health["state"] == "leader",
@@ -65,14 +65,14 @@ impl<'a> Watch<'a> {
     /// outdated.
     pub(super) fn leadership(&mut self, cluster: &Cluster) -> Option<Leadership> {
         let running = (0..cluster.peers.len()).filter(|peer| cluster.runs(*peer));
-        let standings: Vec<(usize, Standing)> =
+        let statuses: Vec<(usize, RaftStatus)> =
             running.filter_map(|peer| Some((peer, self.standing_of(cluster, peer).ok()?))).collect();
-        let leaders = standings.iter().filter(|(_, standing)| standing.leads);
-        let (leader, Standing { term, .. }) = leaders.max_by_key(|(_, standing)| standing.term)?;
-        let follows = |standing: &Standing| standing.term == *term && standing.leader == Some(*leader);
-        let followers = standings
+        let leaders = statuses.iter().filter(|(_, status)| status.leads);
+        let (leader, RaftStatus { term, .. }) = leaders.max_by_key(|(_, status)| status.term)?;
+        let follows = |status: &RaftStatus| status.term == *term && status.leader == Some(*leader);
+        let followers = statuses
             .iter()
-            .filter(|(peer, standing)| peer != leader && follows(standing) && standing.is_ready)
+            .filter(|(peer, status)| peer != leader && follows(status) && status.is_ready)
             .map(|(peer, _)| *peer)
             .collect::<Vec<_>>();
         let is_majority = followers.len() + 1 > cluster.peers.len() / 2;
@@ -107,9 +107,9 @@ impl<'a> Watch<'a> {
         let reachable = cluster.reachable_from(left[0]);
         while Instant::now() < until {
             for peer in left {
-                let Ok(standing) = self.standing_of(cluster, *peer) else { continue };
-                let is_here = standing.leader.is_some_and(|leader| reachable.contains(&leader));
-                if standing.term > before.term && is_here {
+                let Ok(status) = self.standing_of(cluster, *peer) else { continue };
+                let is_here = status.leader.is_some_and(|leader| reachable.contains(&leader));
+                if status.term > before.term && is_here {
                     return Some(Instant::now());
                 }
             }

@@ -38,17 +38,16 @@ pub(super) fn until_all_healthy(cluster: &mut Cluster, apis: &RestApis) -> Resul
     loop {
         cluster.check_running()?;
         let count = apis.count();
-        let standings: Vec<_> = (0..count).map(|peer| watch.standing_of(cluster, peer)).collect();
+        let statuses: Vec<_> = (0..count).map(|peer| watch.standing_of(cluster, peer)).collect();
         let is_healthy = |leader: Option<usize>| {
             leader.is_some()
-                && standings.iter().flatten().all(|s| s.is_ready && s.voters == count && s.leader == leader)
+                && statuses.iter().flatten().all(|s| s.is_ready && s.voters == count && s.leader == leader)
         };
-        if standings.iter().all(Result::is_ok)
-            && is_healthy(standings[0].as_ref().ok().and_then(|s| s.leader))
+        if statuses.iter().all(Result::is_ok) && is_healthy(statuses[0].as_ref().ok().and_then(|s| s.leader))
         {
             return Ok(());
         }
-        ensure!(Instant::now() < deadline, "the peers were not healthy within {LIMIT:?}: {standings:?}");
+        ensure!(Instant::now() < deadline, "the peers were not healthy within {LIMIT:?}: {statuses:?}");
         std::thread::sleep(POLL);
     }
 }

@@ -87,7 +87,7 @@ pub(super) fn query(arguments: &Arguments, settings: &ImportSettings) -> Result<
     }
     query.extend_pairs(settings.defaults().filter(|(name, _)| !given.contains(name)));
     let mut query = AddQuery::parse(&Query::parse(Some(&query.finish())), now())?;
-    query.wish.sharding = settings.sharding()?;
+    query.wish.folder_sharding = settings.sharding()?;
     Ok(query)
 }
 

@@ -1,8 +1,8 @@
 //! The Merkle-CRDT backend of the pinset's writer.
 
 use super::{
-    BlockId, Causes, Floor, Mark,
-    chore::Chore,
+    BlockId, Floor, Mark, PinHistory,
+    cleanup::Cleanup,
     reconcile::{HistoryInput, Unfinished},
     rows::{ElementRow, OpenRemovalRow, PendingRow, Stamp, WalkRow, decode_height},
 };
@@ -65,7 +65,7 @@ pub enum CrdtInput {
     /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
     /// repairs the pinsets of Go peers: a Go peer fetches a block it skipped only when a new block links to it, and
     /// rechecks a pin it failed to remove only when the removal is repeated.
-    Republish(Causes),
+    Republish(PinHistory),
     /// Merge these into the facts of the cluster, which are not part of the DAG.
     Facts(Facts),
     /// Set the packing mode. Switching to [`Packing::Immediate`] also packs any pending operations.
@@ -113,7 +113,7 @@ pub struct CrdtBackend {
     /// While some of this peer's blocks may be undelivered, a priority that none of them exceeds.
     pub(super) undelivered_to: Option<u64>,
     pub(super) floor: Floor,
-    pub(super) chore: Option<Chore>,
+    pub(super) cleanup: Option<Cleanup>,
     /// Whether a reconciliation is running. It is not resumed after a reload: the next one finds what is left.
     pub(super) is_reconciling: bool,
     pub(super) unfinished: Option<Unfinished>,
@@ -122,7 +122,7 @@ pub struct CrdtBackend {
     /// Whether the store has any [`OpenRemovalRow`]s: removals that must also be applied to blocks not fetched yet.
     pub(super) open_removals: bool,
     /// Old blocks to link to and removals to repeat in the next delta; see [`CrdtInput::Republish`].
-    pub(super) republish: Causes,
+    pub(super) republish: PinHistory,
     /// Operations accepted during the current store batch, to be packed into a delta before the batch is written.
     pub(super) open: BTreeMap<PinKey, PendingRow>,
     /// Whether the last [`CrdtOutput::Waiting`] reported pending operations. If so, a final report is due when none
@@ -156,13 +156,13 @@ impl CrdtBackend {
             run: None,
             undelivered_to: None,
             floor: Floor::default(),
-            chore: None,
+            cleanup: None,
             is_reconciling: false,
             unfinished: None,
             walk_stalled: false,
             pack_now: false,
             open_removals: false,
-            republish: Causes::default(),
+            republish: PinHistory::default(),
             open: BTreeMap::new(),
             reported_waiting: false,
             pending_rows: 0,
@@ -193,7 +193,7 @@ impl CrdtBackend {
     /// Returns whether blocks are merged now. During a reconciliation they are not: an old block could bring back a
     /// removed pin in a range that has been compared already.
     pub fn takes_blocks(&self) -> bool {
-        !self.is_reconciling && !self.chore.as_ref().is_some_and(Chore::drops_walks)
+        !self.is_reconciling && !self.cleanup.as_ref().is_some_and(Cleanup::drops_walks)
     }
 
     /// Returns whether the pinset has had the elements of a block. Those that it lacks were then removed.
@@ -266,14 +266,14 @@ impl Backend for CrdtBackend {
         self.outputs.clear();
         self.urgent = false;
         self.pack_now = false;
-        self.republish = Causes::default();
+        self.republish = PinHistory::default();
         self.open_removals = !staged.range(Tree::Frontier, OpenRemovalRow::PREFIX, 1)?.is_empty();
         self.pending_rows = counters.get(Counter::Pending);
         self.reported_waiting = self.pending_rows > 0;
         let view = staged.committed();
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
-        (self.floor, self.chore, self.unfinished) =
-            (Floor::read(view)?, Chore::read(view)?, Unfinished::read(view)?);
+        (self.floor, self.cleanup, self.unfinished) =
+            (Floor::read(view)?, Cleanup::read(view)?, Unfinished::read(view)?);
         self.undelivered_to = super::undelivered_above(view)?.map(|_| self.max_priority);
         self.is_reconciling = false;
         let heads = staged.prefix(Tree::Heads, &[])?;
@@ -328,13 +328,13 @@ impl Backend for CrdtBackend {
                 Ok(())
             }
             CrdtInput::Facts(facts) => facts.stage(mutation.staged),
-            CrdtInput::Republish(causes) => {
-                for id in causes.blocks {
+            CrdtInput::Republish(pin_history) => {
+                for id in pin_history.blocks {
                     if mutation.staged.has(Tree::Merged, &id.0)? {
                         self.republish.blocks.insert(id);
                     }
                 }
-                for (key, block) in causes.removed {
+                for (key, block) in pin_history.removed {
                     if mutation.staged.has(Tree::Tombstones, &ElementRow::key(&key, &block))? {
                         self.republish.removed.push((key, block));
                     }

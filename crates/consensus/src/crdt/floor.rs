@@ -99,7 +99,7 @@ impl Floor {
     }
 
     /// Returns whether the bytes of a merged block with this stamp are to go.
-    pub(super) fn is_above(&self, stamp: Stamp) -> bool {
+    pub(super) fn prunes(&self, stamp: Stamp) -> bool {
         self.covers(stamp) || (self.exists() && stamp.run.is_none() && stamp.priority <= self.height)
     }
 

@@ -3,7 +3,7 @@
 use super::{
     BlockId, Floor, MAX_OPEN_WALKS,
     backend::max_priority,
-    chore::Chore,
+    cleanup::Cleanup,
     reconcile::Unfinished,
     rows::{WalkRow, decode_height},
 };
@@ -100,7 +100,7 @@ pub fn read_past(view: &dyn Snapshot) -> Result<Past, StoreError> {
         heads: view.prefix(Tree::Heads, &[], PAGE)?.len() as u64,
         tombstones: Counters::read(view, Counter::Tombstones)?,
         pruned_at: floor.exists().then_some(UnixMillis(floor.time)),
-        is_pruning: Chore::read(view)?.is_some_and(|chore| !chore.drops_walks()),
+        is_pruning: Cleanup::read(view)?.is_some_and(|cleanup| !cleanup.drops_walks()),
         reconciling,
     })
 }

@@ -48,7 +48,7 @@ impl CrdtBackend {
             return Ok(());
         }
         if let Some(row) = mutation.staged.get(Tree::Merged, &id.0)? {
-            let is_wanted = |row: &MergedRow| row.is_absent && !self.floor.is_above(row.stamp);
+            let is_wanted = |row: &MergedRow| row.is_absent && !self.floor.prunes(row.stamp);
             if let Some(row) = MergedRow::decode(&row).filter(is_wanted) {
                 row.remove(mutation, id)?;
                 MergedRow::add(mutation, id, row.stamp, row.walk, Some(bytes));

@@ -1,7 +1,7 @@
 //! Packing operations into deltas (reference/wire-protocol.md#writing).
 
 use super::{
-    Block, BlockId, Causes, CrdtBackend, CrdtOutput, Delta, Element, MAX_DELTA, Tombstone,
+    Block, BlockId, CrdtBackend, CrdtOutput, Delta, Element, MAX_DELTA, PinHistory, Tombstone,
     rows::{ElementRow, MergedRow, OpenRemovalRow, PendingRow, Stamp, encode_height},
 };
 use cluster_core::{
@@ -91,7 +91,7 @@ impl CrdtBackend {
         // Republish only after the initial fetch of the DAG: a new delta must exceed the highest priority in the DAG,
         // which is unknown until then.
         if !self.is_held() {
-            let Causes { blocks, removed } = std::mem::take(&mut self.republish);
+            let PinHistory { blocks, removed } = std::mem::take(&mut self.republish);
             for (key, block) in removed {
                 draft = self.make_room(mutation, draft, removal_size(&key));
                 draft.repeat_removal(&key, block);

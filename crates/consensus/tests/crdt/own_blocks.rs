@@ -1,7 +1,7 @@
 //! Checks the encoding of the blocks that this implementation writes, using an independent decoder.
 
 use super::replica::{NOW, Replica, announced};
-use cluster_consensus::crdt::{Block, BlockId, Causes, CrdtInput, CrdtOutput, MAX_DELTA, Packing};
+use cluster_consensus::crdt::{Block, BlockId, CrdtInput, CrdtOutput, MAX_DELTA, Packing, PinHistory};
 use cluster_core::{
     Cid, Pin, PinKey,
     ports::{
@@ -360,7 +360,7 @@ fn a_delta_without_elements_links_to_old_blocks_anew() {
     let blocks: Vec<BlockId> = ["a", "b", "c"].iter().map(|name| announced(&one.pin(&c1(), name))).collect();
     let before = [Tree::Elements, Tree::Tombstones, Tree::Fingerprint].map(|tree| one.rows(tree));
     let never_here = BlockId([7; 32]);
-    let id = announced(&one.apply(CrdtInput::Republish(Causes {
+    let id = announced(&one.apply(CrdtInput::Republish(PinHistory {
         blocks: [blocks[1], blocks[0], blocks[2], never_here].into(),
         removed: Vec::new(),
     })));
@@ -393,8 +393,8 @@ fn a_removal_is_repeated_and_changes_nothing() {
     let trees = [Tree::Elements, Tree::Tombstones, Tree::Fingerprint, Tree::Pins];
     let before = trees.map(|tree| one.rows(tree));
     let removed = [blocks[0], blocks[1], BlockId([7; 32])].map(|block| (PinKey::from_cid(&c1()), block));
-    let causes = Causes { removed: removed.into(), ..Causes::default() };
-    let id = announced(&one.apply(CrdtInput::Republish(causes)));
+    let pin_history = PinHistory { removed: removed.into(), ..PinHistory::default() };
+    let id = announced(&one.apply(CrdtInput::Republish(pin_history)));
     let own = decode(&one.block(&id));
     let multihash = |block: &BlockId| [[0x12, 0x20].as_slice(), &block.0].concat();
     let said: Vec<Vec<u8>> = own.tombstones.into_iter().map(|(_, id)| id).collect();
@@ -405,7 +405,8 @@ fn a_removal_is_repeated_and_changes_nothing() {
 
     // Repeating an old removal must not remove a pin that has since been re-added, on this replica or any other.
     let again = announced(&one.pin(&c1(), "c"));
-    let repeated = Causes { removed: vec![(PinKey::from_cid(&c1()), blocks[0])], ..Causes::default() };
+    let repeated =
+        PinHistory { removed: vec![(PinKey::from_cid(&c1()), blocks[0])], ..PinHistory::default() };
     let last = announced(&one.apply(CrdtInput::Republish(repeated)));
     assert_eq!(one.name(&c1()).as_deref(), Some("c"));
     let mut other = Replica::new(Packing::Immediate);

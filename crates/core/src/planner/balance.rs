@@ -3,7 +3,7 @@
 //! The peers give in turn, the fullest first. A copy moves only from above the mean fill to below it, so none moves back.
 //! The fills are read once and then kept up to date here, because Kubo reports no less before it collects garbage.
 
-use super::{Look, Sites};
+use super::{PeerSpaces, PinCopies};
 use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ struct Pass {
 #[derive(Debug, Clone)]
 pub struct Balance {
     /// All running peers.
-    sites: Sites,
+    spaces: PeerSpaces,
     /// The bytes of each peer that takes part, with the moves so far.
     held: BTreeMap<PeerId, u64>,
     /// The passes that are left, the present one last.
@@ -37,13 +37,14 @@ pub struct Balance {
 
 impl Balance {
     /// Begins a rebalance among those `sites` that know their fill, and for which `stays` is true.
-    pub fn new(sites: Sites, stays: impl Fn(&PeerId) -> bool) -> Self {
-        let able = sites.0.iter().filter(|(peer, site)| stays(peer) && site.may_confirm && site.capacity > 0);
-        let held = able.filter_map(|(peer, site)| Some((*peer, site.held?))).collect();
-        let deepest = sites.0.values().map(|site| site.tags.len()).max().unwrap_or(0);
+    pub fn new(spaces: PeerSpaces, stays: impl Fn(&PeerId) -> bool) -> Self {
+        let able =
+            spaces.0.iter().filter(|(peer, space)| stays(peer) && space.may_confirm && space.capacity > 0);
+        let held = able.filter_map(|(peer, space)| Some((*peer, space.held?))).collect();
+        let deepest = spaces.0.values().map(|space| space.tags.len()).max().unwrap_or(0);
         let passes_at = |depth| [true, true, false].map(|may_cross| Pass { depth, may_cross });
         let passes = (0..=deepest).rev().flat_map(passes_at).collect();
-        let mut balance = Self { sites, held, passes, givers: Vec::new(), after: None };
+        let mut balance = Self { spaces, held, passes, givers: Vec::new(), after: None };
         balance.line_up_givers();
         balance.skip_to_giver();
         balance
@@ -90,7 +91,7 @@ impl Balance {
 
     /// Lists the peers that share the first `depth` tags of `peer`.
     fn neighbours(&self, peer: &PeerId, depth: usize) -> Vec<PeerId> {
-        let tags = |peer| self.sites.0[peer].tags.iter().take(depth);
+        let tags = |peer| self.spaces.0[peer].tags.iter().take(depth);
         self.held.keys().filter(|other| tags(*other).eq(tags(peer))).copied().collect()
     }
 
@@ -107,15 +108,17 @@ impl Balance {
     }
 
     /// Moves the present giver's copy if that evens the fills. Returns the taker.
-    pub fn offer(&mut self, look: &Look) -> Option<PeerId> {
-        let is_settled = look.size > 0 && look.pin.allocations.iter().all(|peer| look.is_complete_on(peer));
-        let (giver, taker) = (*self.givers.last()?, self.taker(&look.pin, look.size).filter(|_| is_settled)?);
+    pub fn offer(&mut self, found: &PinCopies) -> Option<PeerId> {
+        let is_settled =
+            found.size > 0 && found.pin.allocations.iter().all(|peer| found.is_complete_on(peer));
+        let (giver, taker) =
+            (*self.givers.last()?, self.taker(&found.pin, found.size).filter(|_| is_settled)?);
         // A pin that has fewer holders than its maximum gains one instead.
-        if HolderSet::of(&look.pin).is_some_and(|set| set.peers.len() == set.max) {
-            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(look.size));
+        if HolderSet::of(&found.pin).is_some_and(|set| set.peers.len() == set.max) {
+            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size));
         }
-        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(look.size));
-        self.sites.reserve(&taker, look.size);
+        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(found.size));
+        self.spaces.reserve(&taker, found.size);
         Some(taker)
     }
 
@@ -123,13 +126,13 @@ impl Balance {
         let giver = self.givers.last().filter(|giver| !pin.named.contains(giver))?;
         let set = HolderSet::of(pin).filter(|set| !set.is_irregular() && set.peers.contains(giver))?;
         let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
-        let crowding = |peer: &PeerId| self.sites.crowding(&self.sites.0[peer], &others);
+        let crowding = |peer: &PeerId| self.spaces.crowding(&self.spaces.0[peer], &others);
         let (as_it_is, pass) = (crowding(giver), self.passes.last()?);
         let neighbours = self.neighbours(giver, pass.depth);
         let allowed = Vec::from_iter(neighbours.iter().copied().filter(|peer| crowding(peer) <= as_it_is));
         // If the two means differ, a peer that goes beyond either may have to undo that in a later pass.
         let means = [self.mean(&neighbours), self.mean(&allowed)];
-        let share = |peer| size as f64 / self.sites.0[peer].capacity as f64;
+        let share = |peer| size as f64 / self.spaces.0[peer].capacity as f64;
         let suits = |taker, mean: f64| {
             let (given, taken) = (self.fill(giver) - share(giver), self.fill(taker) + share(taker));
             let stay_on_their_sides = given >= mean * (1.0 - TOLERANCE) && taken <= mean * (1.0 + TOLERANCE);
@@ -137,7 +140,7 @@ impl Balance {
                 && (stay_on_their_sides || (pass.may_cross && given >= taken * (1.0 - TOLERANCE)))
         };
         let able = allowed.iter().filter(|taker| {
-            means.iter().all(|mean| suits(*taker, *mean)) && self.sites.can_take(taker, &set.peers, size)
+            means.iter().all(|mean| suits(*taker, *mean)) && self.spaces.can_take(taker, &set.peers, size)
         });
         able.min_by(|a, b| self.fill(a).total_cmp(&self.fill(b))).copied()
     }
@@ -148,11 +151,11 @@ impl Balance {
     }
 
     fn mean(&self, pool: &[PeerId]) -> f64 {
-        let capacity: f64 = pool.iter().map(|peer| self.sites.0[peer].capacity as f64).sum();
+        let capacity: f64 = pool.iter().map(|peer| self.spaces.0[peer].capacity as f64).sum();
         pool.iter().map(|peer| self.held[peer] as f64).sum::<f64>() / capacity
     }
 
     fn fill(&self, peer: &PeerId) -> f64 {
-        self.held[peer] as f64 / self.sites.0[peer].capacity as f64
+        self.held[peer] as f64 / self.spaces.0[peer].capacity as f64
     }
 }

@@ -2,8 +2,8 @@
 //! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
 
 use super::{
-    Balance, Candidacy, Look, Obstacle, PageRequest, Progress, Role, Sites, Situation, Source,
-    lookout::{Lookout, Standing, Standings},
+    Balance, Candidacy, Obstacle, PageRequest, PeerSpaces, PinCopies, Progress, Role, Situation, Source,
+    liveness::{FailureDetector, Liveness, LivenessOfPeers},
     step::{Rule, Step},
     sweep::Sweep,
 };
@@ -65,20 +65,20 @@ struct Move {
 #[derive(Debug)]
 pub struct Planner {
     config: PlannerConfig,
-    lookout: Lookout,
+    detector: FailureDetector,
     work: Work,
 }
 
 /// What only the peer that plans knows.
 #[derive(Debug, Default)]
 struct Work {
-    standings: Standings,
+    liveness: LivenessOfPeers,
     /// The lists that have pins to look at.
     sources: BTreeSet<Source>,
     /// For each peer, its last count of misfits, and whether some of them may be left.
     misfits: BTreeMap<PeerId, (u64, bool)>,
     is_rebalancing: bool,
-    sites: Sites,
+    spaces: PeerSpaces,
     surveyed: Option<UnixMillis>,
     sweep: Option<Sweep>,
     sweep_due: UnixMillis,
@@ -93,12 +93,12 @@ struct Work {
 impl Planner {
     /// Makes a planner that has observed nothing.
     pub fn new(config: PlannerConfig) -> Self {
-        Self { config, lookout: Lookout::default(), work: Work::default() }
+        Self { config, detector: FailureDetector::default(), work: Work::default() }
     }
 
     /// Returns this peer's offer to plan, for its ping.
     pub fn candidacy(&self) -> Option<Candidacy> {
-        self.lookout.candidacy(&self.config)
+        self.detector.candidacy(&self.config)
     }
 
     /// Returns what is in flight and what is stuck.
@@ -108,13 +108,13 @@ impl Planner {
 
     /// Takes in the situation. The rest of the round is for [`Role::Plans`] only. `now` is from a steady clock.
     pub fn observe(&mut self, now: UnixMillis, situation: &Situation) -> Role {
-        let (role, standings) = self.lookout.observe(now, situation, &self.config);
-        let awaits_peer = self.lookout.awaits_peer(now, situation, self.config.grace_period);
+        let (role, liveness) = self.detector.observe(now, situation, &self.config);
+        let awaits_peer = self.detector.awaits_peer(now, situation, self.config.grace_period);
         if role != Role::Plans || situation.is_paused {
             self.work = Work::default();
             return if role == Role::Plans { Role::StandsBy } else { role };
         }
-        self.work.observe(now, situation, standings, situation.is_rebalancing && !awaits_peer);
+        self.work.observe(now, situation, liveness, situation.is_rebalancing && !awaits_peer);
         role
     }
 
@@ -127,14 +127,14 @@ impl Planner {
     }
 
     /// Takes in the peers' space, and the counts of the pinset.
-    pub fn on_survey(&mut self, now: UnixMillis, mut sites: Sites, sets: &[(HolderSet, u64)]) {
+    pub fn on_survey(&mut self, now: UnixMillis, mut spaces: PeerSpaces, sets: &[(HolderSet, u64)]) {
         let work = &mut self.work;
         for Move { size, targets, .. } in work.moves.values() {
-            targets.iter().for_each(|target| sites.reserve(target, *size));
+            targets.iter().for_each(|target| spaces.reserve(target, *size));
         }
-        (work.sites, work.surveyed) = (sites, Some(now));
+        (work.spaces, work.surveyed) = (spaces, Some(now));
         if work.is_sweep_due(now) {
-            let sweep = work.sweep.insert(Sweep::over(sets, &work.standings));
+            let sweep = work.sweep.insert(Sweep::over(sets, &work.liveness));
             for (peer, (_, some_left)) in &mut work.misfits {
                 if std::mem::take(some_left) {
                     sweep.add_misfits(*peer);
@@ -142,9 +142,9 @@ impl Planner {
             }
             work.end_sweep_if_done(now);
             work.surveyed = work.surveyed.filter(|_| work.sweep.is_some());
-        } else if work.may_begin_balance(now) && !work.sites.is_measuring() {
-            let stays = |peer: &PeerId| work.standings.of(peer) == Standing::Staying;
-            work.balance = Some(Balance::new(work.sites.clone(), stays));
+        } else if work.may_begin_balance(now) && !work.spaces.is_measuring() {
+            let stays = |peer: &PeerId| work.liveness.of(peer) == Liveness::Staying;
+            work.balance = Some(Balance::new(work.spaces.clone(), stays));
         }
     }
 
@@ -159,13 +159,13 @@ impl Planner {
         self.work.moves.keys().cloned().collect()
     }
 
-    /// Takes in a look at each pin of [`Planner::moving`] that is still in the pinset.
-    pub fn on_moving(&mut self, now: UnixMillis, looks: &[Look]) -> Vec<Repair> {
-        let mut looks: BTreeMap<_, _> = looks.iter().map(|look| (look.pin.key(), look)).collect();
+    /// Takes in the copies of each pin of [`Planner::moving`] that is still in the pinset.
+    pub fn on_moving(&mut self, now: UnixMillis, surveyed: &[PinCopies]) -> Vec<Repair> {
+        let mut surveyed: BTreeMap<_, _> = surveyed.iter().map(|found| (found.pin.key(), found)).collect();
         let mut repairs = Vec::new();
         for key in self.moving() {
-            let (step, look) = match looks.remove(&key) {
-                Some(look) => (self.rule().next_step(look), Some(look)),
+            let (step, found) = match surveyed.remove(&key) {
+                Some(found) => (self.rule().next_step(found), Some(found)),
                 None => (Step::Rest, None),
             };
             let is_young = self.work.moves.get(&key).is_some_and(|moving| now.since(moving.began) < PATIENCE);
@@ -173,7 +173,8 @@ impl Planner {
                 continue;
             }
             let Some(ended) = self.work.end_move(&key) else { continue };
-            let done = ended.targets.iter().filter(|peer| look.is_some_and(|look| look.is_complete_on(peer)));
+            let done =
+                ended.targets.iter().filter(|peer| found.is_some_and(|found| found.is_complete_on(peer)));
             let (done, progress) = (done.count() as u64, &mut self.work.progress);
             progress.copies_done += done;
             progress.bytes_done = progress.bytes_done.saturating_add(ended.size.saturating_mul(done));
@@ -209,29 +210,34 @@ impl Planner {
         Some(PageRequest { source, after, limit: usize::try_from(slots).unwrap_or(PAGE).clamp(32, PAGE) })
     }
 
-    /// Returns whether the planner needs a look at `pin`, which is on the page.
+    /// Returns whether the planner needs to know the copies of `pin`, which is on the page.
     pub fn concerns(&self, pin: &Pin) -> bool {
-        let Work { sweep, balance, moves, standings, .. } = &self.work;
+        let Work { sweep, balance, moves, liveness, .. } = &self.work;
         !moves.contains_key(&pin.key())
             && match (sweep, balance) {
-                (Some(sweep), _) => sweep.concerns(pin, standings),
+                (Some(sweep), _) => sweep.concerns(pin, liveness),
                 (None, balance) => balance.as_ref().is_some_and(|balance| balance.concerns(pin)),
             }
     }
 
-    /// Takes in a look at each pin of the page that [concerns](Planner::concerns) the planner. `last` is the last key of
+    /// Takes in the copies of each pin of the page that [concerns](Planner::concerns) the planner. `last` is the last key of
     /// the page; `None` if the list ends with it. Also returns whether the whole page was dealt with.
-    pub fn on_page(&mut self, now: UnixMillis, looks: &[Look], last: Option<PinKey>) -> (Vec<Repair>, bool) {
+    pub fn on_page(
+        &mut self,
+        now: UnixMillis,
+        surveyed: &[PinCopies],
+        last: Option<PinKey>,
+    ) -> (Vec<Repair>, bool) {
         let (mut repairs, mut reached) = (Vec::new(), None);
-        let handled = looks.iter().take_while(|look| {
+        let handled = surveyed.iter().take_while(|found| {
             let is_handled = match self.work.sweep {
-                Some(_) => self.sweep_pin(now, look, &mut repairs),
-                None => self.balance_pin(now, look, &mut repairs),
+                Some(_) => self.sweep_pin(now, found, &mut repairs),
+                None => self.balance_pin(now, found, &mut repairs),
             };
-            reached = is_handled.then(|| look.pin.key()).or(reached.take());
+            reached = is_handled.then(|| found.pin.key()).or(reached.take());
             is_handled
         });
-        let (is_whole, work) = (handled.count() == looks.len(), &mut self.work);
+        let (is_whole, work) = (handled.count() == surveyed.len(), &mut self.work);
         if is_whole || reached.is_some() {
             let key = if is_whole { last } else { reached };
             match (&mut work.sweep, &mut work.balance) {
@@ -244,7 +250,7 @@ impl Planner {
     }
 
     fn rule(&self) -> Rule<'_> {
-        Rule { standings: &self.work.standings, sites: &self.work.sites, heals: self.config.heals }
+        Rule { liveness: &self.work.liveness, spaces: &self.work.spaces, heals: self.config.heals }
     }
 
     fn can_afford(&self, copies: usize, size: u64) -> bool {
@@ -255,9 +261,9 @@ impl Planner {
     }
 
     /// Returns false if the pin has to wait for the budget.
-    fn sweep_pin(&mut self, now: UnixMillis, look: &Look, repairs: &mut Vec<Repair>) -> bool {
-        let (step, key) = (self.rule().next_step(look), look.pin.key());
-        if matches!(&step, Step::Widen(targets) | Step::Wait(targets) if !self.can_afford(targets.len(), look.size))
+    fn sweep_pin(&mut self, now: UnixMillis, found: &PinCopies, repairs: &mut Vec<Repair>) -> bool {
+        let (step, key) = (self.rule().next_step(found), found.pin.key());
+        if matches!(&step, Step::Widen(targets) | Step::Wait(targets) if !self.can_afford(targets.len(), found.size))
         {
             return false;
         }
@@ -269,33 +275,34 @@ impl Planner {
         }
         match step {
             Step::Rest => {}
-            Step::Stuck(obstacle) => sweep.note(obstacle, &look.pin),
+            Step::Stuck(obstacle) => sweep.note(obstacle, &found.pin),
             Step::Narrow(allocations) => {
                 work.last_busy = Some(now);
                 repairs.push(Repair { key, allocations });
             }
-            Step::Wait(targets) => work.begin_move(now, look, targets),
+            Step::Wait(targets) => work.begin_move(now, found, targets),
             Step::Widen(targets) => {
-                repairs.push(Repair { key, allocations: [&look.pin.allocations[..], &targets].concat() });
-                work.begin_move(now, look, targets);
+                repairs.push(Repair { key, allocations: [&found.pin.allocations[..], &targets].concat() });
+                work.begin_move(now, found, targets);
             }
         }
         true
     }
 
     /// Returns false if the pin has to wait for the budget.
-    fn balance_pin(&mut self, now: UnixMillis, look: &Look, repairs: &mut Vec<Repair>) -> bool {
-        if !self.can_afford(1, look.size) {
+    fn balance_pin(&mut self, now: UnixMillis, found: &PinCopies, repairs: &mut Vec<Repair>) -> bool {
+        if !self.can_afford(1, found.size) {
             return false;
         }
         if let Some(balance) = &mut self.work.balance
             && let Some((giver, _)) = balance.place()
-            && let Some(taker) = balance.offer(look)
+            && let Some(taker) = balance.offer(found)
         {
             // The giver comes last, so it is the one that goes.
-            let others = look.pin.allocations.iter().copied().filter(|peer| *peer != giver);
-            repairs.push(Repair { key: look.pin.key(), allocations: others.chain([taker, giver]).collect() });
-            self.work.begin_move(now, look, vec![taker]);
+            let others = found.pin.allocations.iter().copied().filter(|peer| *peer != giver);
+            repairs
+                .push(Repair { key: found.pin.key(), allocations: others.chain([taker, giver]).collect() });
+            self.work.begin_move(now, found, vec![taker]);
         }
         true
     }
@@ -306,17 +313,17 @@ impl Work {
         &mut self,
         now: UnixMillis,
         situation: &Situation,
-        standings: Standings,
+        liveness: LivenessOfPeers,
         is_rebalancing: bool,
     ) {
         let mut sources = BTreeSet::new();
-        let mut is_news = standings != self.standings;
-        self.misfits.retain(|peer, _| standings.of(peer).is_up());
+        let mut is_news = liveness != self.liveness;
+        self.misfits.retain(|peer, _| liveness.of(peer).is_up());
         for (peer, seen) in &situation.peers {
-            if seen.pins > 0 && !standings.of(peer).keeps_pins() {
+            if seen.pins > 0 && !liveness.of(peer).keeps_pins() {
                 sources.insert(Source::Allocated(*peer));
                 // Its pins may have fewer copies than those that the sweep has reached.
-                self.sweep.take_if(|_| self.standings.of(peer).keeps_pins());
+                self.sweep.take_if(|_| self.liveness.of(peer).keeps_pins());
             }
             if seen.misfits > 0 && seen.is_up {
                 let (count, some_left) = self.misfits.entry(*peer).or_default();
@@ -337,7 +344,7 @@ impl Work {
         {
             (self.sweep_due, self.idle_sweeps) = (now, 0);
         }
-        if !is_rebalancing || standings != self.standings {
+        if !is_rebalancing || liveness != self.liveness {
             self.balance = None;
         }
         if is_rebalancing && !self.is_rebalancing {
@@ -350,7 +357,7 @@ impl Work {
         }
         self.last_busy = self.last_busy.max((!self.moves.is_empty()).then_some(now));
         self.progress.busy_for = self.busy_since.map(|since| now.since(since)).unwrap_or_default();
-        (self.standings, self.sources, self.is_rebalancing) = (standings, sources, is_rebalancing);
+        (self.liveness, self.sources, self.is_rebalancing) = (liveness, sources, is_rebalancing);
     }
 
     fn is_sweep_due(&self, now: UnixMillis) -> bool {
@@ -379,13 +386,13 @@ impl Work {
         }
     }
 
-    fn begin_move(&mut self, now: UnixMillis, look: &Look, targets: Vec<PeerId>) {
-        targets.iter().for_each(|target| self.sites.reserve(target, look.size));
+    fn begin_move(&mut self, now: UnixMillis, found: &PinCopies, targets: Vec<PeerId>) {
+        targets.iter().for_each(|target| self.spaces.reserve(target, found.size));
         self.progress.copies += targets.len() as u64;
         self.progress.bytes =
-            self.progress.bytes.saturating_add(look.size.saturating_mul(targets.len() as u64));
+            self.progress.bytes.saturating_add(found.size.saturating_mul(targets.len() as u64));
         self.busy_since.get_or_insert(now);
-        self.moves.insert(look.pin.key(), Move { began: now, size: look.size, targets });
+        self.moves.insert(found.pin.key(), Move { began: now, size: found.size, targets });
     }
 
     fn end_move(&mut self, key: &PinKey) -> Option<Move> {

@@ -4,8 +4,8 @@
 //! that are fit to hold the pin. A replacement is appended, so it drops out by itself if the old holder returns.
 
 use super::{
-    Obstacle, Site, Sites,
-    lookout::{Standing, Standings},
+    Obstacle, PeerSpace, PeerSpaces,
+    liveness::{Liveness, LivenessOfPeers},
 };
 use crate::{PeerId, Pin, pinset::holder_sets::HolderSet};
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ pub enum CopyState {
 
 /// A pin, and what its running holders say about it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Look {
+pub struct PinCopies {
     /// The pin.
     pub pin: Pin,
     /// The state of each copy. A peer is missing if it did not answer, does not know of the pin yet, or has another error.
@@ -41,7 +41,7 @@ pub struct Look {
     pub size: u64,
 }
 
-impl Look {
+impl PinCopies {
     /// Returns whether `peer` has said that its copy is complete.
     pub fn is_complete_on(&self, peer: &PeerId) -> bool {
         self.copies.get(peer) == Some(&CopyState::Complete)
@@ -63,32 +63,32 @@ pub(super) enum Step {
 
 /// What the rule depends on, besides the pin.
 pub(super) struct Rule<'a> {
-    pub(super) standings: &'a Standings,
-    pub(super) sites: &'a Sites,
+    pub(super) liveness: &'a LivenessOfPeers,
+    pub(super) spaces: &'a PeerSpaces,
     /// Whether a pin with too few allocations gets more, even if none of them is in trouble.
     pub(super) heals: bool,
 }
 
 impl Rule<'_> {
-    pub(super) fn next_step(&self, look: &Look) -> Step {
-        let Some(HolderSet { min, max, .. }) = HolderSet::of(&look.pin) else { return Step::Rest };
-        let (standing, copy) = (|peer| self.standings.of(peer), |peer| look.copies.get(peer).copied());
-        let has_source = look.copies.keys().any(|peer| look.is_complete_on(peer));
+    pub(super) fn next_step(&self, found: &PinCopies) -> Step {
+        let Some(HolderSet { min, max, .. }) = HolderSet::of(&found.pin) else { return Step::Rest };
+        let (liveness, copy) = (|peer| self.liveness.of(peer), |peer| found.copies.get(peer).copied());
+        let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
         let is_unfit = |peer| match copy(peer) {
             Some(CopyState::NoRoom) => true,
             Some(CopyState::NotFetched { attempts }) => has_source && attempts >= ATTEMPTS,
             _ => false,
         };
         let (mut keepers, mut others) = (Vec::new(), Vec::new());
-        for peer in &look.pin.allocations {
+        for peer in &found.pin.allocations {
             if !keepers.contains(peer) && !others.contains(peer) {
-                let keeps = keepers.len() < max && standing(peer).keeps_pins() && !is_unfit(peer);
+                let keeps = keepers.len() < max && liveness(peer).keeps_pins() && !is_unfit(peer);
                 if keeps { &mut keepers } else { &mut others }.push(*peer);
             }
         }
-        let unfit = look.pin.allocations.iter().filter(|peer| is_unfit(peer)).count();
+        let unfit = found.pin.allocations.iter().filter(|peer| is_unfit(peer)).count();
         let has_part_at_most = |peer| match copy(peer) {
-            Some(CopyState::Fetching) => standing(peer) == Standing::Leaving { is_up: true },
+            Some(CopyState::Fetching) => liveness(peer) == Liveness::Leaving { is_up: true },
             state => matches!(state, Some(CopyState::NotFetched { .. })),
         };
         // Then nobody waits for a complete copy. The release rule keeps what they have, and the keepers fetch what there is.
@@ -99,8 +99,8 @@ impl Rule<'_> {
 
         if keepers.len() < max && (!others.is_empty() || (keepers.len() < min && self.heals)) {
             // Each peer that tries keeps what it got. So content that fits nowhere must not go round the whole cluster.
-            let fresh = if unfit > max { Vec::new() } else { self.choose(look, &keepers, &others, max) };
-            let comes_from_outside = unfit > 0 || !look.pin.options.origins.is_empty();
+            let fresh = if unfit > max { Vec::new() } else { self.choose(found, &keepers, &others, max) };
+            let comes_from_outside = unfit > 0 || !found.pin.options.origins.is_empty();
             if !has_source && !comes_from_outside {
                 let may_swap = others_are_no_source && keepers.len() + fresh.len() >= min;
                 return if may_swap {
@@ -113,34 +113,34 @@ impl Rule<'_> {
                 return Step::Widen(fresh);
             }
             // Narrowing now would leave the pin with fewer copies for good.
-            let mut away = self.standings.away(|peer| self.sites.0.contains_key(peer));
-            if self.heals && away.any(|peer| !look.pin.allocations.contains(peer)) {
+            let mut away = self.liveness.away(|peer| self.spaces.0.contains_key(peer));
+            if self.heals && away.any(|peer| !found.pin.allocations.contains(peer)) {
                 return Step::Stuck(Obstacle::HolderAway);
             }
         }
-        self.wait_or_narrow(look, keepers, &others, (min, max))
+        self.wait_or_narrow(found, keepers, &others, (min, max))
     }
 
-    fn choose(&self, look: &Look, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {
+    fn choose(&self, found: &PinCopies, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {
         // A peer that gives up its copy does so only on the word of peers that may confirm.
         let must_confirm =
-            others.iter().filter_map(|peer| self.sites.0.get(peer)).any(|site| site.may_confirm);
+            others.iter().filter_map(|peer| self.spaces.0.get(peer)).any(|space| space.may_confirm);
         let has_surplus = |peer: &&PeerId| {
-            !look.pin.allocations.contains(peer)
-                && self.standings.of(peer) == Standing::Staying
-                && self.sites.0.get(peer).is_some_and(|site| site.may_confirm)
+            !found.pin.allocations.contains(peer)
+                && self.liveness.of(peer) == Liveness::Staying
+                && self.spaces.0.get(peer).is_some_and(|space| space.may_confirm)
         };
         let mut staying = keepers.to_vec();
         // These need neither room nor a transfer.
-        staying.extend(look.copies.keys().filter(has_surplus).take(max - keepers.len()));
+        staying.extend(found.copies.keys().filter(has_surplus).take(max - keepers.len()));
         while staying.len() < max {
             let holders = [&staying, others].concat();
-            let admit = |peer: &PeerId, site: &Site| {
-                self.standings.of(peer) == Standing::Staying
-                    && (site.may_confirm || !must_confirm)
-                    && self.sites.can_take(peer, &holders, look.size)
+            let admit = |peer: &PeerId, space: &PeerSpace| {
+                self.liveness.of(peer) == Liveness::Staying
+                    && (space.may_confirm || !must_confirm)
+                    && self.spaces.can_take(peer, &holders, found.size)
             };
-            let Some(peer) = self.sites.choose(&staying, look.size, admit) else { break };
+            let Some(peer) = self.spaces.choose(&staying, found.size, admit) else { break };
             staying.push(peer);
         }
         staying.split_off(keepers.len())
@@ -148,15 +148,15 @@ impl Rule<'_> {
 
     fn wait_or_narrow(
         &self,
-        look: &Look,
+        found: &PinCopies,
         keepers: Vec<PeerId>,
         others: &[PeerId],
         (min, max): (usize, usize),
     ) -> Step {
-        let standing = |peer: &PeerId| self.standings.of(peer);
-        let running = Vec::from_iter(keepers.iter().copied().filter(|peer| standing(peer).is_up()));
-        let lacking = Vec::from_iter(running.iter().copied().filter(|peer| !look.is_complete_on(peer)));
-        if lacking.iter().any(|peer| look.copies.get(peer) == Some(&CopyState::Fetching)) {
+        let liveness = |peer: &PeerId| self.liveness.of(peer);
+        let running = Vec::from_iter(keepers.iter().copied().filter(|peer| liveness(peer).is_up()));
+        let lacking = Vec::from_iter(running.iter().copied().filter(|peer| !found.is_complete_on(peer)));
+        if lacking.iter().any(|peer| found.copies.get(peer) == Some(&CopyState::Fetching)) {
             return Step::Wait(lacking);
         }
         if !lacking.is_empty() {
@@ -168,12 +168,12 @@ impl Rule<'_> {
         if others.is_empty() {
             return Step::Rest;
         }
-        let stands_in = |peer| standing(peer) == Standing::Staying && look.is_complete_on(peer);
+        let stands_in = |peer| liveness(peer) == Liveness::Staying && found.is_complete_on(peer);
         if running.len() < min || (running.len() < keepers.len() && others.iter().any(stands_in)) {
             return Step::Stuck(Obstacle::HolderAway);
         }
         // A holder that nobody replaces stays: it may yet return, or find room.
-        let unreplaced = others.iter().filter(|peer| !matches!(standing(peer), Standing::Leaving { .. }));
+        let unreplaced = others.iter().filter(|peer| !matches!(liveness(peer), Liveness::Leaving { .. }));
         let unreplaced = Vec::from_iter(unreplaced.take(max - keepers.len()).copied());
         if unreplaced.len() == others.len() {
             Step::Rest

@@ -1,7 +1,7 @@
 //! One pass over the pins that need the planner, those with the fewest living copies first. It reads only indexes that
 //! list such pins.
 
-use super::{Obstacle, Stuck, lookout::Standings};
+use super::{Obstacle, Stuck, liveness::LivenessOfPeers};
 use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
 use std::collections::{BTreeSet, VecDeque};
 
@@ -31,11 +31,11 @@ pub struct PageRequest {
 type Leg = (usize, Source);
 
 /// Returns the leg that deals with the pins of `set`; `None` if they need nothing.
-fn leg_of(set: &HolderSet, standings: &Standings) -> Option<Leg> {
-    let going = set.peers.iter().find(|peer| !standings.of(peer).keeps_pins());
+fn leg_of(set: &HolderSet, liveness: &LivenessOfPeers) -> Option<Leg> {
+    let going = set.peers.iter().find(|peer| !liveness.of(peer).keeps_pins());
     let source =
         going.map(|peer| Source::Allocated(*peer)).or(set.is_irregular().then_some(Source::Irregular))?;
-    Some((set.peers.iter().filter(|peer| standings.of(peer).is_up()).count(), source))
+    Some((set.peers.iter().filter(|peer| liveness.of(peer).is_up()).count(), source))
 }
 
 #[derive(Debug)]
@@ -48,8 +48,8 @@ pub(super) struct Sweep {
 }
 
 impl Sweep {
-    pub(super) fn over(sets: &[(HolderSet, u64)], standings: &Standings) -> Self {
-        let legs = BTreeSet::from_iter(sets.iter().filter_map(|(set, _)| leg_of(set, standings)));
+    pub(super) fn over(sets: &[(HolderSet, u64)], liveness: &LivenessOfPeers) -> Self {
+        let legs = BTreeSet::from_iter(sets.iter().filter_map(|(set, _)| leg_of(set, liveness)));
         Self { legs: legs.into_iter().map(|leg| (leg, None)).collect(), stuck: Vec::new(), has_acted: false }
     }
 
@@ -67,9 +67,9 @@ impl Sweep {
     }
 
     /// Returns whether `pin`, which is from the present list, belongs to the present leg.
-    pub(super) fn concerns(&self, pin: &Pin, standings: &Standings) -> bool {
+    pub(super) fn concerns(&self, pin: &Pin, liveness: &LivenessOfPeers) -> bool {
         self.legs.front().is_some_and(|(leg, _)| {
-            let needed = HolderSet::of(pin).map(|set| leg_of(&set, standings));
+            let needed = HolderSet::of(pin).map(|set| leg_of(&set, liveness));
             needed == Some(Some(*leg)) || (needed == Some(None) && matches!(leg.1, Source::Misfits(_)))
         })
     }

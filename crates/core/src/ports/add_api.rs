@@ -14,7 +14,7 @@ pub struct AddWish {
     /// Options for chunking files and building the DAG.
     pub import: ImportChoices,
     /// When folders are sharded, where that differs from the profile of `import`.
-    pub sharding: ShardingChoices,
+    pub folder_sharding: ShardingChoices,
     /// The format of the upload.
     pub format: AddFormat,
     /// Options for pinning the root CID.

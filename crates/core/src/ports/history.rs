@@ -38,7 +38,7 @@ pub struct Past {
 
 /// What another peer says of its history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Standing {
+pub struct PeerHistory {
     /// Whether it has completed the last pruning that this peer knows of.
     pub has_pruned: bool,
     /// Whether it is still receiving the pinset.
@@ -65,7 +65,7 @@ pub trait History: Send + Sync + 'static {
     fn past(&self) -> BoxFuture<'_, Result<Past, StoreError>>;
 
     /// Asks `peer` about its history. If it trusts this peer, that also makes it take over this peer's last pruning.
-    fn standing(&self, peer: PeerId) -> BoxFuture<'_, Result<Standing, CallError>>;
+    fn history_of(&self, peer: PeerId) -> BoxFuture<'_, Result<PeerHistory, CallError>>;
 
     /// Waits until this peer has stored all blocks that `peer` has now. Returns false if that takes more than 2 s.
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>>;

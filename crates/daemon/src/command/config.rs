@@ -1,7 +1,7 @@
 //! The `config` commands.
 
 use super::CommandError;
-use crate::config::{Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, Report};
+use cluster_config::{Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, Report};
 use cluster_runtime::{NewFile, PRIVATE};
 use std::{
     io::{self, Write},

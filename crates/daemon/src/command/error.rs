@@ -2,13 +2,11 @@
 
 use super::NodeCommandError;
 use crate::{
-    config::{ConfigError, ConvertError, OpenApiError},
     daemon::DaemonError,
-    identity::IdentityError,
     init::{InitError, PromptError},
-    lock::LockError,
-    state::{MoveError, OnlineExportError, StateError},
 };
+use cluster_config::{ConfigError, ConvertError, IdentityError, LockError, OpenApiError};
+use cluster_state::{MoveError, OnlineExportError, StateError};
 
 /// Why a command failed. Each message starts with the step that failed.
 #[derive(Debug, thiserror::Error)]

@@ -1,11 +1,9 @@
 //! The `init` command.
 
 use super::{CommandError, Prepared};
-use crate::{
-    config::Environment,
-    init::{InitOptions, init},
-    state,
-};
+use crate::init::{InitOptions, init};
+use cluster_config::Environment;
+use cluster_state as state;
 
 pub(super) fn run(options: &InitOptions, environment: &Environment) -> Result<(), CommandError> {
     let written = init(options, environment).map_err(CommandError::Init)?;

@@ -1,13 +1,11 @@
 //! The `ipfs` commands, which work on a peer's content (reference/embedded-node.md).
 
-use super::CommandError;
-use crate::{
-    config::{Config, Environment, IpfsKind},
-    content, pin_adoption,
-    prepared::Prepared,
-    state::{self, BesideGo, OpenedState, StateError},
-};
+use super::{CommandError, prepare};
+use cluster_blockstore::pin_adoption;
+use cluster_config::{Config, Environment, IpfsKind, Prepared};
 use cluster_core::ports::ipfs_connector::IpfsError;
+use cluster_state as state;
+use cluster_state::{BesideGo, OpenedState, StateError, content};
 use std::path::{Path, PathBuf};
 
 /// The subcommands of `ipfs`.
@@ -37,19 +35,17 @@ pub enum NodeCommandError {
 
 pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {
     match command {
-        IpfsCommand::Move(to) => {
-            Ok(state::move_content(&Prepared::load(base, environment)?, to, environment)?)
-        }
+        IpfsCommand::Move(to) => Ok(state::move_content(&prepare(base, environment)?, to, environment)?),
         IpfsCommand::Backup(folder) => back_up(base, &Config::load(base, environment)?, &folder)
             .map_err(|error| CommandError::Node { doing: "backing up content", error }),
-        IpfsCommand::TrustPinset => trust_pinset(&Prepared::load(base, environment)?)
+        IpfsCommand::TrustPinset => trust_pinset(&prepare(base, environment)?)
             .map_err(|error| CommandError::Node { doing: "trusting the pinset", error }),
     }
 }
 
 fn back_up(base: &Path, config: &Config, folder: &Path) -> Result<(), NodeCommandError> {
     let embedded = config.embedded.as_ref().ok_or(NodeCommandError::HasKubo)?;
-    let bytes = cluster_node::back_up(&base.join(&embedded.folder), folder)?;
+    let bytes = cluster_blockstore::back_up(&base.join(&embedded.folder), folder)?;
     tracing::info!(target: "service", bytes, "content backed up");
     Ok(())
 }

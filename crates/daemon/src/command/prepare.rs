@@ -1,31 +1,24 @@
 //! Locks the base folder and loads its configuration and identity before a command runs.
 
 use super::CommandError;
-use crate::{
-    config::{Config, ConfigFiles, Environment},
-    identity::Identity,
-    lock::ExecutionLock,
-    prepared::Prepared,
-};
+use cluster_config::{Config, ConfigFiles, Environment, ExecutionLock, Identity, Prepared};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
-impl Prepared {
-    /// Takes the lock, then loads configuration and identity (reference/cluster-service.md#daemon).
-    ///
-    /// # Errors
-    /// The folder is not initialised, the lock cannot be taken, or the configuration or the identity cannot be loaded.
-    pub fn load(base: &Path, environment: &Environment) -> Result<Self, CommandError> {
-        // Look for the configuration file before taking the lock. If the folder was mistyped, the error then says that
-        // it has no configuration, and no lock file is left in it.
-        let files = ConfigFiles::of(base);
-        let config_file = files.path(files.existing()?);
-        let lock = ExecutionLock::acquire(base)?;
-        let config = Config::load(base, environment)?;
-        let identity = Identity::load(base, environment)?;
-        warn_if_readable(config_file);
-        warn_if_readable(&Identity::path(base));
-        Ok(Self { base: base.to_owned(), config, identity, lock })
-    }
+/// Takes the lock, then loads configuration and identity (reference/cluster-service.md#daemon).
+///
+/// # Errors
+/// The folder is not initialised, the lock cannot be taken, or the configuration or the identity cannot be loaded.
+pub fn prepare(base: &Path, environment: &Environment) -> Result<Prepared, CommandError> {
+    // Look for the configuration file before taking the lock. If the folder was mistyped, the error then says that
+    // it has no configuration, and no lock file is left in it.
+    let files = ConfigFiles::of(base);
+    let config_file = files.path(files.existing()?);
+    let lock = ExecutionLock::acquire(base)?;
+    let config = Config::load(base, environment)?;
+    let identity = Identity::load(base, environment)?;
+    warn_if_readable(config_file);
+    warn_if_readable(&Identity::path(base));
+    Ok(Prepared { base: base.to_owned(), config, identity, lock })
 }
 
 /// Warns if other users can read a file that holds a secret. This is only a warning, because copying a file often

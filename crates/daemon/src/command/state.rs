@@ -1,13 +1,10 @@
 //! Runs a `state` command, after locking the base folder and asking for confirmation if needed.
 
-use super::CommandError;
-use crate::{
-    config::{Config, Environment},
-    init::confirm_on_terminal,
-    lock::{LockCause, LockError},
-    prepared::Prepared,
-    state::{self, RaftCommand, StateCommand, StateError},
-};
+use super::{CommandError, prepare};
+use crate::init::confirm_on_terminal;
+use cluster_config::{Config, Environment, LockCause, LockError};
+use cluster_state as state;
+use cluster_state::{RaftCommand, StateCommand, StateError};
 use std::path::PathBuf;
 
 /// The arguments of the `state` command.
@@ -30,7 +27,7 @@ const CLEANUP_QUESTION: &str = "The peer state will be removed.  Existing pins m
 
 pub(super) fn run(options: StateOptions, environment: &Environment) -> Result<(), CommandError> {
     let StateOptions { base, command } = options;
-    let prepared = match Prepared::load(&base, environment) {
+    let prepared = match prepare(&base, environment) {
         Err(CommandError::Lock(lock @ LockError { cause: LockCause::Held, .. })) => {
             let StateCommand::Export(export) = &command else { return Err(lock.into()) };
             return match state::export_from_running(&Config::load(&base, environment)?, export) {

@@ -8,15 +8,18 @@ use super::{
     forgotten_file::ForgottenFile,
     joining::Bootstrap,
     listen, names, node_pins,
-    numbers::PinsetNumbers,
     opened_content::OpenedContent,
+    peer_metrics::PinsetMetrics,
     public::Public,
-    raft_numbers::RaftNumbers,
+    raft_metrics::RaftMetrics,
     settings,
 };
-use crate::{config::GatewayConfig, prepared::Prepared, state::OpenedState};
 use cluster_api::{GatewayParts, HttpMetrics, HttpServer};
+use cluster_blockstore::Node;
+use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
+use cluster_content::{ContentPeers, Sources};
+use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, Peer, PeerParts};
 use cluster_core::{
     PeerId,
     facts::Facts,
@@ -26,10 +29,9 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_names::{DenylistFolder, PublicRouting, Resolver};
-use cluster_node::Node;
-use cluster_peer::{ContentPeers, Informers, IpfsWatch, MetricsBoard, Peer, PeerParts, Sources};
+use cluster_net::{Swarm, SwarmParts, Trusted};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
-use cluster_swarm::{Swarm, SwarmParts, Trusted};
+use cluster_state::OpenedState;
 use prometheus::Registry;
 #[cfg(target_os = "linux")]
 use prometheus::process_collector::ProcessCollector;
@@ -64,7 +66,7 @@ pub(super) struct Assembly {
     pub(super) consensus: RunningConsensus,
     pub(super) peer: Arc<Peer>,
     /// The metrics that Prometheus can read.
-    pub(super) numbers: Registry,
+    pub(super) registry: Registry,
     /// Whether the peer leaves its cluster when it stops.
     pub(super) leaves: bool,
 }
@@ -105,7 +107,7 @@ impl Assembly {
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let facts = opened.store.snapshot().and_then(|view| Facts::load(&*view));
-        trust.follow(&facts.map_err(crate::state::StateError::from)?);
+        trust.follow(&facts.map_err(cluster_state::StateError::from)?);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)
@@ -132,8 +134,8 @@ impl Assembly {
             protected: trust.named(),
         };
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
-        let numbers = Registry::new();
-        let content = OpenedContent::open(prepared, denylists.denylist(), &numbers).await?;
+        let registry = Registry::new();
+        let content = OpenedContent::open(prepared, denylists.denylist(), &registry).await?;
         if content.public.is_some() {
             informers.report_public_node();
         }
@@ -143,12 +145,15 @@ impl Assembly {
             node_pins::await_next_second(node).await;
         }
         let (store, requests) = (opened.store.clone(), in_flight.clone());
-        PinsetNumbers::register(&numbers, store, requests, board.clone(), id)?;
+        PinsetMetrics::register(&registry, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]
-        numbers.register(Box::new(ProcessCollector::for_self()))?;
+        registry.register(Box::new(ProcessCollector::for_self()))?;
         let swarm = Swarm::start(settings::swarm(prepared), parts).await?;
-        let content_peers =
-            ContentPeers { network: swarm.network(), exchange: swarm.content(), metrics: board.clone() };
+        let content_peers = ContentPeers {
+            network: swarm.network(),
+            exchange: swarm.content(),
+            hosts: Arc::new(board.clone()),
+        };
         let ipfs = content.connect(prepared, &swarm, content_peers.clone(), opened.store.clone(), trusted);
 
         let connected = opened_consensus.connect(&opened.store, &swarm, (&trust, &board)).await;
@@ -160,7 +165,7 @@ impl Assembly {
             }
         };
         if consensus.raft.is_some() {
-            RaftNumbers::register(&numbers, consensus.port.clone())?;
+            RaftMetrics::register(&registry, consensus.port.clone())?;
         }
         // No gateways outside are asked: strangers must not make this peer fetch what they like.
         let others = Arc::new(Sources::new(Some(content_peers), Vec::new()));
@@ -212,7 +217,7 @@ impl Assembly {
             trust,
             consensus,
             peer,
-            numbers,
+            registry,
             leaves: config.cluster.leave_on_shutdown,
         };
         Ok((assembly, worker_parts))
@@ -220,7 +225,7 @@ impl Assembly {
 
     /// Binds the configured HTTP APIs to their ports.
     pub(super) async fn bind(&self, prepared: &Prepared, tasks: &Tasks) -> Result<Servers, DaemonError> {
-        let metrics = HttpMetrics::register(&self.numbers)?;
+        let metrics = HttpMetrics::register(&self.registry)?;
         let (config, base) = (&prepared.config, &prepared.base);
         let mut servers = Servers { rest: None, pinning: None, proxy: None, gateway: None };
         if let Some(api) = &config.pinsvcapi {

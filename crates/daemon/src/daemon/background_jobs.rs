@@ -3,17 +3,17 @@
 use super::{
     DaemonError,
     assembly::{Assembly, WorkerParts},
-    content_numbers,
+    content_metrics,
     joining::{self, Bootstrap},
     node_pins::NodePins,
     node_upkeep, raft_member, settings,
 };
-use crate::prepared::Prepared;
-use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
-use cluster_peer::{
-    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, PinAudit, Scrub, TrackerParts,
+use cluster_config::Prepared;
+use cluster_coordination::{
+    BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, LostPins, Scrub, TrackerParts,
     TrackerWorker, TrustWatch, raise_alerts,
 };
+use cluster_core::ports::{Datastore, ipfs_connector::IpfsId};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread, round};
 use sd_notify::NotifyState;
 use std::{sync::Arc, time::Duration};
@@ -79,7 +79,7 @@ impl Assembly {
             self.watch.clone().run(self.ipfs.clone(), self.on_ipfs()),
         );
         let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
-        let audit = PinAudit::new(store, self.ipfs.clone(), tracker, self.watch.clone());
+        let audit = LostPins::new(store, self.ipfs.clone(), tracker, self.watch.clone());
         jobs.run_until_stop("pin audit", OnEnd::Stop, audit.run());
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
         jobs.run_until_stop(
@@ -161,9 +161,9 @@ impl Assembly {
         }
         jobs.run_until_stop("planner", OnEnd::Stop, self.peer.repairs.clone().plan());
         if config.metrics.enable_stats {
-            let numbers =
-                content_numbers::run(self.numbers.clone(), self.peer.clone(), config.monitor.check_interval);
-            jobs.run_until_stop("content health", OnEnd::Nothing, numbers);
+            let job =
+                content_metrics::run(self.registry.clone(), self.peer.clone(), config.monitor.check_interval);
+            jobs.run_until_stop("content health", OnEnd::Nothing, job);
         }
     }
 

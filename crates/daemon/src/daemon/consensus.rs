@@ -1,21 +1,22 @@
 //! Starts the configured consensus, Merkle-CRDT or Raft, and exposes it through traits common to both.
 
 use super::{DaemonError, effects::CommitEffects, settings};
-use crate::{config::ConsensusConfig, prepared::Prepared, state::writer};
+use cluster_config::{ConsensusConfig, Prepared};
 use cluster_consensus::{
     CrdtConsensus, CrdtHistory, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus,
     crdt::{CrdtBackend, CrdtEngine, CrdtInput, CrdtOutput},
     raft::{RaftBackend, RaftConfig, RaftInput, RaftNode, RaftParts},
 };
+use cluster_coordination::{MetricsBoard, TrackerPort};
 use cluster_core::{
     PeerId,
     pinset::TrackerSignal,
     ports::{BoxFuture, Consensus, Datastore, HeadsExchange, Members},
     trust::TrustSet,
 };
-use cluster_peer::{MetricsBoard, TrackerPort};
+use cluster_net::{Swarm, Trusted};
 use cluster_runtime::{Feed, Pinset, WorkerThread, feed, start_pinset};
-use cluster_swarm::{Swarm, Trusted};
+use cluster_state::writer;
 use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

@@ -1,11 +1,11 @@
 //! Counts the blocks and pins of a running peer.
 
 use cluster_consensus::crdt::{WalkProgress, read_progress};
+use cluster_coordination::count;
 use cluster_core::{
     ports::{Datastore, browse_api::Totals},
     tracker::InFlight,
 };
-use cluster_peer::count;
 use std::sync::Arc;
 
 /// Counts the blocks and pins in the store of a running peer.

@@ -2,9 +2,9 @@
 //! hit.
 
 use cluster_consensus::CrdtInbox;
-use cluster_peer::MetricsBoard;
+use cluster_coordination::MetricsBoard;
+use cluster_net::Swarm;
 use cluster_runtime::round;
-use cluster_swarm::Swarm;
 use std::time::Duration;
 
 /// How often the drop counters are checked.

@@ -1,11 +1,11 @@
 //! Errors during a peer's startup or shutdown.
 
-use crate::state::StateError;
 use cluster_api::{BindError, StartProxyError};
 use cluster_consensus::raft::StartRaftError;
 use cluster_core::ports::{content::SourceError, datastore::StoreError, ipfs_connector::IpfsError};
-use cluster_ipfs::KuboConfigError;
-use cluster_swarm::SwarmError;
+use cluster_kubo::KuboConfigError;
+use cluster_net::SwarmError;
+use cluster_state::StateError;
 use std::{path::PathBuf, time::Duration};
 
 /// An error while starting, running or stopping a peer.
@@ -46,7 +46,7 @@ pub enum DaemonError {
     Denylist(#[from] cluster_names::DenylistError),
     /// The host on the public IPFS network cannot start.
     #[error("joining the public IPFS network (ipfs_connector.embedded.public_listen_multiaddress): {0}")]
-    Public(#[from] cluster_public::PublicError),
+    Public(#[from] cluster_public_net::PublicError),
     /// The store of the keys to announce cannot be opened.
     #[error("opening the folder `announced`, which may be deleted: {0}")]
     AnnouncedKeys(cluster_core::ports::datastore::StoreError),
@@ -83,7 +83,7 @@ pub enum DaemonError {
     BindProxy(#[from] StartProxyError),
     /// Two Prometheus metrics were registered under the same name, which is a bug.
     #[error("preparing metrics: {0}")]
-    Numbers(#[from] prometheus::Error),
+    Metrics(#[from] prometheus::Error),
     /// A background task that must run for the peer's whole lifetime exited.
     #[error("an essential background task ended unexpectedly; see the log for its name")]
     PartEnded,

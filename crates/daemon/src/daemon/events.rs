@@ -1,6 +1,7 @@
 //! Dispatches swarm events to the components that handle them.
 
 use cluster_consensus::CrdtInbox;
+use cluster_coordination::{Informers, MetricsBoard};
 use cluster_core::{
     Metric, PeerId,
     ports::{
@@ -9,7 +10,6 @@ use cluster_core::{
     },
     trust::TrustSet,
 };
-use cluster_peer::{Informers, MetricsBoard};
 use parking_lot::Mutex;
 use std::{collections::BTreeSet, sync::Arc};
 use tokio::sync::mpsc;

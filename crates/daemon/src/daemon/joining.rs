@@ -1,12 +1,12 @@
 //! Joins the cluster through the peers that `--bootstrap` names.
 
-use crate::state::BesideGo;
+use cluster_coordination::{Informers, Peer};
 use cluster_core::{
     Multiaddr, Named, PeerId,
     ports::{ClusterApi, cluster_api::Scope},
     trust::Trust,
 };
-use cluster_peer::{Informers, Peer};
+use cluster_state::BesideGo;
 use futures_util::StreamExt;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::Notify;

@@ -1,16 +1,13 @@
 //! Converts the configuration into the settings of the HTTP servers.
 
 use super::DaemonError;
-use crate::{
-    config::{GatewayConfig, HttpApiConfig, HttpLimits, ProxyConfig, SecretText},
-    prepared::Prepared,
-};
 use cluster_api::{
     ByteStream, ConnectionLimits, CorsRules, Credentials, HttpServer, HttpStreams,
     ProxyConfig as ProxySettings, ServerConfig, TlsFiles,
 };
+use cluster_config::{GatewayConfig, HttpApiConfig, HttpLimits, Prepared, ProxyConfig, SecretText};
+use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
 use cluster_runtime::Tasks;
-use cluster_swarm::{BoxedStream, HttpHost, HttpHostConfig};
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::compat::FuturesAsyncReadCompatExt;
@@ -137,10 +134,7 @@ fn connection_limits(limits: &HttpLimits) -> ConnectionLimits {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        Environment,
-        config::{Config, ConfigFormat},
-    };
+    use cluster_config::{Config, ConfigFormat, Environment};
 
     #[test]
     fn the_api_gets_what_is_configured() {

@@ -1,26 +1,26 @@
 //! The Prometheus metrics endpoint.
 
-use super::job_numbers::JobNumbers;
-use crate::config::MetricsConfig;
+use super::job_metrics::JobMetrics;
 use cluster_api::HttpServer;
+use cluster_config::MetricsConfig;
 use cluster_runtime::{OnEnd, Tasks};
 use prometheus::Registry;
 
 /// Serves this peer's Prometheus metrics, including the job metrics, if `enable_stats` is set. If the port cannot be
 /// bound, logs a warning and continues without the endpoint.
-pub(super) async fn serve(numbers: Registry, config: &MetricsConfig, serving: &Tasks, jobs: &Tasks) {
+pub(super) async fn serve(registry: Registry, config: &MetricsConfig, serving: &Tasks, jobs: &Tasks) {
     if !config.enable_stats {
         return;
     }
     let address = &config.prometheus_endpoint;
-    let registered = JobNumbers::register(&numbers, vec![jobs.clone(), serving.clone()]);
+    let registered = JobMetrics::register(&registry, vec![jobs.clone(), serving.clone()]);
     if let Err(error) = registered {
         tracing::warn!(
             target: "cluster", %error,
             "cannot register the Prometheus metrics for background jobs; they will be missing from /metrics"
         );
     }
-    match HttpServer::bind_metrics(address, numbers).await {
+    match HttpServer::bind_metrics(address, registry).await {
         Ok(server) => {
             tracing::info!(target: "cluster", "serving metrics for Prometheus at {address}, under the HTTP path /metrics");
             let stop = serving.stopping();

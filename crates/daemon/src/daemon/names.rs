@@ -1,7 +1,7 @@
 //! Gives the resolver of names its sources.
 
 use super::DaemonError;
-use crate::Config;
+use cluster_config::Config;
 use cluster_core::ports::{BoxFuture, content::SourceError};
 use cluster_names::{Dns, NameSources, PublicRouting, RecordStore, Resolver, TxtRecord};
 use std::{path::Path, sync::Arc};
@@ -25,7 +25,7 @@ struct SystemDns;
 impl Dns for SystemDns {
     fn texts(&self, name: String) -> BoxFuture<'_, Result<Vec<TxtRecord>, SourceError>> {
         Box::pin(async {
-            cluster_swarm::txt_records(name).await.map_err(|error| SourceError(error.to_string()))
+            cluster_net::txt_records(name).await.map_err(|error| SourceError(error.to_string()))
         })
     }
 }

@@ -1,7 +1,8 @@
 //! The background job that tells the embedded node at each start which pins it must keep, once the pinset can be relied on
 //! (reference/embedded-node.md#when-the-index-is-built-again).
 
-use crate::pin_adoption;
+use cluster_blockstore::{Node, UnknownPins, pin_adoption};
+use cluster_coordination::TrackerPort;
 use cluster_core::{
     Cid, PinKey, UnixMillis,
     pinset::{
@@ -15,8 +16,6 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
-use cluster_node::{Node, UnknownPins};
-use cluster_peer::TrackerPort;
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::future::join_all;
 use std::{

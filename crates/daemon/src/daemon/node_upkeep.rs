@@ -1,11 +1,11 @@
 //! The background job of the embedded node (reference/observability.md#background-jobs).
 
 use super::node_pins::NodePins;
+use cluster_coordination::Peer;
 use cluster_core::{
     Cid, PinKey,
     ports::{ClusterApi, cluster_api::Scope},
 };
-use cluster_peer::Peer;
 use cluster_runtime::{pause_after, round};
 use std::{
     collections::BTreeSet,

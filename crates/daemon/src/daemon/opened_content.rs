@@ -1,13 +1,14 @@
 //! A running peer's Kubo or embedded node, and its ties to the other peers.
 
-use super::{DaemonError, node_numbers, public::Public};
-use crate::{content, prepared::Prepared};
+use super::{DaemonError, node_metrics, public::Public};
+use cluster_blockstore::Node;
+use cluster_config::Prepared;
+use cluster_content::{ContentPeers, FetchingConnector, Strangers};
 use cluster_core::ports::{ContentSource, Datastore, IpfsConnector};
-use cluster_ipfs::{KuboMetrics, TrustlessGateway};
+use cluster_kubo::{KuboMetrics, TrustlessGateway};
 use cluster_names::Denylist;
-use cluster_node::Node;
-use cluster_peer::{ContentPeers, Strangers, Supplied};
-use cluster_swarm::{Swarm, Trusted};
+use cluster_net::{Swarm, Trusted};
+use cluster_state::content;
 use prometheus::Registry;
 use std::{io::ErrorKind, path::Path, sync::Arc};
 
@@ -22,10 +23,10 @@ impl OpenedContent {
     pub(super) async fn open(
         prepared: &Prepared,
         denylist: Denylist,
-        numbers: &Registry,
+        registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
-            let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(numbers)?);
+            let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(registry)?);
             return Ok(Self { own: Arc::new(kubo), node: None, public: None, gateways: Vec::new() });
         };
         let mut gateways: Vec<Arc<dyn ContentSource>> = Vec::new();
@@ -40,9 +41,9 @@ impl OpenedContent {
                 DaemonError::Node(error)
             }
         })?;
-        node_numbers::register(numbers, &node)?;
+        node_metrics::register(registry, &node)?;
         let public = match embedded.public {
-            true => Some(Public::start(prepared, embedded, &node, denylist, numbers).await?),
+            true => Some(Public::start(prepared, embedded, &node, denylist, registry).await?),
             false => None,
         };
         Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, gateways })
@@ -69,7 +70,7 @@ impl OpenedContent {
             }
         });
         Arc::new(match self.node {
-            Some(_) => Supplied::node(
+            Some(_) => FetchingConnector::node(
                 self.own.clone(),
                 peers,
                 self.gateways.clone(),
@@ -77,7 +78,7 @@ impl OpenedContent {
                 super::settings::tracker(&prepared.config).concurrent_pins,
             )
             .with_strangers(strangers),
-            None => Supplied::kubo(self.own.clone(), peers),
+            None => FetchingConnector::kubo(self.own.clone(), peers),
         })
     }
 }

@@ -1,7 +1,8 @@
 //! Ties the embedded node to the public IPFS network.
 
-use super::{DaemonError, node_numbers, settings};
-use crate::{Config, config::EmbeddedConfig, prepared::Prepared};
+use super::{DaemonError, node_metrics, settings};
+use cluster_blockstore::{Node, PublicHost};
+use cluster_config::{Config, EmbeddedConfig, Prepared};
 use cluster_core::{
     Cid, PeerId,
     ports::{
@@ -11,8 +12,7 @@ use cluster_core::{
 };
 use cluster_datastore::FjallStore;
 use cluster_names::Denylist;
-use cluster_node::{Node, PublicHost};
-use cluster_public::{AnnouncedKeys, Holdings, PublicConfig, PublicNetwork, PublicParts};
+use cluster_public_net::{AnnouncedKeys, Holdings, PublicConfig, PublicNetwork, PublicParts};
 use cluster_runtime::WorkerThread;
 use prometheus::Registry;
 use std::{num::NonZeroU64, path::Path, sync::Arc};
@@ -42,7 +42,7 @@ impl Public {
         embedded: &EmbeddedConfig,
         node: &Node,
         denylist: Denylist,
-        numbers: &Registry,
+        registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let keys = Arc::new(open_keys(&prepared.base.join(KEYS_FOLDER)).map_err(DaemonError::AnnouncedKeys)?);
         let stop = CancellationToken::new();
@@ -55,7 +55,7 @@ impl Public {
         };
         let stop = stop.drop_guard();
         let (network, thread) = PublicNetwork::start(config(&prepared.config, embedded), parts).await?;
-        node_numbers::register_public(numbers, &network)?;
+        node_metrics::register_public(registry, &network)?;
         let face = Arc::new(Face { network, keys });
         node.go_public(Arc::<Face>::downgrade(&face));
         Ok(Self { face, thread, stop })

@@ -2,7 +2,7 @@
 //! (reference/behaviour.md#joining-and-removing-peers, reference/behaviour.md#raft).
 
 use super::{DaemonError, joining::Bootstrap};
-use crate::prepared::Prepared;
+use cluster_config::Prepared;
 use cluster_consensus::raft::RaftNode;
 use cluster_core::{
     Named, PeerId,

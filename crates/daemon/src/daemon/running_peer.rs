@@ -10,8 +10,8 @@ use super::{
     shared_settings,
     traces::Traces,
 };
-use crate::prepared::Prepared;
 use cluster_api::HttpServer;
+use cluster_config::Prepared;
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use std::{sync::Arc, time::Duration};
@@ -68,7 +68,7 @@ impl RunningPeer {
         shared_settings::log(&prepared.config);
         let id = prepared.identity.id();
         tracing::info!(target: "cluster", version = env!("CARGO_PKG_VERSION"), peer = %id, "peer started");
-        metrics_endpoint::serve(assembly.numbers.clone(), &prepared.config.metrics, &serving, &tasks).await;
+        metrics_endpoint::serve(assembly.registry.clone(), &prepared.config.metrics, &serving, &tasks).await;
         serve("rest", servers.rest, &serving, |scheme, address| {
             tracing::info!(target: "restapi", "REST API ({scheme}): {address}");
         });

@@ -1,16 +1,13 @@
 //! Converts the configuration into each component's settings. The HTTP servers' settings are in the `listen` module.
 
-use crate::{
-    config::{Config, ConsensusConfig, CrdtConfig, RaftConfig, TrustedPeers},
-    prepared::Prepared,
-};
+use cluster_config::{Config, ConsensusConfig, CrdtConfig, Prepared, RaftConfig, TrustedPeers};
 use cluster_consensus::crdt::{Batching, EngineConfig};
-use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
-use cluster_peer::{
+use cluster_coordination::{
     ContactConfig, DiskInformer, InformersConfig, OperatorConfig, PeerConfig, PeerSettings, PinqueueInformer,
     PlaceOn, TagsInformer,
 };
-use cluster_swarm::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
+use cluster_core::{Backoff, PeerId, planner::PlannerConfig, tracker::TrackerConfig, trust::Trust};
+use cluster_net::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 use std::time::Duration;
 
 /// Number of heartbeats that a Raft leader sends per `heartbeat_timeout`. Kept low, so that even a member on another
@@ -200,7 +197,7 @@ pub(super) fn swarm(prepared: &Prepared) -> SwarmConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Environment, ExecutionLock, Identity, config::ConfigFormat};
+    use cluster_config::{ConfigFormat, Environment, ExecutionLock, Identity};
     use std::path::Path;
 
     const CONFIGURED: &str = r#"

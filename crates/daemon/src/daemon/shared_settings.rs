@@ -1,6 +1,6 @@
 //! Logs the settings that all peers of a cluster should share, so that an operator can compare them.
 
-use crate::config::{Config, ConsensusConfig, TrustedPeers};
+use cluster_config::{Config, ConsensusConfig, TrustedPeers};
 
 pub(super) fn log(config: &Config) {
     let replication = config.cluster.replication();

@@ -1,6 +1,6 @@
 //! Traces of requests, sent to a collector over OTLP (reference/observability.md#traces).
 
-use crate::config::TracingConfig;
+use cluster_config::TracingConfig;
 use cluster_core::{Multiaddr, PeerId, is_reached_directly};
 use multiaddr::Protocol;
 use opentelemetry::{KeyValue, global};

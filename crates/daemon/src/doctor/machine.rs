@@ -1,7 +1,8 @@
 //! Checks of the machine: file modes, disks, the limit of open files, and ports.
 
 use super::{Report, read_of};
-use crate::{Config, Identity, visiting::host_and_port};
+use crate::visiting::host_and_port;
+use cluster_config::{Config, Identity};
 use indicatif::BinaryBytes;
 use rustix::process::{Pid, Resource, getrlimit};
 use std::{collections::BTreeSet, fs, net::TcpListener, os::unix::fs::MetadataExt, path::Path};

@@ -2,13 +2,13 @@
 
 use super::Report;
 use crate::{
-    Config,
     daemon::settings::shared,
     init::join,
     visiting::{VisitError, visit},
 };
+use cluster_config::Config;
+use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{Multiaddr, PeerId, go_duration};
-use cluster_peer::{PeerSettings, Question};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
 use multiaddr::Protocol;

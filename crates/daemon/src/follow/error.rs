@@ -1,14 +1,9 @@
 //! Errors of the `cluster-follow` commands.
 
-use crate::{
-    config::{ConfigError, SourceUrlError},
-    daemon::DaemonError,
-    identity::IdentityError,
-    init::PromptError,
-    lock::LockCause,
-    state::StateError,
-};
-use cluster_ipfs::KuboConfigError;
+use crate::{daemon::DaemonError, init::PromptError};
+use cluster_config::{ConfigError, IdentityError, LockCause, SourceUrlError};
+use cluster_kubo::KuboConfigError;
+use cluster_state::StateError;
 use std::{io, path::PathBuf, time::Duration};
 
 /// Why a `cluster-follow` command failed.

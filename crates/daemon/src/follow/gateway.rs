@@ -2,7 +2,7 @@
 //! (reference/cluster-follow.md#init).
 
 use super::FollowError;
-use crate::config::{SourceUrl, SourceUrlError};
+use cluster_config::{SourceUrl, SourceUrlError};
 
 /// The gateway of an IPFS daemon on this machine.
 const DEFAULT_GATEWAY: &str = "http://127.0.0.1:8080";

@@ -1,13 +1,10 @@
 //! `<name> info`: gathers the details that do not require contacting the follower (reference/cluster-follow.md#info).
 
 use super::{FollowError, Follower};
-use crate::{
-    ConfigError, Environment,
-    config::{Lookup, SourceError, SourceUrl, Sourced},
-    daemon,
-};
+use crate::daemon;
+use cluster_config::{ConfigError, Environment, Lookup, SourceError, SourceUrl, Sourced};
 use cluster_core::ports::IpfsConnector;
-use cluster_ipfs::Kubo;
+use cluster_kubo::Kubo;
 use std::{path::PathBuf, time::Duration};
 
 /// How long the IPFS daemon may take to answer.
@@ -67,7 +64,7 @@ pub fn info(follower: &Follower, environment: &Environment) -> Result<Info, Foll
     if follower.has_node() {
         return Ok(Info { source, ipfs_online: None });
     }
-    let ipfs = Kubo::new(crate::content::kubo_config(&config))?;
+    let ipfs = Kubo::new(cluster_state::content::kubo_config(&config))?;
     let runtime = daemon::runtime().map_err(FollowError::Runtime)?;
     let id = async { tokio::time::timeout(ANSWER_LIMIT, ipfs.id()).await };
     let ipfs_online = Some(matches!(runtime.block_on(id), Ok(Ok(_))));

@@ -1,12 +1,10 @@
 //! `<name> init <url>` (reference/cluster-follow.md#init).
 
 use super::{FollowError, Follower, gateway};
-use crate::{
-    Environment, Identity,
-    config::{ALL_IS_PUBLIC, ConfigFormat, FOLLOWER_NODE, IpfsKind, source_text},
-    say,
+use cluster_config::{
+    ALL_IS_PUBLIC, ConfigFormat, Environment, FOLLOWER_NODE, Identity, IpfsKind, source_text,
 };
-use cluster_runtime::{PRIVATE, make_private_folder, replace_file, sync_parent};
+use cluster_runtime::{PRIVATE, make_private_folder, replace_file, say, sync_parent};
 use std::{
     fs::{self, Permissions},
     io,

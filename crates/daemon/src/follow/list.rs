@@ -1,16 +1,12 @@
 //! `<name> list` for a stopped follower (reference/cluster-follow.md#list).
 
 use super::{FollowError, Follower};
-use crate::{
-    Environment, Identity,
-    config::Lookup,
-    prepared::Prepared,
-    state::{BesideGo, OpenedState, StateError},
-};
+use cluster_config::{Environment, Identity, Lookup, Prepared};
 use cluster_core::{
     pinset::read,
     ports::datastore::{Cursor, Tree},
 };
+use cluster_state::{BesideGo, OpenedState, StateError};
 use std::io::Write;
 
 /// The status shown for every pin while the follower is stopped.

@@ -2,17 +2,14 @@
 
 use super::{FollowError, Follower, first_sync::FirstSync};
 use crate::{
-    Config, Environment, ExecutionLock, Identity,
-    config::Lookup,
     daemon::{self, Bootstrap, RunningPeer},
     logging::StatusLine,
-    prepared::Prepared,
-    say,
-    state::BesideGo,
 };
+use cluster_config::{Config, Environment, ExecutionLock, Identity, Lookup, Prepared};
 use cluster_core::ports::IpfsConnector;
-use cluster_ipfs::Kubo;
-use cluster_runtime::StopSignal;
+use cluster_kubo::Kubo;
+use cluster_runtime::{StopSignal, say};
+use cluster_state::BesideGo;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -97,7 +94,7 @@ async fn load(follower: Follower, environment: Environment) -> Result<Config, Fo
 }
 
 async fn wait_for_ipfs(config: &Config) -> Result<(), FollowError> {
-    let ipfs = Kubo::new(crate::content::kubo_config(config))?;
+    let ipfs = Kubo::new(cluster_state::content::kubo_config(config))?;
     let node = config.ipfshttp.node_multiaddress.to_string();
     let deadline = Instant::now() + IPFS_LIMIT;
     let mut in_vain = 0;

@@ -1,7 +1,7 @@
 //! `cluster-follow <name> stop`: gracefully shuts down the running follower, regardless of how it was started.
 
 use super::{FollowError, Follower};
-use crate::ExecutionLock;
+use cluster_config::ExecutionLock;
 use rustix::process::{Signal, kill_process};
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,7 @@
 //! Parses the flag values of `init`.
 
 use super::error::{InitError, UnknownChoice};
-use crate::config::{ConfigFormat, ConsensusKind};
+use cluster_config::{ConfigFormat, ConsensusKind};
 use cluster_core::{Multiaddr, Named, PeerId};
 use cluster_datastore::EngineKind;
 

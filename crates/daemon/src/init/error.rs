@@ -1,11 +1,7 @@
 //! Errors of `init`.
 
 use super::prompt::PromptError;
-use crate::{
-    config::{ConfigError, SourceUrlError},
-    identity::IdentityError,
-    lock::LockError,
-};
+use cluster_config::{ConfigError, IdentityError, LockError, SourceUrlError};
 use cluster_core::secret::SecretError;
 use std::{io, path::PathBuf};
 

@@ -2,17 +2,15 @@
 //! (reference/access.md#invitations).
 
 use super::prompt::{self, PromptError};
-use crate::{
-    config::{Config, ConsensusConfig, ConsensusKind, TrustedPeers},
-    visiting::{VisitError, visit},
-};
+use crate::visiting::{VisitError, visit};
+use cluster_config::{Config, ConsensusConfig, ConsensusKind, TrustedPeers};
+use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{
     ClusterSecret, Multiaddr, PeerId,
     invitation::{Invitation, WordError},
     ports::rpc::CallError,
     text,
 };
-use cluster_peer::{PeerSettings, Question};
 use std::{
     fs,
     io::{self, IsTerminal, Read},

@@ -4,7 +4,7 @@ use super::{
     LINES,
     line_buffer::{ERASE_LINE, LineBuffer},
 };
-use crate::Environment;
+use cluster_config::Environment;
 use rustix::{fd::AsFd, termios::tcgetwinsize};
 use std::{
     io::{self, IsTerminal, Stderr, Write},

@@ -4,8 +4,8 @@ use super::{GossipRecorder, Identity, config, flood, victim};
 use anyhow::Result;
 use cluster_consensus::crdt::{Block, BlockId, Broadcast, Delta, Element, Tombstone};
 use cluster_core::{Cid, Metric, PeerId, Pin, PinKey, metric::UnixNanos, ports::BlockSource};
+use cluster_net::{Swarm, SwarmParts};
 use cluster_runtime::now;
-use cluster_swarm::{Swarm, SwarmParts};
 use parking_lot::Mutex;
 use std::{collections::HashMap, sync::Arc, time::Duration};
 

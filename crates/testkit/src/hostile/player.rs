@@ -11,10 +11,10 @@ use cluster_core::{
         swarm::{PeerEvent, Verdict},
     },
 };
-use cluster_runtime::{Tasks, now};
-use cluster_swarm::{
+use cluster_net::{
     BITSWAP_PROTOCOLS, Bitswap, BoxedStream, Host, HostParts, InboundStreams, STREAM_PROTOCOLS,
 };
+use cluster_runtime::{Tasks, now};
 use data_encoding::HEXLOWER;
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::StreamProtocol;

@@ -7,11 +7,11 @@ use cluster_core::{
     metric::UnixNanos,
     ports::{Broadcast, Network},
 };
-use cluster_runtime::{Tasks, now};
-use cluster_swarm::{
+use cluster_net::{
     BITSWAP_PROTOCOLS, BoxedStream, Host, HostParts, InboundStreams, OWN_RPC_PROTOCOL, OpenStreams,
     RPC_PROTOCOL, SwarmConfig,
 };
+use cluster_runtime::{Tasks, now};
 use futures_util::{AsyncReadExt, AsyncWriteExt};
 use libp2p::StreamProtocol;
 use parking_lot::Mutex;
@@ -246,7 +246,7 @@ struct Keeper(Mutex<Vec<BoxedStream>>);
 
 impl InboundStreams for Keeper {
     fn protocols(&self) -> &'static [StreamProtocol] {
-        cluster_swarm::STREAM_PROTOCOLS
+        cluster_net::STREAM_PROTOCOLS
     }
 
     fn on_stream(&self, _: PeerId, _: StreamProtocol, stream: BoxedStream) {

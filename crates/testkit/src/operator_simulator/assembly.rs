@@ -7,19 +7,21 @@ use cluster_consensus::{
     crdt::{Batching, CrdtBackend, CrdtEngine, EngineConfig},
     raft::{RaftBackend, RaftConfig, RaftNode, RaftParts},
 };
+use cluster_content::{ContentPeers, FetchingConnector, Sources};
+use cluster_coordination::{
+    BlockRelease, ContactConfig, DiskInformer, Expiry, Informers, InformersConfig, InformersParts,
+    InformersWorker, IpfsWatch, LostPins, MetricsBoard, OperatorConfig, Peer, PeerConfig, PeerParts, PlaceOn,
+    Scrub, TrackerParts, TrackerPort, TrackerWorker,
+};
 use cluster_core::{
     Backoff, Multiaddr, PeerId, ReplicationFactors,
     facts::Facts,
+    metric::DiskMetric,
     pinset::{TrackerSignal, Writer, WriterConfig, mutation::LaneRule},
     planner::PlannerConfig,
     ports::{BoxFuture, Consensus, Datastore, HeadsExchange, IpfsConnector, Members, consensus::AppliedOn},
     tracker::{InFlight, TrackerConfig},
     trust::TrustSet,
-};
-use cluster_peer::{
-    BlockRelease, ContactConfig, ContentPeers, DiskInformer, DiskMetric, Expiry, Informers, InformersConfig,
-    InformersParts, InformersWorker, IpfsWatch, MetricsBoard, OperatorConfig, Peer, PeerConfig, PeerParts,
-    PinAudit, PlaceOn, Scrub, Sources, Supplied, TrackerParts, TrackerPort, TrackerWorker,
 };
 use cluster_runtime::{Effects, FeedSender, feed, simulation::Host, spawn, start_pinset};
 use std::{sync::Arc, time::Duration};
@@ -213,11 +215,12 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         if world.setup.is_raft { raft(&link, signals).await? } else { crdt(&link, &trust, &board, signals)? };
 
     let (ports, watch, in_flight) = (Arc::new(link.clone()), IpfsWatch::default(), InFlight::default());
-    let peers = ContentPeers { network: ports.clone(), exchange: ports.clone(), metrics: board.clone() };
+    let peers =
+        ContentPeers { network: ports.clone(), exchange: ports.clone(), hosts: Arc::new(board.clone()) };
     let daemon = Arc::new(Daemon::new(world, machine));
     let ipfs: Arc<dyn IpfsConnector> = Arc::new(match daemon.is_node {
-        true => Supplied::node(daemon, peers.clone(), Vec::new(), PIN_TIMEOUT, 10),
-        false => Supplied::kubo(daemon, peers.clone()),
+        true => FetchingConnector::node(daemon, peers.clone(), Vec::new(), PIN_TIMEOUT, 10),
+        false => FetchingConnector::kubo(daemon, peers.clone()),
     });
     let parts = PeerParts {
         consensus: consensus.clone(),
@@ -276,7 +279,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     let (heard, contact) = (informers.clone(), peer.contact.clone());
     spawn(InformersWorker::new(config, parts, informers.clone()).run());
     spawn(watch.clone().run(ipfs.clone(), move |_| heard.publish_all_now()));
-    spawn(PinAudit::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());
+    spawn(LostPins::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());
     spawn(Scrub { store: store.clone(), ipfs: ipfs.clone(), tracker, interval: 90 * SECOND }.run());
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
     spawn(peer.facts.clone().keep_up());

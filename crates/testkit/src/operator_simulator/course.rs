@@ -2,7 +2,7 @@
 
 use super::{
     faults,
-    machine::{Machine, Standing, new_store},
+    machine::{Machine, Stage, new_store},
     meetings,
     network::rewire,
     recovery::{self, Later},
@@ -174,9 +174,9 @@ async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
             .members()
             .iter()
             .any(|member| member.running().is_some_and(|running| running.trust.is_forgotten(&peer)));
-        if other.standing() == Standing::Removed && !(is_forgotten && facts.holds(Fact::Retired(peer))) {
+        if other.stage() == Stage::Removed && !(is_forgotten && facts.holds(Fact::Retired(peer))) {
             other.stop();
-            other.state.lock().standing = Standing::Gone;
+            other.state.lock().stage = Stage::Gone;
         }
     }
     while retiring::remove_gone(world.clone()).await.is_some() {}

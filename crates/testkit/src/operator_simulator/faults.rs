@@ -1,7 +1,7 @@
 //! What goes wrong by itself.
 
 use super::{
-    machine::{Machine, Standing},
+    machine::{Machine, Stage},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     recovery::facts_of,
@@ -109,7 +109,7 @@ pub(super) fn die(world: &Arc<World>) -> Option<()> {
 pub(super) fn destroy_unasked(world: &World, machine: &Machine) {
     world.note("dead machines", machine);
     machine.stop();
-    machine.state.lock().standing = Standing::Gone;
+    machine.state.lock().stage = Stage::Gone;
     let blocks = std::mem::take(&mut machine.content.lock().blocks);
     machine.content.lock().pins.clear();
     excuse(world, blocks.into_keys().collect());

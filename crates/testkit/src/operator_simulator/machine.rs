@@ -6,6 +6,7 @@ use super::{
     world::World,
 };
 use anyhow::Result;
+use cluster_coordination::Peer;
 use cluster_core::{
     Keypair, PeerId,
     pinset::{events, format},
@@ -13,7 +14,6 @@ use cluster_core::{
     trust::Trust,
 };
 use cluster_datastore::MemoryStore;
-use cluster_peer::Peer;
 use cluster_runtime::simulation::{self, Host, HostClock, spawn_on};
 use parking_lot::Mutex;
 use std::{collections::BTreeSet, fmt, path::Path, sync::Arc, time::Duration};
@@ -42,7 +42,7 @@ impl Folder {
 
 /// Where a machine stands in the operator's books.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum Stage {
     Member,
     /// A drain or a removal runs.
     Leaving,
@@ -53,7 +53,7 @@ pub(super) enum Standing {
 }
 
 pub(super) struct State {
-    pub(super) standing: Standing,
+    pub(super) stage: Stage,
     pub(super) folder: Folder,
     /// Only machines on the same side reach each other.
     pub(super) side: u64,
@@ -108,7 +108,7 @@ impl Machine {
         let folder =
             Folder { store: new_store(&id)?, forgotten: BTreeSet::new(), peerstore: BTreeSet::new() };
         let state = State {
-            standing: Standing::Member,
+            stage: Stage::Member,
             folder,
             side: 0,
             joins,
@@ -137,12 +137,12 @@ impl Machine {
         Ok(machine)
     }
 
-    pub(super) fn standing(&self) -> Standing {
-        self.state.lock().standing
+    pub(super) fn stage(&self) -> Stage {
+        self.state.lock().stage
     }
 
     pub(super) fn is_member(&self) -> bool {
-        matches!(self.standing(), Standing::Member | Standing::Leaving)
+        matches!(self.stage(), Stage::Member | Stage::Leaving)
     }
 
     pub(super) fn running(&self) -> Option<Arc<Running>> {

@@ -2,7 +2,7 @@
 
 use super::{
     faults::{cut_off, destroy_unasked, rot_on, stop_for},
-    machine::{Machine, Standing},
+    machine::{Machine, Stage},
     promises::{Blocks, Due},
     retiring::{drain_of, haunt, pick_leaving, remove, remove_gone},
     using::{add_through, collect_on, lift_expiry_of, rename_on, set_expiry_of, stored_pin},
@@ -60,7 +60,7 @@ pub(super) async fn rename_during_a_drain(world: Arc<World>) -> Option<()> {
 
 /// An expiry is lifted while the holder is away, which then is alone for a while, and collects its garbage.
 pub(super) async fn expiry_lifted_meanwhile(world: Arc<World>) -> Option<()> {
-    let holder = world.writer().filter(|holder| holder.standing() == Standing::Member)?;
+    let holder = world.writer().filter(|holder| holder.stage() == Stage::Member)?;
     let cid = only_on(&world, &holder)?;
     set_expiry_of(&world, &holder, cid, 7).await;
     world.pause(2_500..3_000).await;

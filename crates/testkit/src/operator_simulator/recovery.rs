@@ -3,7 +3,7 @@
 use super::{
     assembly::writer_config,
     faults::{excuse, lose_store},
-    machine::{Machine, Standing, new_store},
+    machine::{Machine, Stage, new_store},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     retiring::{drain, remove_gone},
@@ -46,7 +46,7 @@ fn set_back(world: &World, machine: &Machine, on_their_way: &[Cid]) {
     lose_store(world, machine);
     on_their_way.iter().for_each(|cid| world.promises.lock().change(cid, PinPromise::give_up));
     // A removed peer and a peer that both have not heard of the removal cannot know better.
-    world.all().iter().filter(|other| other.standing() == Standing::Removed).for_each(|ghost| ghost.stop());
+    world.all().iter().filter(|other| other.stage() == Stage::Removed).for_each(|ghost| ghost.stop());
 }
 
 pub(super) fn facts_of(machine: &Machine) -> Result<Facts> {
@@ -64,7 +64,7 @@ pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
         Box::pin(async move {
             // Without its facts a peer may trust nobody who is left. So the operator waits until all is back to normal.
             let is_damaged = world.chance(50) && until_agreed(&world, 40).await;
-            (machine.standing() == Standing::Member).then_some(())?;
+            (machine.stage() == Stage::Member).then_some(())?;
             world.note("restored backups", format_args!("{machine}, damaged: {is_damaged}"));
             set_back(&world, &machine, &on_their_way);
             format::forget_releases(&backup).ok()?;
@@ -96,7 +96,7 @@ pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
                 until_agreed(&world, 30).await;
                 prune(world.clone()).await;
             }
-            (machine.standing() == Standing::Member).then_some(())?;
+            (machine.stage() == Stage::Member).then_some(())?;
             world.note("returns to snapshots", &machine);
             set_back(&world, &machine, &on_their_way);
             let newer = std::mem::replace(&mut *machine.content.lock(), content);
@@ -156,7 +156,7 @@ pub(super) fn export(world: &Arc<World>) -> Option<Later> {
         Box::pin(async move {
             let is_whole_cluster =
                 world.chance(50) && until_agreed(&world, 40).await && Arc::strong_count(&world.busy) == 1;
-            let machine = world.writer().filter(|machine| machine.standing() == Standing::Member)?;
+            let machine = world.writer().filter(|machine| machine.stage() == Stage::Member)?;
             world.note(if is_whole_cluster { "imports into new clusters" } else { "imports" }, &machine);
             set_back(&world, &machine, &[]);
             import_into(&machine, &pins).ok()?;
@@ -177,7 +177,7 @@ pub(super) fn export(world: &Arc<World>) -> Option<Later> {
             // A pin is removed by mistake, and the same file is to bring it back.
             (world.chance(50) && until_agreed(&world, 20).await).then_some(())?;
             unpin(world.clone()).await?;
-            (until_agreed(&world, 20).await && machine.standing() == Standing::Member).then_some(())?;
+            (until_agreed(&world, 20).await && machine.stage() == Stage::Member).then_some(())?;
             world.note("imports", &machine);
             set_back(&world, &machine, &[]);
             import_into(&machine, &pins).ok()?;

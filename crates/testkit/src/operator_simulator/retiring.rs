@@ -2,19 +2,19 @@
 
 use super::{
     faults,
-    machine::{Machine, Standing},
+    machine::{Machine, Stage},
     promises::{Blocks, Due},
     using,
     verdict::ask_health_of,
     world::World,
 };
+use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{
     Keypair,
     invitation::Invitation,
     ports::{ClusterApi, MembershipApi, RepairApi, cluster_api::Removal, repair_api::Order},
     trust::Trust,
 };
-use cluster_peer::{PeerSettings, Question};
 use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
@@ -57,7 +57,7 @@ pub(super) async fn invite(world: Arc<World>) -> Option<()> {
 /// Gets rid of a machine without a verdict. A voter of Raft must run until it is removed.
 fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
     let (world, peer) = (world.clone(), machine.id);
-    machine.state.lock().standing = Standing::Leaving;
+    machine.state.lock().stage = Stage::Leaving;
     world.clone().meanwhile(async move {
         for _ in 0..if world.setup.is_raft { 30 } else { 0 } {
             if let Some(judge) = world.joined_writer().filter(|judge| judge.id != peer) {
@@ -78,18 +78,20 @@ fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
 
 /// Picks a member that can go without leaving fewer than two writers, and notes that it is leaving.
 pub(super) fn pick_leaving(world: &World) -> Option<Arc<Machine>> {
-    let staying =
-        Vec::from_iter(world.members().into_iter().filter(|machine| {
-            machine.standing() == Standing::Member && machine.state.lock().joins.is_none()
-        }));
+    let staying = Vec::from_iter(
+        world
+            .members()
+            .into_iter()
+            .filter(|machine| machine.stage() == Stage::Member && machine.state.lock().joins.is_none()),
+    );
     let writers = staying.iter().filter(|machine| !machine.is_follower).count();
     let machine = world.pick(staying).filter(|machine| machine.is_follower || writers > 2)?;
-    machine.state.lock().standing = Standing::Leaving;
+    machine.state.lock().stage = Stage::Leaving;
     Some(machine)
 }
 
 /// Wipes the content of a machine on the word of a verdict that was asked for at `asked`.
-fn wipe(world: &World, machine: &Machine, asked: Instant, standing: Standing) {
+fn wipe(world: &World, machine: &Machine, asked: Instant, stage: Stage) {
     let mut promises = world.promises.lock();
     for pin in promises
         .pins
@@ -100,7 +102,7 @@ fn wipe(world: &World, machine: &Machine, asked: Instant, standing: Standing) {
     }
     let mut content = machine.content.lock();
     (content.blocks, content.pins) = Default::default();
-    machine.state.lock().standing = standing;
+    machine.state.lock().stage = stage;
 }
 
 pub(super) async fn drain(world: Arc<World>) -> Option<()> {
@@ -124,14 +126,14 @@ pub(super) async fn drain_of(world: Arc<World>, machine: Arc<Machine>) -> Option
             if drain.is_safe {
                 world.note("destroyed as safe", &machine);
                 machine.stop();
-                return wipe(&world, &machine, asked, Standing::Gone);
+                return wipe(&world, &machine, asked, Stage::Gone);
             }
             for cid in drain.unknown_pins {
                 using::adopt(&world, &judge, cid).await;
             }
         }
         // The drain goes on until the end of the run.
-        machine.state.lock().standing = Standing::Member;
+        machine.state.lock().stage = Stage::Member;
     });
     Some(())
 }
@@ -140,7 +142,7 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
     let judge = world.writer()?;
     let machine = pick_leaving(&world)?;
     if !world.is_connected(&judge, &machine) {
-        machine.state.lock().standing = Standing::Member;
+        machine.state.lock().stage = Stage::Member;
         return None;
     }
     world.clone().meanwhile(async move {
@@ -155,7 +157,7 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
             // A peer that does not answer is removed without a check.
             Some(Ok(())) if before == upsets() => {}
             Some(Err(_)) if before == upsets() && !world.setup.is_raft => {
-                return machine.state.lock().standing = Standing::Member;
+                return machine.state.lock().stage = Stage::Member;
             }
             _ => return give_up(&world, machine),
         }
@@ -169,7 +171,7 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
                 .filter(|pin| pin.due == Due::Either || pin.changed >= asked)
                 .for_each(|pin| pin.blocks = Blocks::NotOwed);
         }
-        wipe(&world, &machine, asked, Standing::Removed);
+        wipe(&world, &machine, asked, Stage::Removed);
         if world.setup.is_raft || world.chance(30) {
             machine.stop();
         }
@@ -180,15 +182,14 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
 
 /// Removes a machine that was destroyed. Somebody may later switch it on again, without its content.
 pub(super) async fn remove_gone(world: Arc<World>) -> Option<()> {
-    let machine =
-        world.pick(world.all().into_iter().filter(|machine| machine.standing() == Standing::Gone))?;
+    let machine = world.pick(world.all().into_iter().filter(|machine| machine.stage() == Stage::Gone))?;
     let (peer, judge) = (machine.id, world.joined_writer()?);
     let answer = judge
         .command(async move |api| api.remove_peer(peer, Removal { forget: true, force: false }).await)
         .await;
     world.say(format_args!("{judge} removes the destroyed {machine}: {answer:?}"));
     answer?.ok()?;
-    machine.state.lock().standing = Standing::Removed;
+    machine.state.lock().stage = Stage::Removed;
     world.promises.lock().set_back = Some(Instant::now());
     Some(())
 }
@@ -199,10 +200,8 @@ pub(super) async fn haunt(world: Arc<World>) -> Option<()> {
         let promises = world.promises.lock();
         promises.set_back.is_some_and(|at| promises.is_settled(at))
     };
-    let removed = world
-        .all()
-        .into_iter()
-        .filter(|machine| machine.standing() == Standing::Removed && !machine.is_follower);
+    let removed =
+        world.all().into_iter().filter(|machine| machine.stage() == Stage::Removed && !machine.is_follower);
     let ghost = world.pick(removed).filter(|_| is_known && !world.setup.is_raft)?;
     let is_told = |machine: &Arc<Machine>| machine.state.lock().folder.forgotten.contains(&ghost.id);
     let pins = Vec::from_iter(

@@ -1,7 +1,7 @@
 //! Checks the promises: those about blocks all the time, and the others once all faults have ended.
 
 use super::{
-    machine::{Machine, Standing},
+    machine::{Machine, Stage},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     using::stored_pin,
@@ -195,7 +195,7 @@ pub(super) async fn judge(world: &World) -> Result<()> {
                 _ => {}
             }
         }
-        for removed in world.all().iter().filter(|other| other.standing() == Standing::Removed) {
+        for removed in world.all().iter().filter(|other| other.stage() == Stage::Removed) {
             ensure!(
                 !running.trust.is_trusted(&removed.id),
                 "a removed peer is trusted: {removed} by {machine}"

@@ -8,7 +8,9 @@ use anyhow::{Context as _, Result, ensure};
 use cluster_core::{
     Pin, PinKey,
     pinset::holder_sets::HolderSet,
-    planner::{CopyState, Look, PageRequest, Repair, Role, Seen, Site, Sites, Situation, Source},
+    planner::{
+        CopyState, PageRequest, PeerSpace, PeerSpaces, PinCopies, Repair, Role, Seen, Situation, Source,
+    },
 };
 use std::collections::BTreeSet;
 
@@ -25,14 +27,18 @@ impl World {
         if self.peers[me].planner.wants_survey(now) {
             let sets =
                 BTreeSet::from_iter((0..self.pins.len()).filter_map(|pin| HolderSet::of(&self.pin(me, pin))));
-            let (sites, sets) = (self.sites(me), Vec::from_iter(sets.into_iter().map(|set| (set, 1))));
-            self.peers[me].planner.on_survey(now, sites, &sets);
+            let (spaces, sets) = (self.spaces(me), Vec::from_iter(sets.into_iter().map(|set| (set, 1))));
+            self.peers[me].planner.on_survey(now, spaces, &sets);
             self.reads += 1;
         }
-        let looks = Vec::from_iter(
-            self.peers[me].planner.moving().iter().map(|key| self.look(me, self.pin(me, number_of(key)))),
+        let surveyed = Vec::from_iter(
+            self.peers[me]
+                .planner
+                .moving()
+                .iter()
+                .map(|key| self.copies_of(me, self.pin(me, number_of(key)))),
         );
-        let repairs = self.peers[me].planner.on_moving(now, &looks);
+        let repairs = self.peers[me].planner.on_moving(now, &surveyed);
         repairs.into_iter().try_for_each(|repair| self.submit(me, repair))?;
         while let Some(request) = self.peers[me].planner.next_page() {
             let (page, last) = self.page(me, &request);
@@ -40,8 +46,8 @@ impl World {
                 .into_iter()
                 .map(|pin| self.pin(me, pin))
                 .filter(|pin| self.peers[me].planner.concerns(pin));
-            let looks = Vec::from_iter(pins.map(|pin| self.look(me, pin)));
-            let (repairs, is_whole) = self.peers[me].planner.on_page(now, &looks, last);
+            let surveyed = Vec::from_iter(pins.map(|pin| self.copies_of(me, pin)));
+            let (repairs, is_whole) = self.peers[me].planner.on_page(now, &surveyed, last);
             repairs.into_iter().try_for_each(|repair| self.submit(me, repair))?;
             self.reads += 1;
             if !is_whole {
@@ -94,10 +100,10 @@ impl World {
         self.hears(me, other) && self.reaches(me, other)
     }
 
-    fn sites(&self, me: usize) -> Sites {
-        let sites = self.peers.iter().enumerate().filter(|(other, _)| self.answers(me, *other)).map(
+    fn spaces(&self, me: usize) -> PeerSpaces {
+        let spaces = self.peers.iter().enumerate().filter(|(other, _)| self.answers(me, *other)).map(
             |(other, peer)| {
-                let site = Site {
+                let space = PeerSpace {
                     daemon: self.ids[other],
                     tags: peer.region.iter().map(u64::to_string).collect(),
                     capacity: peer.capacity,
@@ -107,10 +113,10 @@ impl World {
                     takes_pins: !peer.is_draining && peer.used < peer.capacity,
                     may_confirm: true,
                 };
-                (self.ids[other], site)
+                (self.ids[other], space)
             },
         );
-        Sites(sites.collect())
+        PeerSpaces(spaces.collect())
     }
 
     fn pin(&self, me: usize, pin: usize) -> Pin {
@@ -118,13 +124,13 @@ impl World {
         Pin { allocations, ..self.pins[pin].pin.clone() }
     }
 
-    fn look(&self, me: usize, pin: Pin) -> Look {
+    fn copies_of(&self, me: usize, pin: Pin) -> PinCopies {
         let number = number_of(&pin.key());
         let asked = self.peers[me].pinset[number].holders.iter().filter(|holder| self.answers(me, **holder));
         let copies = asked
             .filter_map(|holder| Some((self.ids[*holder], self.peers[*holder].state_of(number)?)))
             .collect();
-        Look { pin, copies, size: self.pins[number].size }
+        PinCopies { pin, copies, size: self.pins[number].size }
     }
 
     fn page(&self, me: usize, request: &PageRequest) -> (Vec<usize>, Option<PinKey>) {

@@ -3,7 +3,7 @@
 use super::Checker;
 use crate::crdt::{
     BlockId,
-    chore::Chore,
+    cleanup::Cleanup,
     rows::{OpenRemovalRow, WalkRow, decode_height},
 };
 use cluster_core::{
@@ -50,7 +50,7 @@ impl Checker<'_> {
 
     /// Checks that each block recorded as missing is unmerged and is assigned to a walk (a DAG fetch) in progress.
     pub(super) fn check_frontier(&mut self) -> Result<(), StoreError> {
-        if Chore::read(self.snapshot)?.is_some_and(|chore| chore.drops_walks()) {
+        if Cleanup::read(self.snapshot)?.is_some_and(|cleanup| cleanup.drops_walks()) {
             return Ok(());
         }
         let mut missing: BTreeMap<u64, u64> = BTreeMap::new();

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::crdt::{
     BlockId, Cut, Floor,
-    chore::Chore,
+    cleanup::Cleanup,
     rows::{ElementRow, MergedRow},
 };
 use cluster_core::{
@@ -50,7 +50,7 @@ impl Source {
     /// When the store fails.
     pub fn answer(self, view: &dyn Snapshot, question: &Question) -> Result<Answer, StoreError> {
         let state = State::read(view)?;
-        let deletes = Chore::read(view)?.is_some_and(|chore| chore.deletes());
+        let deletes = Cleanup::read(view)?.is_some_and(|cleanup| cleanup.deletes());
         let token = self.life.filter(|_| !deletes).map(|life| life ^ state.floor.digest());
         let serves = token.is_some();
         let mut rows = Rows { view, part: question.part(), cut: Some(&question.cut), read: 0 };
@@ -150,7 +150,7 @@ impl<'a> State<'a> {
             blocks: count(Counter::Merged)?,
             digest: Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
             is_unfinished: Unfinished::read(self.view)?.is_some(),
-            has_chore: Chore::read(self.view)?.is_some(),
+            has_cleanup: Cleanup::read(self.view)?.is_some(),
         })
     }
 }

@@ -210,7 +210,7 @@ pub struct Status {
     pub is_unfinished: bool,
     /// Whether it is deleting rows, or giving their space back.
     #[prost(bool, tag = "10")]
-    pub has_chore: bool,
+    pub has_cleanup: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -1,4 +1,4 @@
-//! Decides when to reconcile and with whom, and drives reconciliations and chores. It does no input or output.
+//! Decides when to reconcile and with whom, and drives reconciliations and cleanups. It does no input or output.
 
 use super::{
     HistoryInput, Unfinished,
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::crdt::{
     BlockId, CrdtInput, EngineConfig, EngineOutput,
-    chore::{Chore, Phase},
+    cleanup::{Cleanup, Phase},
 };
 use cluster_core::{
     PeerId, UnixMillis,
@@ -71,7 +71,7 @@ pub(in crate::crdt) struct Reconciler {
     reported: u64,
     /// The number of the last input that ended a session.
     ended: u64,
-    chore: Option<Chore>,
+    cleanup: Option<Cleanup>,
     is_shrinking: bool,
     outputs: Vec<EngineOutput>,
 }
@@ -92,7 +92,7 @@ impl Reconciler {
             begun: 0,
             reported: 0,
             ended: 0,
-            chore: None,
+            cleanup: None,
             is_shrinking: false,
             outputs: Vec::new(),
         }
@@ -102,7 +102,7 @@ impl Reconciler {
     pub(in crate::crdt) fn is_running(&self) -> bool {
         self.session.is_some()
             || self.reported < self.ended
-            || self.chore.as_ref().is_some_and(Chore::drops_walks)
+            || self.cleanup.as_ref().is_some_and(Cleanup::drops_walks)
     }
 
     /// Returns whether blocks are to wait.
@@ -121,7 +121,7 @@ impl Reconciler {
         view: &dyn Snapshot,
     ) -> Result<(), StoreError> {
         self.last_round = now;
-        self.chore = Chore::read(view)?;
+        self.cleanup = Cleanup::read(view)?;
         Ok(())
     }
 
@@ -141,7 +141,7 @@ impl Reconciler {
         if was_running {
             self.end(HistoryInput::Abort);
         }
-        self.chore = Chore::read(view)?;
+        self.cleanup = Cleanup::read(view)?;
         Ok(())
     }
 
@@ -199,13 +199,13 @@ impl Reconciler {
         if let Some(session) = self.session.take_if(|_| number >= self.begun && !is_reconciling) {
             self.ask_again(session.source, now);
         }
-        self.chore = Chore::read(view)?;
+        self.cleanup = Cleanup::read(view)?;
         Ok(())
     }
 
     pub(in crate::crdt) fn on_shrunk(&mut self) {
         self.is_shrinking = false;
-        if self.chore.as_ref().is_some_and(|chore| !chore.deletes()) {
+        if self.cleanup.as_ref().is_some_and(|cleanup| !cleanup.deletes()) {
             self.stage(HistoryInput::Step);
         }
     }
@@ -248,7 +248,7 @@ impl Reconciler {
         };
         if !self.needs(&status, poll, view)? {
             self.partners.entry(poll.peer).and_modify(|partner| partner.failures = 0);
-        } else if token.is_none() || self.is_running() || self.chore.is_some() {
+        } else if token.is_none() || self.is_running() || self.cleanup.is_some() {
             self.ask_again(poll.peer, now);
         } else {
             let Status { heads, cut, rows, blocks, .. } = *status;
@@ -318,7 +318,7 @@ impl Reconciler {
         now: UnixMillis,
         view: &dyn Snapshot,
     ) -> Result<Vec<EngineOutput>, StoreError> {
-        match self.chore.as_ref().map(Chore::phase) {
+        match self.cleanup.as_ref().map(Cleanup::phase) {
             Some(_) if self.is_shrinking || self.reported < self.staged => {}
             Some(phase @ (Phase::Shrink | Phase::Tidy)) => {
                 self.is_shrinking = true;

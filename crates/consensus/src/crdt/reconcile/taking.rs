@@ -3,7 +3,7 @@
 use super::messages::{Entry, Part};
 use crate::crdt::{
     BlockId, CrdtBackend, Floor, MAX_PRIORITY,
-    chore::Chore,
+    cleanup::Cleanup,
     floor::read_message,
     merge::{Added, KeyChange},
     rows::{ElementRow, MergedRow, WalkRow, encode_height},
@@ -29,7 +29,7 @@ const RECONCILED_KEY: &[u8] = b"crdt/reconciled";
 /// A step of a reconciliation or a pruning, for the pinset's writer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HistoryInput {
-    /// Begin to reconcile: drop the open walks, and merge no blocks until the end. Ignored while there is a chore.
+    /// Begin to reconcile: drop the open walks, and merge no blocks until the end. Ignored while there is a cleanup.
     Begin {
         /// The heads of the source.
         heads: Vec<Entry>,
@@ -62,16 +62,16 @@ pub enum HistoryInput {
     },
     /// End the reconciliation, which stays unfinished.
     Abort,
-    /// Drop the open walks, whose blocks nobody has. Ignored while there is a chore.
+    /// Drop the open walks, whose blocks nobody has. Ignored while there is a cleanup.
     GiveUp,
-    /// Prune the history. Ignored while there is a chore or an unfinished reconciliation.
+    /// Prune the history. Ignored while there is a cleanup or an unfinished reconciliation.
     Prune {
         /// The new floor.
         floor: Floor,
         /// The heads from which it was made. If a failed write has lost one, nothing is pruned.
         heads: Vec<BlockId>,
     },
-    /// Take the next step of the chore.
+    /// Take the next step of the cleanup.
     Step,
 }
 
@@ -109,7 +109,7 @@ impl CrdtBackend {
         input: HistoryInput,
     ) -> Result<(), StoreError> {
         match input {
-            HistoryInput::Begin { heads, max_priority, total } if self.chore.is_none() => {
+            HistoryInput::Begin { heads, max_priority, total } if self.cleanup.is_none() => {
                 self.is_reconciling = true;
                 self.drop_walks(mutation.staged);
                 self.put_max_priority(mutation.staged, max_priority.min(MAX_PRIORITY));
@@ -135,15 +135,15 @@ impl CrdtBackend {
                 self.set_unfinished(mutation.staged, None);
             }
             HistoryInput::Abort => self.is_reconciling = false,
-            HistoryInput::GiveUp if self.chore.is_none() => self.drop_walks(mutation.staged),
+            HistoryInput::GiveUp if self.cleanup.is_none() => self.drop_walks(mutation.staged),
             HistoryInput::Prune { floor, heads }
-                if self.chore.is_none()
+                if self.cleanup.is_none()
                     && self.unfinished.is_none()
                     && are_merged(mutation.staged, heads.iter().map(|head| &head.0[..]))? =>
             {
                 self.raise_floor(mutation.staged, &floor);
             }
-            HistoryInput::Step => self.step_chore(mutation)?,
+            HistoryInput::Step => self.step_cleanup(mutation)?,
             _ => {}
         }
         Ok(())
@@ -177,7 +177,7 @@ impl CrdtBackend {
         (self.walk_stalled, self.open_removals) = (false, false);
         walks.iter().for_each(|walk| staged.delete(Tree::Frontier, WalkRow::key(*walk)));
         if !walks.is_empty() {
-            self.set_chore(staged, Some(Chore::dropping(walks)));
+            self.set_cleanup(staged, Some(Cleanup::dropping(walks)));
         }
     }
 
@@ -277,7 +277,7 @@ impl CrdtBackend {
         self.floor.merge(floor);
         if self.floor != before {
             self.floor.stage(staged);
-            self.set_chore(staged, Some(Chore::pruning()));
+            self.set_cleanup(staged, Some(Cleanup::pruning()));
         }
     }
 }

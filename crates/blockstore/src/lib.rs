@@ -1,0 +1,16 @@
+//! The embedded IPFS node: it stores blocks, keeps the pinned ones, and collects the rest
+//! (reference/embedded-node.md, `docs/adr/0013-content-lives-in-pack-files.md`).
+//!
+//! [`Node`] implements the same ports as the connector to Kubo. It never uses a network: the crate `content` fetches what a
+//! pin lacks. The module `store` does the work, and blocks on the disk; `Node` runs it on other threads.
+
+mod config;
+mod node;
+pub mod pin_adoption;
+mod public_host;
+mod store;
+
+pub use config::NodeConfig;
+pub use node::Node;
+pub use public_host::PublicHost;
+pub use store::{NodeFigures, UnknownPins, back_up};

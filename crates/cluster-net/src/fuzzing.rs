@@ -1,0 +1,30 @@
+//! Entry points for the fuzzer. Each reads bytes that another peer could send. A panic is a bug.
+
+use crate::{content::frame, host, raft, rpc};
+use cluster_net_common::fuzzing::bitswap;
+pub(crate) use cluster_net_common::fuzzing::stream;
+
+/// A target: its name, and the function that reads the bytes.
+pub type Target = (&'static str, fn(&[u8]));
+
+/// All targets.
+pub const TARGETS: [Target; 10] = [
+    ("metric", rpc::fuzzing::metric),
+    ("rpc_call", rpc::fuzzing::call),
+    ("rpc_reply", rpc::fuzzing::reply),
+    ("rpc_values", rpc::fuzzing::values),
+    ("bitswap", bitswap),
+    ("content", content),
+    ("identify", host::fuzzing::identify),
+    ("mdns", host::fuzzing::mdns),
+    ("peerstore", host::fuzzing::peerstore),
+    ("raft_frames", raft::fuzzing::frames),
+];
+
+/// Reads the bytes as a request for content, and as a reply to one.
+fn content(mut bytes: &[u8]) {
+    stream::run(async {
+        let _ = frame::read_request(&mut { bytes }).await;
+        let _ = frame::read_reply(&mut bytes, 256).await;
+    });
+}

@@ -1,0 +1,53 @@
+//! The libp2p host of the private swarm.
+
+mod address_book;
+mod bandwidth;
+mod behaviour;
+mod config;
+mod counters;
+mod domains;
+mod error;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
+mod gossip;
+mod handle;
+mod http_host;
+mod link_error;
+mod log_pace;
+mod mdns;
+mod named_tcp;
+mod own_addresses;
+mod peerstore;
+#[cfg(feature = "port-mapping")]
+mod port_mapping;
+mod private_stream;
+mod protocols;
+mod refusal_alarm;
+mod routing;
+mod shared;
+mod start;
+mod topic_alarm;
+mod transport;
+#[cfg(test)]
+mod vectors;
+mod worker;
+mod wrong_secret_alarm;
+
+use cluster_net_common::{
+    counted_streams, descriptors, dnsaddr, inbound_gate, memory_gate, multiplexer, names, own_port, streams,
+};
+pub use config::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
+pub use counters::SwarmCounters;
+pub use dnsaddr::{DomainError, look_up, look_up_with, txt_records};
+pub use error::SwarmError;
+pub use gossip::heads_topic;
+pub use handle::Host;
+pub(crate) use handle::STOP_LIMIT;
+pub use http_host::{HTTP_PROTOCOL, HttpHost, HttpHostConfig, TakeStream};
+pub(crate) use protocols::{CONTENT_PROTOCOL, STREAM_PROTOCOLS_WITH_RAFT};
+pub use protocols::{
+    OWN_RPC_PROTOCOL, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL,
+    STREAM_PROTOCOLS,
+};
+pub use start::HostParts;
+pub use streams::InboundStreams;

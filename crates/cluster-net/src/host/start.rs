@@ -1,0 +1,228 @@
+//! Starts the host.
+
+use super::{
+    bandwidth,
+    behaviour::Behaviour,
+    config::SwarmConfig,
+    descriptors,
+    error::SwarmError,
+    gossip::{METRICS_TOPIC, heads_topic},
+    handle::Host,
+    mdns, peerstore,
+    shared::Shared,
+    streams::InboundStreams,
+    transport,
+    worker::Worker,
+};
+use cluster_core::{
+    Metric, Multiaddr, Named,
+    ports::{BoxFuture, SwarmListener},
+};
+use cluster_net_common::own_port::check_free;
+use cluster_runtime::{OnEnd, Tasks};
+use libp2p::{gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig};
+use std::{io, sync::Arc, time::Duration};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+/// Capacity of the worker's command queue. When it is full, requests to connect or open a stream fail, and broadcasts
+/// are dropped.
+const COMMAND_QUEUE: usize = 1024;
+
+/// Maximum number of concurrent protocol negotiations per connection. Excess streams are reset.
+const MAX_NEGOTIATING: usize = 128;
+
+/// An effectively infinite idle timeout, so that idle connections stay open.
+const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+
+/// The callbacks and the task group needed to start a `Host`.
+pub struct HostParts {
+    /// Gets events about peers, and the heads and metrics that others broadcast.
+    pub listener: Arc<dyn SwarmListener>,
+    /// Handles inbound streams.
+    pub inbound: Arc<dyn InboundStreams>,
+    /// The task group in which the swarm's tasks are spawned.
+    pub tasks: Tasks,
+    /// Decodes a metric; `None` when the bytes are not one.
+    pub decode_metric: fn(&[u8]) -> Option<Metric>,
+    /// Encodes a metric.
+    pub encode_metric: fn(&Metric) -> Vec<u8>,
+}
+
+impl Host {
+    /// Starts the swarm: listens, and connects to the known peers in the background. Waits until every listener has an
+    /// address.
+    ///
+    /// # Errors
+    /// When the host cannot listen on an address, or a part of it cannot be set up. The error says which.
+    pub fn start(config: SwarmConfig, parts: HostParts) -> BoxFuture<'static, Result<Self, SwarmError>> {
+        // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
+        Box::pin(async move {
+            if config.secret.is_none() {
+                tracing::warn!(
+                    target: "swarm",
+                    "no cluster secret is set (setting cluster.secret): anyone who can reach this peer can join the \
+                     cluster's network"
+                );
+            }
+            tracing::debug!(target: "swarm", pubsub = ?config.pubsub, "starting peer-to-peer messaging (pubsub)");
+            let listen = usable_listen_addresses(&config.listen)?;
+            let max_open_files = descriptors::raise_limit();
+            let shared = Arc::new(Shared::new(config.keypair.public().to_peer_id()));
+            let counters = shared.counters.clone();
+            let (transport, relay) =
+                transport::build(&config.keypair, config.secret.as_ref(), config.dial_timeout, counters)?;
+            let topics = [IdentTopic::new(METRICS_TOPIC), IdentTopic::new(heads_topic(&config.cluster_name))];
+            let behaviour = Behaviour::new(
+                &config,
+                &topics,
+                relay,
+                parts.inbound,
+                shared.counters.clone(),
+                max_open_files,
+            )?;
+            let settings = Libp2pConfig::with_tokio_executor()
+                .with_idle_connection_timeout(NEVER)
+                .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
+            let mut swarm = libp2p::Swarm::new(transport, behaviour, shared.own, settings);
+            for address in &listen {
+                swarm.listen_on(address.clone()).map_err(|error| SwarmError::Listen {
+                    address: address.clone(),
+                    cause: error.to_string(),
+                })?;
+            }
+            import_peers(&config, &shared).await;
+
+            let (commands, requests) = mpsc::channel(COMMAND_QUEUE);
+            let stop = parts.tasks.stopping().child_token();
+            let finished = CancellationToken::new();
+            let host = Self {
+                shared: shared.clone(),
+                commands: commands.clone(),
+                encode_metric: parts.encode_metric,
+                stop: stop.clone(),
+                finished: finished.clone(),
+            };
+            let mut worker = Box::new(Worker::new(
+                swarm,
+                requests,
+                shared.clone(),
+                parts.listener,
+                parts.decode_metric,
+                topics,
+                &config,
+                stop.clone(),
+            ));
+            worker.listen(listen.len()).await?;
+            #[cfg(feature = "port-mapping")]
+            if config.port_mapping {
+                let mapping = super::port_mapping::run(shared.clone(), commands.clone(), stop.clone());
+                parts.tasks.spawn("port mapping", OnEnd::Nothing, mapping);
+            }
+            if config.mdns {
+                parts.tasks.spawn("mdns", OnEnd::Nothing, mdns::run(shared.clone(), commands, stop));
+            }
+            parts.tasks.spawn("bandwidth", OnEnd::Nothing, count_bandwidth(shared, host.stop.clone()));
+            let group = parts.tasks.stopping();
+            parts.tasks.spawn("swarm", OnEnd::Stop, async move {
+                worker.run().await;
+                drop(worker);
+                finished.cancel();
+                // The task group treats a task that exits early as a failure. The swarm may be stopped before the group, so
+                // keep this task alive until the group is cancelled.
+                group.cancelled().await;
+            });
+            Ok(host)
+        })
+    }
+}
+
+/// Updates the traffic rates until the swarm stops.
+async fn count_bandwidth(shared: Arc<Shared>, stop: CancellationToken) {
+    let mut ticks = tokio::time::interval(bandwidth::TICK);
+    while stop.run_until_cancelled(ticks.tick()).await.is_some() {
+        shared.counters.bandwidth.tick();
+    }
+}
+
+/// Picks the addresses that this host can listen on, and checks that they are free.
+fn usable_listen_addresses(addresses: &[Multiaddr]) -> Result<Vec<Multiaddr>, SwarmError> {
+    let (usable, ignored): (Vec<_>, Vec<_>) = addresses
+        .iter()
+        .cloned()
+        .partition(|address| address.iter().any(|part| matches!(part, Protocol::Tcp(_))));
+    if !ignored.is_empty() {
+        tracing::info!(
+            target: "swarm", ?ignored,
+            "ignoring listen addresses that use an unsupported transport: only TCP and WebSocket are supported"
+        );
+    }
+    if usable.is_empty() {
+        return Err(SwarmError::NoListenAddress);
+    }
+    for address in &usable {
+        // The transport listens with `SO_REUSEPORT`, so it would not notice another peer on the same port. Detect that
+        // conflict by first binding the port without that option.
+        if let Err(error) = check_free(address) {
+            return Err(match error.kind() {
+                io::ErrorKind::AddrInUse => SwarmError::AddressInUse { address: address.clone() },
+                _ => SwarmError::Listen { address: address.clone(), cause: error.to_string() },
+            });
+        }
+    }
+    Ok(usable)
+}
+
+/// Reads the known peers: first those of the configuration, then those of the peerstore file.
+async fn import_peers(config: &SwarmConfig, shared: &Shared) {
+    let stored = match config.peerstore_file.clone() {
+        None => Vec::new(),
+        Some(path) => {
+            let read =
+                tokio::task::spawn_blocking(move || peerstore::read(&path).map_err(|error| (path, error)))
+                    .await;
+            match read {
+                Ok(Ok(text)) => {
+                    let mut state = shared.state.lock();
+                    for domain in peerstore::domains(&text) {
+                        state.domains.add(&domain, false);
+                    }
+                    drop(state);
+                    peerstore::parse(&text)
+                }
+                Ok(Err((path, error))) => {
+                    tracing::warn!(
+                        target: "swarm",
+                        path = %path.display(),
+                        %error,
+                        "cannot read the peerstore file; starting with the configured peers only"
+                    );
+                    Vec::new()
+                }
+                Err(_) => Vec::new(),
+            }
+        }
+    };
+    let mut state = shared.state.lock();
+    for address in &config.peer_addresses {
+        match Named::by(address) {
+            Some(Named::Peer(peer)) if peer != shared.own => {
+                state.book.add_addresses(peer, std::slice::from_ref(address), 0, true);
+            }
+            Some(Named::Peer(_)) => {}
+            Some(Named::Domain) => _ = state.domains.add(address, true),
+            None => {
+                tracing::warn!(
+                    target: "swarm",
+                    %address,
+                    "ignoring an entry of cluster.peer_addresses: expected {}", Named::EXPECTED
+                );
+            }
+        }
+    }
+    for (rank, (peer, address)) in (1..).zip(stored) {
+        if peer != shared.own {
+            state.book.add_addresses(peer, &[address], rank, false);
+        }
+    }
+}

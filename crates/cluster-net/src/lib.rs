@@ -1,0 +1,30 @@
+//! The private swarm: transport, gossip, routing, block exchange and calls between peers.
+//!
+//! Except in protocols of our own, such as Raft's, this crate exchanges the same bytes as Go IPFS Cluster peers. A
+//! citation such as `(reference/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
+
+mod content;
+#[cfg(any(test, feature = "fuzzing"))]
+#[doc(hidden)]
+pub mod fuzzing;
+mod host;
+mod raft;
+mod rpc;
+mod swarm;
+mod visitor;
+
+#[cfg(test)]
+mod recording;
+
+pub use bitswap::{BITSWAP_PROTOCOLS, Bitswap, BitswapCounters};
+use cluster_net_common::{bitswap, counter, open_streams, stream_io};
+pub use counter::Counter;
+pub use host::{
+    ConnectionManagerConfig, DomainError, HTTP_PROTOCOL, Host, HostParts, HttpHost, HttpHostConfig,
+    InboundStreams, OWN_RPC_PROTOCOL, PubsubConfig, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL,
+    RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL, ResourceLimits, STREAM_PROTOCOLS, SwarmConfig, SwarmCounters,
+    SwarmError, TakeStream, heads_topic, look_up, look_up_with, txt_records,
+};
+pub use open_streams::{BoxedStream, Duplex, OpenError, OpenStreams};
+pub use swarm::{Swarm, SwarmParts, Trusted};
+pub use visitor::Visitor;

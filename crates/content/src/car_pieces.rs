@@ -1,0 +1,162 @@
+//! Looks after pins whose blocks come in CAR files, perhaps in several (reference/behaviour.md#car-files).
+
+use crate::UploadNotice;
+use bytes::Bytes;
+use cid::Cid;
+use cluster_core::{
+    PinDepth,
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks,
+        ipfs_connector::{ContentBlock, IpfsError, PinRequest},
+    },
+};
+use cluster_unixfs::{
+    LongCid, cid_format,
+    links::{links, may_link},
+};
+use futures_util::StreamExt;
+use parking_lot::Mutex;
+use std::{
+    collections::{HashSet, VecDeque},
+    future::pending,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+use tokio::{
+    sync::broadcast::{self, error::RecvError},
+    time::sleep,
+};
+
+/// How long such a pin may make no progress before it fails. The user should soon learn that blocks are missing.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Later attempts get the full `pin_timeout`, because a slow network may have the missing blocks.
+const IMPATIENT_ATTEMPTS: u32 = 3;
+
+/// How many roots are remembered. The pins of older ones are treated like any other.
+const ROOTS: usize = 1024;
+
+pub(crate) struct CarPieces {
+    local: Arc<dyn ContentBlocks>,
+    /// The roots that are not pinned yet, the newest last, each with the attempts that failed since its last piece.
+    roots: Mutex<VecDeque<(Cid, u32)>>,
+    /// Gets the root of each stored piece. A pin that lags behind by [`ROOTS`] of them starts again.
+    arrivals: broadcast::Sender<Cid>,
+}
+
+impl CarPieces {
+    pub(crate) fn new(local: Arc<dyn ContentBlocks>) -> Self {
+        Self { local, roots: Mutex::default(), arrivals: broadcast::Sender::new(ROOTS) }
+    }
+
+    /// Stores an upload, and notes it if it is a piece.
+    pub(crate) async fn put(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<(), IpfsError> {
+        let root = Arc::new(OnceLock::new());
+        let noted = root.clone();
+        let blocks = blocks.inspect(move |block| {
+            if let Some(UploadNotice::PieceOf(root)) = UploadNotice::of(&block.cid) {
+                _ = noted.set(root);
+            }
+        });
+        self.local.put_blocks(blocks.boxed()).await?;
+        if let Some(&root) = root.get() {
+            let mut roots = self.roots.lock();
+            roots.retain(|(known, _)| *known != root);
+            if roots.len() == ROOTS {
+                roots.pop_front();
+            }
+            roots.push_back((root, 0));
+            // Sending fails only if no pin is running.
+            _ = self.arrivals.send(root);
+        }
+        Ok(())
+    }
+
+    /// Runs `attempt`, and again whenever a piece arrives: Kubo does not notice blocks that come from elsewhere than its
+    /// network. The result of `progress` changes while the attempt gets on.
+    pub(crate) async fn pin<'a>(
+        &self,
+        request: &PinRequest,
+        progress: impl Fn() -> u64,
+        attempt: impl Fn() -> BoxFuture<'a, Result<(), IpfsError>>,
+    ) -> Result<(), IpfsError> {
+        let (root, mut arrivals) = (request.cid, self.arrivals.subscribe());
+        let outcome = loop {
+            tokio::select! {
+                biased;
+                outcome = attempt() => break outcome,
+                () = until_piece(&mut arrivals, root) => {}
+                block = self.when_lacking(request, &progress) => break Err(lacks(block)),
+            }
+        };
+        let mut roots = self.roots.lock();
+        match (roots.iter().position(|(known, _)| *known == root), &outcome) {
+            (Some(at), Ok(())) => _ = roots.remove(at),
+            (Some(at), Err(_)) => roots[at].1 += 1,
+            (None, _) => {}
+        }
+        outcome
+    }
+
+    /// Waits until the pin of a CAR file stands still, and returns a block that it lacks.
+    async fn when_lacking(&self, request: &PinRequest, progress: &impl Fn() -> u64) -> LongCid {
+        let is_impatient =
+            |&(root, failures): &(Cid, u32)| root == request.cid && failures < IMPATIENT_ATTEMPTS;
+        if !self.roots.lock().iter().any(is_impatient) {
+            return pending().await;
+        }
+        let (mut before, mut still) = (progress(), Duration::ZERO);
+        loop {
+            let step = Duration::from_secs(1);
+            sleep(step).await;
+            let now = progress();
+            still = if std::mem::replace(&mut before, now) == now { still + step } else { Duration::ZERO };
+            if still == PATIENCE
+                && let Ok(Some(block)) = Box::pin(self.first_missing(request)).await
+                && progress() == before
+            {
+                return block;
+            }
+        }
+    }
+
+    async fn first_missing(&self, request: &PinRequest) -> Result<Option<LongCid>, IpfsError> {
+        let (mut open, mut followed) = (vec![cid_format::lengthen(&request.cid)], HashSet::new());
+        while let Some(cid) = open.pop() {
+            if request.depth == PinDepth::DIRECT || !may_link(&cid) {
+                if !self.local.has_block(cid).await? {
+                    return Ok(Some(cid));
+                }
+            } else if !followed.contains(&cid) {
+                let data = match cid_format::inlined(&cid) {
+                    Some(inlined) => Some(Bytes::copy_from_slice(inlined)),
+                    None => self.local.get_block(cid).await?,
+                };
+                let Some(data) = data else { return Ok(Some(cid)) };
+                // The attempt itself reports a block that cannot be read.
+                let links = links(&cid, &data).unwrap_or_default();
+                followed.extend((!links.is_empty()).then_some(cid));
+                open.extend(links);
+            }
+        }
+        Ok(None)
+    }
+}
+
+async fn until_piece(arrivals: &mut broadcast::Receiver<Cid>, root: Cid) {
+    loop {
+        match arrivals.recv().await {
+            Ok(other) if other != root => {}
+            Ok(_) | Err(RecvError::Lagged(_)) => return,
+            Err(RecvError::Closed) => pending().await,
+        }
+    }
+}
+
+fn lacks(block: LongCid) -> IpfsError {
+    let cause = format!(
+        "the CAR file is incomplete: the block {block} is missing, and nobody has sent it. Add a CAR file with the same \
+         root and the missing blocks"
+    );
+    IpfsError::BadContent { cause }
+}

@@ -1,0 +1,65 @@
+//! Adding content: splits uploaded files into blocks as they arrive, and streams the blocks to the peers that will hold
+//! the pin (reference/behaviour.md#adding-content).
+
+mod car_upload;
+mod delivery;
+mod destinations;
+mod folders;
+mod import_options;
+mod malformed;
+mod roots;
+mod upload;
+mod uploaded_file;
+mod window;
+
+use crate::{Pinning, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::ports::{
+    BoxStream,
+    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish},
+    cluster_api::ApiError,
+};
+use futures_util::{StreamExt, stream};
+use import_options::ImportOptions;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use upload::Upload;
+
+/// Number of reports (progress updates and added entries) buffered for the client. The upload pauses while the buffer
+/// is full.
+const REPORTS: usize = 256;
+
+/// Takes uploads.
+#[derive(Clone)]
+pub(crate) struct Adding {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) pinning: Arc<Pinning>,
+}
+
+impl Adding {
+    pub(crate) fn add(
+        &self,
+        wish: AddWish,
+        pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
+    ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
+        if self.roster.is_follower && !wish.only_hash {
+            return Err(ApiError::FollowerMode);
+        }
+        if wish.wrap && wish.format == AddFormat::Car {
+            return Err(ApiError::BadImport("cannot wrap a CAR file upload".to_owned()));
+        }
+        let options = ImportOptions::new(&wish.import, &wish.folder_sharding)?;
+        let (reports, receiver) = mpsc::channel(REPORTS);
+        let upload = Upload::new(self.clone(), wish, reports.clone());
+        // Polling the returned report stream drives the upload, and dropping the stream cancels it.
+        let work = async move {
+            if let Err(error) = upload.run(options, pieces).await {
+                // Sending fails only if the client has disconnected.
+                let _ = reports.send(Err(error)).await;
+            }
+        };
+        let work = stream::once(work).filter_map(|()| std::future::ready(None));
+        let reports = stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver)));
+        Ok(stream::select(reports, work).boxed())
+    }
+}

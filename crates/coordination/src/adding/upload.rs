@@ -1,0 +1,334 @@
+//! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
+
+use super::{
+    Adding,
+    delivery::Delivery,
+    destinations::Destinations,
+    folders::{Folders, Made},
+    import_options::ImportOptions,
+    malformed::malformed,
+    uploaded_file::UploadedFile,
+};
+use bytes::Bytes;
+use cid::Cid;
+use cluster_content::UploadNotice;
+use cluster_core::{
+    PinKey,
+    ports::{
+        BoxStream,
+        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes},
+        cluster_api::ApiError,
+        ipfs_connector::ContentBlock,
+    },
+};
+use cluster_unixfs::{
+    Attributes, Block, Chunk, LeafFormat, Link, LongCid, Mtime, Options, cid_format, symlink,
+};
+use futures_util::StreamExt;
+use std::collections::VecDeque;
+use tokio::sync::mpsc;
+
+/// Number of bytes of a file to read between progress reports.
+const PROGRESS_EVERY: u64 = 256 << 10;
+
+/// The files, folders and symlinks that a client sends.
+pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
+
+/// The state of an add request in progress.
+pub(super) struct Upload {
+    adding: Adding,
+    pub(super) wish: AddWish,
+    reports: mpsc::Sender<Result<AddReport, ApiError>>,
+    /// The peers that get the blocks and the pin, chosen lazily on first use.
+    destinations: Option<Destinations>,
+    delivery: Option<Delivery>,
+    /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
+    /// block many times.
+    sent: [Option<LongCid>; 2],
+    /// The roots of all top-level entries.
+    pub(super) roots: Vec<LongCid>,
+    /// The most recently added entry, not yet reported to the client. The final entry must include the replica count,
+    /// which is known only when the upload ends.
+    last: Option<AddedEntry>,
+}
+
+impl Upload {
+    pub(super) fn new(
+        adding: Adding,
+        wish: AddWish,
+        reports: mpsc::Sender<Result<AddReport, ApiError>>,
+    ) -> Self {
+        let (sent, roots) = ([None; 2], Vec::new());
+        Self { adding, wish, reports, destinations: None, delivery: None, sent, roots, last: None }
+    }
+
+    /// Imports the uploaded content and pins its roots.
+    pub(super) async fn run(mut self, options: ImportOptions, pieces: Pieces) -> Result<(), ApiError> {
+        match self.wish.format {
+            AddFormat::Files => self.add_files(&options, pieces).await?,
+            AddFormat::Car => self.add_car(pieces).await?,
+        }
+        self.finish().await
+    }
+
+    async fn add_files(&mut self, options: &ImportOptions, mut pieces: Pieces) -> Result<(), ApiError> {
+        let mut folders = self.wish.wrap.then(|| Folders::around_all(&options.plain));
+        let mut file: Option<UploadedFile> = None;
+        while let Some(piece) = pieces.next().await {
+            let piece = piece?;
+            if let AddPiece::Bytes(bytes) = piece {
+                let file =
+                    file.as_mut().ok_or_else(|| malformed("the upload has content before the first file"))?;
+                self.read(file, bytes).await?;
+                continue;
+            }
+            if let Some(file) = file.take() {
+                self.finish_file(file, &mut folders).await?;
+            }
+            match piece {
+                AddPiece::Bytes(_) => {}
+                AddPiece::File { path, attributes } => {
+                    self.enter(&mut folders, &path, path.contains(&b'/'), options).await?;
+                    let attributes = attributes_of(attributes);
+                    file = Some(UploadedFile::new(path, &options.of(attributes)?, attributes));
+                }
+                AddPiece::Folder { path, attributes } => {
+                    self.enter(&mut folders, &path, true, options).await?;
+                    if let Some(folders) = folders.as_mut().filter(|_| !path.is_empty()) {
+                        folders.add_folder(&path, attributes_of(attributes))?;
+                    }
+                }
+                AddPiece::Symlink { path, target, attributes } => {
+                    self.enter(&mut folders, &path, path.contains(&b'/'), options).await?;
+                    let (block, link) =
+                        symlink(&options.plain, &target, attributes_of(attributes)).map_err(malformed)?;
+                    self.send(block).await?;
+                    self.add_entry(path, &link, &mut folders).await?;
+                }
+            }
+        }
+        if let Some(file) = file.take() {
+            self.finish_file(file, &mut folders).await?;
+        }
+        self.finish_folders(folders).await
+    }
+
+    /// Points `folders` at the directory tree that the next entry belongs to. A tree covers one top-level directory, or
+    /// the whole upload. Finishes the current tree if the entry lies outside it, and starts a new tree if needed.
+    async fn enter(
+        &mut self,
+        folders: &mut Option<Folders>,
+        path: &[u8],
+        is_in_folder: bool,
+        options: &ImportOptions,
+    ) -> Result<(), ApiError> {
+        if folders.as_ref().is_some_and(|folders| !folders.takes(path)) {
+            self.finish_folders(folders.take()).await?;
+        }
+        if folders.is_none() && is_in_folder {
+            *folders = Some(Folders::of_item(path, &options.plain));
+        }
+        Ok(())
+    }
+
+    async fn read(&mut self, file: &mut UploadedFile, mut bytes: Bytes) -> Result<(), ApiError> {
+        while !bytes.is_empty() {
+            let before = file.read / PROGRESS_EVERY;
+            file.write(&mut bytes).await?;
+            while let Some(block) = file.next_block() {
+                self.send([block]).await?;
+            }
+            if self.wish.progress && file.read / PROGRESS_EVERY > before {
+                self.report_read(&file.path, file.read).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn finish_file(
+        &mut self,
+        file: UploadedFile,
+        folders: &mut Option<Folders>,
+    ) -> Result<(), ApiError> {
+        if self.wish.progress && (file.read == 0 || !file.read.is_multiple_of(PROGRESS_EVERY)) {
+            self.report_read(&file.path, file.read).await?;
+        }
+        let path = file.path.clone();
+        let (blocks, link): (VecDeque<Block>, Link) = file.finish().await?;
+        self.send(blocks).await?;
+        self.add_entry(path, &link, folders).await
+    }
+
+    /// Records a file or symlink after its blocks have been sent. An unnamed entry is named after its CID, as with
+    /// `ipfs add`.
+    async fn add_entry(
+        &mut self,
+        path: Vec<u8>,
+        link: &Link,
+        folders: &mut Option<Folders>,
+    ) -> Result<(), ApiError> {
+        let path = if path.is_empty() { link.cid.to_string().into_bytes() } else { path };
+        match folders {
+            Some(folders) => folders.add(&path, link)?,
+            None => self.roots.push(link.cid),
+        }
+        self.report_added(path, link).await
+    }
+
+    async fn finish_folders(&mut self, folders: Option<Folders>) -> Result<(), ApiError> {
+        let Some(folders) = folders else { return Ok(()) };
+        let mut root = None;
+        for made in folders.finish() {
+            match made? {
+                Made::Block(block) => self.send([block]).await?,
+                Made::Folder(folder) => {
+                    root = Some(folder.link.cid);
+                    self.report_added(folder.path, &folder.link).await?;
+                }
+            }
+        }
+        self.roots.extend(root);
+        Ok(())
+    }
+
+    /// Sends blocks to all chosen peers.
+    pub(super) async fn send(&mut self, blocks: impl IntoIterator<Item = Block>) -> Result<(), ApiError> {
+        if self.wish.only_hash {
+            return Ok(());
+        }
+        for Block { cid, data } in blocks {
+            if self.sent.contains(&Some(cid)) {
+                continue;
+            }
+            self.sent = [Some(cid), self.sent[0]];
+            self.deliver(ContentBlock { cid, data }).await?;
+        }
+        Ok(())
+    }
+
+    /// Chooses the peers that already hold the pin of `root`, so that all pieces of a CAR file come together.
+    pub(super) async fn join_holders(&mut self, root: &Cid) -> Result<(), ApiError> {
+        if self.destinations.is_some() || self.wish.only_hash || !self.wish.pin.user_allocations.is_empty() {
+            return Ok(());
+        }
+        let pin = self.adding.pinset.pin_of(PinKey::from_cid(root)).await?;
+        let holders = pin.map(|(pin, _)| pin.allocations).unwrap_or_default();
+        self.destinations = Some(Destinations::choose(&self.adding, &self.wish, &holders)?);
+        Ok(())
+    }
+
+    /// Ends the blocks of a CAR file: with the notice that names its root, and with the root block if the file has it.
+    pub(super) async fn end_piece(&mut self, root: Cid, block: Option<Block>) -> Result<(), ApiError> {
+        if self.wish.only_hash {
+            return Ok(());
+        }
+        self.join_holders(&root).await?;
+        if self.delivery.is_none() {
+            // Go peers store all blocks with the hash function of the first, so that must not be the notice.
+            self.send(block.clone()).await?;
+        }
+        if self.delivery.is_some() || cid_format::inlined(&root).is_none() {
+            let block = block.map(|Block { cid, data }| ContentBlock { cid, data });
+            for block in UploadNotice::PieceOf(root).block().into_iter().chain(block) {
+                self.deliver(block).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn deliver(&mut self, block: ContentBlock) -> Result<(), ApiError> {
+        if self.delivery.is_none() {
+            let destinations = self.destinations()?.clone();
+            self.delivery = Some(Delivery::start(&self.adding.roster, &destinations));
+        }
+        let (Some(delivery), Some(destinations)) = (&mut self.delivery, &self.destinations) else {
+            return Ok(());
+        };
+        self.adding.pinning.metrics.allocate(&destinations.allocations, block.data.len() as u64);
+        delivery.send(&block).await
+    }
+
+    fn destinations(&mut self) -> Result<&Destinations, ApiError> {
+        let chosen = match self.destinations.take() {
+            Some(chosen) => chosen,
+            None => Destinations::choose(&self.adding, &self.wish, &[])?,
+        };
+        Ok(self.destinations.insert(chosen))
+    }
+
+    async fn report_added(&mut self, path: Vec<u8>, link: &Link) -> Result<(), ApiError> {
+        let (cid, size) = (link.cid.to_string(), link.cumulative_size);
+        self.report_entry(path, cid, size, 0).await
+    }
+
+    pub(super) async fn report_entry(
+        &mut self,
+        path: Vec<u8>,
+        cid: String,
+        size: u64,
+        bytes: u64,
+    ) -> Result<(), ApiError> {
+        let allocations =
+            if self.wish.only_hash { Vec::new() } else { self.destinations()?.allocations.clone() };
+        let entry = AddedEntry { path, cid, size, bytes, allocations, copies: None };
+        match self.last.replace(entry) {
+            Some(before) => self.report(AddReport::Added(before)).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn report_read(&mut self, path: &[u8], bytes: u64) -> Result<(), ApiError> {
+        if let Some(before) = self.last.take() {
+            self.report(AddReport::Added(before)).await?;
+        }
+        self.report(AddReport::Read { path: path.to_vec(), bytes }).await
+    }
+
+    async fn report(&self, report: AddReport) -> Result<(), ApiError> {
+        self.reports.send(Ok(report)).await.map_err(|_| ApiError::Stopping)
+    }
+
+    /// Appends a random block to a stream that has several roots. Receivers treat a stream's last block as its only
+    /// root, and stop protecting the stream from garbage collection once that block is pinned. Ending with a real root
+    /// would therefore expose the blocks of roots that are not pinned yet.
+    async fn hide_last_root(&mut self) -> Result<(), ApiError> {
+        let unique = rand::random::<[u8; 32]>();
+        let block = LeafFormat::new(&Options { raw_leaves: true, ..Options::default() })
+            .leaf(Chunk::copy_from(&unique))
+            .map_err(malformed)?;
+        self.send(block.block()).await
+    }
+
+    /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
+    async fn finish(mut self) -> Result<(), ApiError> {
+        let Some(mut last) = self.last.take() else { return Ok(()) };
+        if self.wish.only_hash {
+            return self.report(AddReport::Added(last)).await;
+        }
+        let pinned: Option<Vec<Cid>> = self.roots.iter().map(cid_format::shorten).collect();
+        if pinned.is_none() && !self.wish.no_pin {
+            let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
+            return Err(ApiError::BadImport(text.to_owned()));
+        }
+        let destinations = self.destinations()?.clone();
+        if self.delivery.is_some() && self.roots.len() > 1 {
+            self.hide_last_root().await?;
+        }
+        // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
+        let mut copies = destinations.receivers.len();
+        if let Some(delivery) = self.delivery.take() {
+            copies = delivery.finish(&self.adding.roster).await?;
+        }
+        if let Some(roots) = pinned.filter(|_| !self.wish.no_pin) {
+            let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
+            self.adding.pin_roots(&roots, &self.wish, allocations).await?;
+        }
+        last.copies = Some(copies);
+        self.report(AddReport::Added(last)).await
+    }
+}
+
+fn attributes_of(given: EntryAttributes) -> Attributes {
+    let mtime = given.mtime.map(|(seconds, nanos)| Mtime { seconds, nanos });
+    Attributes { mode: given.mode, mtime }
+}

@@ -1,0 +1,115 @@
+//! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
+
+use super::Operator;
+use cluster_core::{
+    Multiaddr, PeerId, access,
+    facts::{Fact, Facts, Write},
+    invitation::Invitation,
+    ports::{cluster_api::ApiError, operator_api::Invited},
+    trust::Trust,
+};
+use cluster_runtime::now;
+use multiaddr::Protocol;
+use std::time::Duration;
+use zeroize::Zeroizing;
+
+/// How long the pass in an invitation makes newcomers trusted.
+const PASS_LIFETIME: Duration = Duration::from_hours(24);
+
+/// More addresses make the word too long to handle.
+const MAX_ADDRESSES: usize = 6;
+
+impl Operator {
+    pub(super) async fn make_invitation(&self, follower: bool) -> Result<Invited, ApiError> {
+        let impossible = |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
+        let (addresses, mut notes) = (self.own_addresses(), Vec::new());
+        if self.roster.is_follower {
+            return Err(ApiError::FollowerMode);
+        } else if addresses.is_empty() {
+            return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
+        } else if follower && self.roster.is_raft {
+            return impossible(
+                "with Raft, whoever has the cluster secret can change the pinset, so nobody can only follow",
+            );
+        }
+        if addresses.iter().all(is_loopback) {
+            notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
+        }
+        let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
+        match &pass {
+            Some(_) if self.roster.is_raft => {}
+            Some(pass) => {
+                let write = Write::pass(access::hash(&pass[..]), now().plus(PASS_LIFETIME));
+                self.facts.write(|_| Ok(vec![write])).await?;
+            }
+            None => notes.extend(self.stop_trusting_strangers().await?),
+        }
+        let invitation =
+            Invitation { secret: self.config.secret.clone(), peer: self.roster.local, addresses, pass };
+        Ok(Invited { word: invitation.word(), notes })
+    }
+
+    /// A follower gets the secret. Where that is enough to be trusted, it could change the pinset.
+    async fn stop_trusting_strangers(&self) -> Result<Vec<String>, ApiError> {
+        let mut notes = Vec::new();
+        if self.trust.effective() == Trust::Everyone {
+            let known = self.network.known_peers().into_iter().map(|known| known.id);
+            let trusted = known.chain(self.roster.heard()).filter(|peer| self.trust.is_trusted(peer));
+            let writes = trusted
+                .map(|peer| self.facts.vouch(peer))
+                .chain([Write::fact(Fact::OnlyListedTrusted, true)])
+                .collect();
+            self.facts.write(|_| Ok(writes)).await?;
+            notes.push(
+                "Until now, the cluster trusted every peer that has the secret. From now on it trusts the peers that it \
+                 knows, and those that join with the word of `peers invite`."
+                    .to_owned(),
+            );
+        }
+        let is_old =
+            |peer: &&PeerId| **peer != self.roster.local && self.roster.last_ping(peer).report.is_none();
+        for peer in self.roster.heard().iter().filter(is_old) {
+            notes.push(format!(
+                "{peer} is a Go peer or runs an older release. If its trusted_peers is \"*\", a follower can change the \
+                 pinset through it."
+            ));
+        }
+        Ok(notes)
+    }
+
+    /// Has the whole cluster trust `peer`, if `pass` is from a recent invitation.
+    pub(super) async fn redeem(&self, pass: &[u8], peer: PeerId) -> Result<(), ApiError> {
+        if self.roster.is_raft {
+            return Ok(());
+        }
+        let check = |known: &Facts| match known.pass_ends(access::hash(pass)) {
+            Some(end) if now() < end => Ok(()),
+            _ => {
+                let cause = "it is more than 24 hours old; ask for a new one".to_owned();
+                Err(ApiError::Impossible { what: "use the invitation", cause })
+            }
+        };
+        // Strangers may ask, so they get no further than this cheap check.
+        check(&self.roster.facts())?;
+        self.facts.write(|known| check(known).map(|()| vec![self.facts.vouch(peer)])).await
+    }
+
+    fn own_addresses(&self) -> Vec<Multiaddr> {
+        let without_id =
+            |address: Multiaddr| address.iter().filter(|part| !matches!(part, Protocol::P2p(_))).collect();
+        let is_direct = |address: &Multiaddr| !address.iter().any(|part| part == Protocol::P2pCircuit);
+        let mut addresses: Vec<Multiaddr> =
+            self.network.local_addresses().into_iter().filter(is_direct).map(without_id).collect();
+        addresses.sort_by_key(is_loopback);
+        addresses.truncate(MAX_ADDRESSES);
+        addresses
+    }
+}
+
+fn is_loopback(address: &Multiaddr) -> bool {
+    match address.iter().next() {
+        Some(Protocol::Ip4(ip)) => ip.is_loopback(),
+        Some(Protocol::Ip6(ip)) => ip.is_loopback(),
+        _ => false,
+    }
+}

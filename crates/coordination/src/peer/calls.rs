@@ -1,0 +1,153 @@
+//! Handles RPCs from other peers. The same handlers serve the local part of a call to all members.
+
+use super::Peer;
+use crate::roster::call_failed;
+use cluster_content::UploadNotice;
+use cluster_core::{
+    PeerId, Pin, PinKey, StatusFilter,
+    facts::Facts,
+    ports::{
+        BoxFuture, BoxStream, PeerCalls,
+        cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
+        consensus::{Operation, OperationKind},
+        ipfs_connector::{ContentBlock, RepoStat},
+        rpc::{CallError, Confirmation, Holdings},
+    },
+};
+use futures_util::{StreamExt, stream};
+use std::convert::identity;
+
+impl PeerCalls for Peer {
+    fn id(&self) -> BoxFuture<'_, Result<PeerInfo, CallError>> {
+        Box::pin(async move { Ok(self.health.describe().await) })
+    }
+
+    fn add_peer(&self, joiner: PeerId) -> BoxFuture<'_, Result<PeerInfo, CallError>> {
+        Box::pin(self.membership.accept(joiner))
+    }
+
+    fn add_member(&self, peer: PeerId) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move { self.membership.add_to_list(peer).await.map_err(call_failed) })
+    }
+
+    fn remove_member(&self, peer: PeerId) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(self.membership.remove_from_list(peer))
+    }
+
+    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, CallError>> {
+        Box::pin(self.health.describe_members().map(Ok))
+    }
+
+    fn status(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
+        Box::pin(async move { self.local_status.status(&key).await.map_err(call_failed) })
+    }
+
+    fn status_all(&self, filter: StatusFilter) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        Box::pin(self.local_status.statuses(filter, None, identity).map(|page| page.map_err(call_failed)))
+    }
+
+    fn statuses_after(
+        &self,
+        filter: StatusFilter,
+        after: PinKey,
+    ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        Box::pin(
+            self.local_status.statuses(filter, Some(after), identity).map(|page| page.map_err(call_failed)),
+        )
+    }
+
+    fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        let local = self.local_status.clone();
+        Box::pin(stream::once(async move { local.statuses_of(keys).await.map_err(call_failed) }))
+    }
+
+    fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
+        Box::pin(async move {
+            let mut confirmation = self.local_status.confirm(keys).await.map_err(call_failed)?;
+            // Nobody may give up a copy for one that is about to go.
+            if self.health.roster.is_departing() {
+                confirmation.pins.clear();
+            }
+            Ok(confirmation)
+        })
+    }
+
+    fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
+        Box::pin(async move {
+            let progress = self.repairs.progress.lock().clone();
+            let holdings = self.local_status.holdings(progress).await.map_err(call_failed)?;
+            if holdings.unmeasured > 0 {
+                self.measuring.wanted.notify_one();
+            }
+            Ok(holdings)
+        })
+    }
+
+    fn exchange_facts(&self, from: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+        Box::pin(async move { self.facts.take_in(&from, facts).await.map_err(call_failed) })
+    }
+
+    fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
+        Box::pin(async move {
+            match self.local_status.recover(&key).await.map_err(call_failed)? {
+                Some(status) => Ok(status),
+                None => self.local_status.status(&key).await.map_err(call_failed),
+            }
+        })
+    }
+
+    fn recover_all(&self) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>> {
+        Box::pin(self.local_status.recover_all().map(|page| page.map_err(call_failed)))
+    }
+
+    fn log(&self, key: PinKey, pin: Option<Box<Pin>>) -> BoxFuture<'_, Result<(), CallError>> {
+        let kind = pin.map_or(OperationKind::Unpin(key), OperationKind::Pin);
+        Box::pin(
+            async move { self.pinning.submit(Operation::new(kind)).await.map(drop).map_err(call_failed) },
+        )
+    }
+
+    fn ipfs_swarm_peers(&self) -> BoxFuture<'_, Result<Vec<PeerId>, CallError>> {
+        Box::pin(async move { self.ipfs.swarm_peers().await.map_err(call_failed) })
+    }
+
+    fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, CallError>> {
+        Box::pin(async move { self.ipfs.repo_stat().await.map_err(call_failed) })
+    }
+
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move {
+            let (informers, _arriving) =
+                (self.informers.clone(), self.operator.inventory.work.uploads.clone());
+            let blocks = blocks.inspect(move |block| informers.on_stored(block.data.len() as u64));
+            let mut blocks = Box::pin(blocks.peekable());
+            let notice = blocks.as_mut().peek().await.and_then(|first| UploadNotice::of(&first.cid));
+            let stored = match (notice, self.ipfs.kept_blocks()) {
+                (Some(UploadNotice::Failed(last)), Some(kept)) => {
+                    // The caller would take a reply before the end of its stream for a failure.
+                    blocks.count().await;
+                    kept.release_newest(last).await
+                }
+                _ => self.ipfs.put_blocks(blocks).await,
+            };
+            self.informers.on_pin_event();
+            stored.map_err(call_failed)
+        })
+    }
+
+    fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>> {
+        Box::pin(self.health.collect_own_garbage())
+    }
+
+    fn ask(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(async move { self.operator.answer(from, &question).await })
+    }
+
+    fn reconcile(&self, from: PeerId, question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(async move { Ok(self.heads.reconcile(from, question).await) })
+    }
+
+    fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
+        Box::pin(async move { Ok(self.heads.exchange_heads(from, payload).await) })
+    }
+}

@@ -1,0 +1,266 @@
+//! Who the peers of the cluster are, what each may do, and how to call them.
+
+mod removals;
+
+use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
+use cluster_core::{
+    PeerId,
+    facts::{Fact, Facts},
+    ports::{
+        Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
+        rpc::CallError,
+    },
+    trust::TrustSet,
+};
+use parking_lot::Mutex;
+use removals::Removals;
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
+use tokio::{sync::Notify, time::Instant};
+
+pub(crate) const REMOVED: &str =
+    "this peer was removed from its cluster with `peers rm --forget`; ask another peer";
+
+/// This peer's view of the cluster's peers, itself included.
+pub(crate) struct Roster {
+    pub(crate) local: PeerId,
+    pub(crate) is_follower: bool,
+    place_on: PlaceOn,
+    /// Whether the consensus is Raft, which keeps a list of members.
+    pub(crate) is_raft: bool,
+    consensus: Arc<dyn Consensus>,
+    trust: Arc<TrustSet>,
+    network: Arc<dyn Network>,
+    metrics: MetricsBoard,
+    rpc: Arc<dyn Rpc>,
+    /// The facts of the cluster, and the peers that drain or are retired by them.
+    facts: Mutex<(Arc<Facts>, Vec<PeerId>)>,
+    pub(crate) removals: Removals,
+    /// Wakes the planner.
+    pub(crate) facts_changed: Notify,
+    /// By this time, every running peer has been heard.
+    has_heard_all: Instant,
+    /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
+    own_calls: Weak<dyn PeerCalls>,
+}
+
+impl Roster {
+    pub(crate) fn new(config: &PeerConfig, parts: &PeerParts, own_calls: Weak<dyn PeerCalls>) -> Self {
+        Self {
+            local: config.id,
+            is_follower: config.follower,
+            place_on: config.place_on,
+            is_raft: parts.members.is_some(),
+            consensus: parts.consensus.clone(),
+            trust: parts.trust.clone(),
+            network: parts.network.clone(),
+            metrics: parts.metrics.clone(),
+            rpc: parts.rpc.clone(),
+            facts: Mutex::default(),
+            removals: Removals::default(),
+            facts_changed: Notify::new(),
+            has_heard_all: Instant::now() + 2 * config.ping_interval,
+            own_calls,
+        }
+    }
+
+    /// Returns a handle for calls to a peer. Calls to this peer itself do not use the network.
+    pub(crate) fn calls(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
+        let own = if peer == self.local { self.own_calls.upgrade() } else { None };
+        own.unwrap_or_else(|| self.rpc.peer(peer))
+    }
+
+    /// Returns the members. With Raft, these include peers that are down.
+    pub(crate) fn members(&self) -> Vec<PeerId> {
+        self.consensus.members()
+    }
+
+    /// Returns Raft's voters; none with the Merkle-CRDT.
+    pub(crate) fn voters(&self) -> Vec<PeerId> {
+        let members = self.consensus.raft_health().into_iter().flat_map(|health| health.members);
+        members.filter(|member| member.role == RaftRole::Voter).map(|member| member.peer).collect()
+    }
+
+    /// Returns this peer, and the peers whose last ping has not expired.
+    pub(crate) fn heard(&self) -> Vec<PeerId> {
+        self.metrics.members()
+    }
+
+    /// Returns the connected peers, sorted.
+    pub(crate) fn connected(&self) -> Vec<PeerId> {
+        self.network.known_peers().into_iter().filter(|peer| peer.connected).map(|peer| peer.id).collect()
+    }
+
+    /// Returns what `peer` said of itself in its last ping.
+    pub(crate) fn last_ping(&self, peer: &PeerId) -> PingValue {
+        self.metrics.ping_value(peer).unwrap_or_default()
+    }
+
+    /// Returns the peers to query for pin statuses: all members, or only this peer if it is a follower
+    /// (reference/behaviour.md#followers).
+    pub(crate) fn peers_to_call(&self) -> Vec<PeerId> {
+        if self.is_follower { vec![self.local] } else { self.members() }
+    }
+
+    /// Returns whether `peer` is known to run ipfs-cluster-rs, and so has the methods that Go peers lack.
+    pub(crate) fn is_rust_peer(&self, peer: &PeerId) -> bool {
+        *peer == self.local || self.network.is_rust_peer(peer) == Some(true)
+    }
+
+    /// Returns whether `peer` is known to run something else. A peer that is not connected is of neither kind.
+    pub(crate) fn is_go_peer(&self, peer: &PeerId) -> bool {
+        self.network.is_rust_peer(peer) == Some(false)
+    }
+
+    /// Returns whether the last ping of `peer` was that of a Go peer, or of a release from before reports.
+    pub(crate) fn runs_earlier_release(&self, peer: &PeerId) -> bool {
+        self.metrics.ping_value(peer).is_some_and(|ping| ping.report.is_none())
+    }
+
+    /// Returns whether `peer` is known to have none of the calls about its history and its facts.
+    pub(crate) fn is_foreign(&self, peer: &PeerId) -> bool {
+        self.is_go_peer(peer) || self.runs_earlier_release(peer)
+    }
+
+    /// Returns a member of Raft that may not understand repairs, named allocations or facts in the log, and would stop at
+    /// them. A member that has been silent since this peer's start is given the benefit of the doubt.
+    pub(crate) fn outdated_member(&self) -> Option<PeerId> {
+        let may_be_old = |peer: &PeerId| match self.metrics.ping_value(peer) {
+            Some(ping) => ping.report.is_none(),
+            None => Instant::now() < self.has_heard_all,
+        };
+        self.is_raft.then(|| self.members())?.into_iter().find(|peer| *peer != self.local && may_be_old(peer))
+    }
+
+    /// Waits until every member of Raft has been heard since this peer's start, or would have been if it ran.
+    pub(crate) async fn until_members_are_heard(&self) {
+        let is_unheard = |peer: &PeerId| *peer != self.local && self.metrics.ping_value(peer).is_none();
+        while self.is_raft && Instant::now() < self.has_heard_all && self.members().iter().any(is_unheard) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    /// Returns whether every member of Raft is known to keep [`Pin::created`](cluster_core::Pin).
+    pub(crate) fn all_keep_created(&self) -> bool {
+        let keeps = |peer: &PeerId| *peer == self.local || self.last_ping(peer).report.is_some();
+        !self.is_raft || self.members().iter().all(keeps)
+    }
+
+    pub(crate) fn facts(&self) -> Arc<Facts> {
+        self.facts.lock().0.clone()
+    }
+
+    pub(crate) fn set_facts(&self, facts: Facts) {
+        self.trust.follow(&facts);
+        let leaving = facts.leaving();
+        let digest = facts.digest();
+        let (before, _) = std::mem::replace(&mut *self.facts.lock(), (Arc::new(facts), leaving));
+        if before.digest() != digest {
+            self.facts_changed.notify_one();
+        }
+    }
+
+    /// Lists the peers that drain or are retired. They get no new pins.
+    pub(crate) fn leaving(&self) -> Vec<PeerId> {
+        self.facts.lock().1.clone()
+    }
+
+    /// Lists the peers that may be switched off at any moment: those that are leaving, or are being removed. Nothing new may
+    /// come to rest on them alone.
+    pub(crate) fn departing(&self) -> Vec<PeerId> {
+        [self.leaving(), self.removals.peers()].concat()
+    }
+
+    pub(crate) fn is_departing(&self) -> bool {
+        self.departing().contains(&self.local)
+    }
+
+    /// Returns the running peers whose copies count once the departing ones are gone.
+    pub(crate) fn staying(&self) -> Vec<PeerId> {
+        let (mut peers, departing) = (self.heard(), self.departing());
+        peers.retain(|peer| !departing.contains(peer) && self.may_confirm(peer));
+        peers
+    }
+
+    /// Fails if this peer may not change the pinset or the facts.
+    pub(crate) fn check_may_write(&self) -> Result<(), ApiError> {
+        if self.is_follower {
+            return Err(ApiError::FollowerMode);
+        }
+        if self.is_retired() {
+            return Err(ApiError::Impossible { what: "make the change", cause: REMOVED.to_owned() });
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_retired(&self) -> bool {
+        self.is_departing() && self.facts().holds(Fact::Retired(self.local))
+    }
+
+    /// Returns whether `peer` was ever connected or heard, as far as this peer remembers.
+    pub(crate) fn knows(&self, peer: &PeerId) -> bool {
+        self.metrics.ping_value(peer).is_some()
+            || self.network.known_peers().iter().any(|known| known.id == *peer)
+    }
+
+    /// Returns whether `peer` may make changes that this peer takes over.
+    pub(crate) fn is_writer(&self, peer: &PeerId) -> bool {
+        let follows = || match self.last_ping(peer).report {
+            Some(report) => report.follower,
+            None => self.facts().holds(Fact::Follows(*peer)),
+        };
+        self.is_trusted(peer) && !follows()
+    }
+
+    /// Returns the name and the ID of `peer`, for a message.
+    pub(crate) fn name_of(&self, peer: &PeerId) -> String {
+        match self.last_ping(peer).peername.as_str() {
+            "" => peer.to_string(),
+            name => format!("{name} ({peer})"),
+        }
+    }
+
+    pub(crate) fn is_trusted(&self, peer: &PeerId) -> bool {
+        self.trust.is_trusted(peer)
+    }
+
+    pub(crate) fn is_forgotten(&self, peer: &PeerId) -> bool {
+        self.trust.is_forgotten(peer)
+    }
+
+    /// Returns the test for whether a peer is in the list of members. Without such a list, every peer passes it.
+    pub(crate) fn listed(&self) -> impl Fn(&PeerId) -> bool {
+        let list = self.is_raft.then(|| self.members());
+        move |peer| list.as_ref().is_none_or(|members| members.contains(peer))
+    }
+
+    /// Returns whether `peer` has not been removed.
+    pub(crate) fn is_admitted(&self, peer: &PeerId) -> bool {
+        !self.is_forgotten(peer) && self.listed()(peer)
+    }
+
+    /// Returns the test for whether pins may be allocated to a peer, be it full or away. A removed peer gets none, even if
+    /// it broadcasts metrics.
+    pub(crate) fn may_hold(&self) -> impl Fn(&PeerId) -> bool {
+        let is_listed = self.listed();
+        move |peer| match self.place_on {
+            _ if self.is_forgotten(peer) || !is_listed(peer) => false,
+            PlaceOn::All => true,
+            PlaceOn::Trusted => self.is_trusted(peer),
+            PlaceOn::Untrusted => !self.is_trusted(peer),
+        }
+    }
+
+    /// Returns whether a confirmation from `peer` counts. Otherwise any follower could make trusted peers drop their copies.
+    pub(crate) fn may_confirm(&self, peer: &PeerId) -> bool {
+        let any_may = self.is_follower || self.place_on == PlaceOn::Untrusted;
+        self.is_admitted(peer) && (any_may || self.is_trusted(peer))
+    }
+}
+
+/// Makes the error with which a call between peers is answered.
+pub(crate) fn call_failed(error: impl std::fmt::Display) -> CallError {
+    CallError::Failed { message: error.to_string() }
+}

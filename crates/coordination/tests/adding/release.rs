@@ -1,0 +1,72 @@
+//! Tests for when uploaded blocks lose their protection from garbage collection.
+
+use super::*;
+use cluster_coordination::BlockRelease;
+use cluster_core::{
+    UnixMillis,
+    pinset::{NoBackend, TrackerInput, Writer, WriterConfig, mutation::LaneRule, read::tracker_row},
+    ports::{
+        Datastore,
+        consensus::{AppliedOn, Operation, OperationKind},
+        ipfs_connector::ContentBlock,
+        kept_blocks::KeptStream,
+    },
+};
+use cluster_runtime::start_pinset;
+use cluster_unixfs::cid_format::lengthen;
+
+fn cid(number: u8) -> Cid {
+    Cid::try_from(&[&[1, 0x55, 0x12, 32][..], &[number; 32]].concat()[..]).unwrap()
+}
+
+#[tokio::test]
+async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
+    let store = Arc::new(MemoryStore::new());
+    let config = WriterConfig {
+        local: PeerId::random(),
+        replication: ReplicationFactors::EVERYWHERE,
+        lanes: LaneRule { max_age: Duration::from_secs(86_400), max_retries: 5 },
+        applied_on: AppliedOn::Local,
+    };
+    let writer = Writer::open(store.clone(), NoBackend, config).unwrap();
+    let (pinset, _writer) = start_pinset(writer, Arc::new(())).unwrap();
+    let pin = async |number: u8| {
+        let operation = Operation::new(OperationKind::Pin(Box::new(Pin::new(cid(number)))));
+        pinset.submit(operation).await.unwrap().pin
+    };
+    let ipfs = Arc::new(Receiver::default());
+    let release = BlockRelease { store: store.clone(), ipfs: ipfs.clone() };
+    let keep = |id: &str, ended: UnixMillis, last: Option<Cid>| {
+        ipfs.kept.lock().unwrap().push(KeptStream {
+            id: id.to_owned(),
+            ended,
+            last: last.as_ref().map(lengthen),
+        });
+    };
+    let left = async || {
+        release.release().await.unwrap();
+        ipfs.kept.lock().unwrap().iter().map(|stream| stream.id.clone()).collect::<Vec<_>>()
+    };
+
+    let waiting = pin(1).await;
+    let hour = 3_600_000;
+    let hour_ago = UnixMillis(waiting.timestamp.unwrap().millis().0 - hour);
+    keep("root waits", now(), Some(waiting.cid));
+    keep("no root", now(), None);
+    keep("hour ago", hour_ago, None);
+    keep("long ago", UnixMillis(hour_ago.0 - hour), None);
+    ipfs.blocks.lock().unwrap().push(ContentBlock { cid: lengthen(&waiting.cid), data: Default::default() });
+    assert_eq!(left().await, ["root waits", "no root", "hour ago"]);
+    // Once the daemon lacks a pending pin's root block, that pin no longer keeps any stream protected.
+    ipfs.blocks.lock().unwrap().clear();
+    assert_eq!(left().await, ["root waits", "no root"]);
+
+    // A piece of a CAR file stays for as long as its root waits.
+    keep("old piece", UnixMillis(1), Some(waiting.cid));
+    assert_eq!(left().await, ["root waits", "no root", "old piece"]);
+
+    let key = waiting.key();
+    let revision = tracker_row(&*store.snapshot().unwrap(), &key).unwrap().unwrap().revision;
+    pinset.transition(TrackerInput::Pinned { key, revision, size: 0 }).await;
+    assert_eq!(left().await, ["no root"]);
+}

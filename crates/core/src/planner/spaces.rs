@@ -1,0 +1,75 @@
+//! The running peers as places for copies.
+
+use crate::PeerId;
+use std::collections::BTreeMap;
+
+/// What a running peer has said about its space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PeerSpace {
+    /// ID of its IPFS daemon. Two peers on one daemon are one copy.
+    pub daemon: PeerId,
+    /// Its values of the tags in `allocate_by`, such as its region and its rack.
+    pub tags: Vec<String>,
+    /// Bytes that it may store.
+    pub capacity: u64,
+    /// Bytes that it can still store.
+    pub free: u64,
+    /// The sizes of the pins that it holds, added up; `None` for a Go peer or an older release.
+    pub held: Option<u64>,
+    /// Whether `held` still lacks the sizes of more than a few pins.
+    pub is_measuring: bool,
+    /// Whether new pins may be allocated to it.
+    pub takes_pins: bool,
+    /// Whether its confirmations let other peers release their copies.
+    pub may_confirm: bool,
+}
+
+/// The peers that have answered.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PeerSpaces(pub BTreeMap<PeerId, PeerSpace>);
+
+impl PeerSpaces {
+    /// Returns whether a rebalance has to wait for the sizes of pins.
+    pub fn is_measuring(&self) -> bool {
+        self.0.values().any(|space| space.is_measuring)
+    }
+
+    /// Counts, for each tag, the `holders` that share it and all earlier tags with `site`. Less is a better spread.
+    pub(super) fn crowding(&self, space: &PeerSpace, holders: &[PeerId]) -> Vec<usize> {
+        let holders = || holders.iter().filter_map(|holder| self.0.get(holder));
+        let sharing = |depth| holders().filter(|other| other.tags.starts_with(&space.tags[..depth])).count();
+        (1..=space.tags.len()).map(sharing).collect()
+    }
+
+    /// Returns whether `peer` can take a further copy of a pin of `size` bytes that is allocated to `holders`.
+    pub(super) fn can_take(&self, peer: &PeerId, holders: &[PeerId], size: u64) -> bool {
+        self.0.get(peer).is_some_and(|space| {
+            let shares = |holder| {
+                holder == peer || self.0.get(holder).is_some_and(|other| other.daemon == space.daemon)
+            };
+            space.takes_pins && space.free > size && !holders.iter().any(shares)
+        })
+    }
+
+    /// Chooses the place for a copy beside those on `staying`: the best spread, and then the least fill.
+    pub(super) fn choose(
+        &self,
+        staying: &[PeerId],
+        size: u64,
+        admit: impl Fn(&PeerId, &PeerSpace) -> bool,
+    ) -> Option<PeerId> {
+        let fill = |space: &PeerSpace| {
+            let used = u128::from(space.capacity.saturating_sub(space.free)) + u128::from(size);
+            (used << 48) / u128::from(space.capacity.max(1))
+        };
+        let admitted = self.0.iter().filter(|(peer, space)| admit(peer, space));
+        admitted.min_by_key(|(_, space)| (self.crowding(space, staying), fill(space))).map(|(peer, _)| *peer)
+    }
+
+    /// Counts `size` bytes against the free space of `peer`.
+    pub(super) fn reserve(&mut self, peer: &PeerId, size: u64) {
+        if let Some(space) = self.0.get_mut(peer) {
+            space.free = space.free.saturating_sub(size);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! A client of one delegated router: a server that answers questions about the network over HTTP.
+
+use crate::host::of_stranger;
+use cid::Cid;
+use cluster_core::{ErrorChain, PeerId, ports::BoxStream};
+use cluster_kubo::GatewayUrl;
+use cluster_names::{FoundPeer, IpnsName, IpnsRecord};
+use futures_util::{FutureExt, StreamExt, stream};
+use reqwest::{
+    Client, Method, RequestBuilder, Response,
+    header::{ACCEPT, CONTENT_TYPE},
+};
+use serde::Deserialize;
+use std::time::Duration;
+
+const REQUEST_LIMIT: Duration = Duration::from_secs(30);
+
+/// No more of a list of peers is read, in bytes.
+const MAX_LIST: usize = 512 << 10;
+
+const IPNS_RECORD: &str = "application/vnd.ipfs.ipns-record";
+
+#[derive(Debug, Clone)]
+pub(crate) struct Router {
+    pub(crate) url: GatewayUrl,
+    pub(crate) client: Client,
+}
+
+/// A record of a peer, or a list of such records.
+#[derive(Deserialize)]
+struct Json {
+    #[serde(rename = "ID")]
+    id: Option<String>,
+    #[serde(rename = "Addrs")]
+    addresses: Option<Vec<String>>,
+    #[serde(rename = "Providers", alias = "Peers")]
+    list: Option<Vec<Json>>,
+}
+
+/// Takes the complete JSON values from the beginning of `text`, and returns the peers in them.
+pub(crate) fn take_peers(text: &mut Vec<u8>) -> Vec<FoundPeer> {
+    let mut values = serde_json::Deserializer::from_slice(text).into_iter::<Json>();
+    let mut records = Vec::new();
+    while let Some(Ok(mut value)) = values.next() {
+        records.extend(value.list.take().unwrap_or_else(|| vec![value]));
+    }
+    let read = values.byte_offset();
+    text.drain(..read);
+    let peer = |record: Json| {
+        let addresses = record.addresses.into_iter().flatten().filter_map(|text| text.parse().ok());
+        Some(of_stranger(IpnsName::key(&record.id?)?, addresses))
+    };
+    records.into_iter().filter_map(peer).collect()
+}
+
+impl Router {
+    pub(crate) fn providers(&self, cid: &Cid) -> BoxStream<'static, FoundPeer> {
+        self.list(&format!("providers/{cid}"))
+    }
+
+    pub(crate) async fn peer(&self, id: PeerId) -> Option<FoundPeer> {
+        let mut found = self.list(&format!("peers/{}", IpnsName::Key(id)));
+        found.next().await.filter(|peer| peer.id == id && !peer.addresses.is_empty())
+    }
+
+    /// Returns the router's record of a name, unverified.
+    pub(crate) async fn record(&self, name: PeerId) -> Option<Vec<u8>> {
+        let request = self.request(Method::GET, &format!("ipns/{}", IpnsName::Key(name)));
+        let (mut response, mut bytes) = (send(request.header(ACCEPT, IPNS_RECORD)).await?, Vec::new());
+        while let Some(piece) =
+            response.chunk().await.ok().filter(|_| bytes.len() <= IpnsRecord::MAX_BYTES)?
+        {
+            bytes.extend_from_slice(&piece);
+        }
+        Some(bytes)
+    }
+
+    pub(crate) async fn publish(&self, record: &IpnsRecord) -> bool {
+        let request = self.request(Method::PUT, &format!("ipns/{}", IpnsName::Key(record.name())));
+        send(request.header(CONTENT_TYPE, IPNS_RECORD).body(record.bytes().clone())).await.is_some()
+    }
+
+    fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.client.request(method, format!("{}/routing/v1/{path}", self.url)).timeout(REQUEST_LIMIT)
+    }
+
+    fn list(&self, path: &str) -> BoxStream<'static, FoundPeer> {
+        let request =
+            self.request(Method::GET, path).header(ACCEPT, "application/x-ndjson, application/json");
+        let read = |response: Option<Response>| {
+            stream::unfold((response, Vec::new(), 0), async |(response, mut text, read)| {
+                let mut response = response.filter(|_| read < MAX_LIST)?;
+                let piece = response.chunk().await.ok()??;
+                text.extend_from_slice(&piece);
+                Some((stream::iter(take_peers(&mut text)), (Some(response), text, read + piece.len())))
+            })
+        };
+        send(request).map(read).flatten_stream().flatten().boxed()
+    }
+}
+
+async fn send(request: RequestBuilder) -> Option<Response> {
+    let response = request.send().await.and_then(Response::error_for_status);
+    response
+        .inspect_err(
+            |error| tracing::debug!(target: "public", error = %ErrorChain(error), "no answer from a router"),
+        )
+        .ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_and_lines_are_read_as_they_arrive() {
+        let id = PeerId::random();
+        let one = format!(
+            r#"{{"Schema":"peer","ID":"{id}","Addrs":["/ip4/10.0.0.1/tcp/1","/dns/a.example/tcp/1","?"]}}"#
+        );
+        let expected = FoundPeer { id, addresses: vec!["/dns/a.example/tcp/1".parse().unwrap()] };
+        for text in
+            [format!("{one}\n{{\"Schema\":\"new\"}}\n{one}\n"), format!("{{\"Providers\":[\n{one},{one}]}}")]
+        {
+            let (mut arrived, mut peers) = (Vec::new(), Vec::new());
+            for piece in text.as_bytes().chunks(7) {
+                arrived.extend_from_slice(piece);
+                peers.extend(take_peers(&mut arrived));
+            }
+            assert_eq!(peers, [expected.clone(), expected.clone()]);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Opens what holds a peer's content: its Kubo, or its embedded node.
+
+use cluster_blockstore::{Node, NodeConfig};
+use cluster_config::{Config, EmbeddedConfig, Prepared};
+use cluster_core::ports::{Datastore, ipfs_connector::IpfsError};
+use cluster_datastore::{FjallStore, OpenError};
+use cluster_kubo::{Kubo, KuboConfig, KuboConfigError};
+use std::{path::Path, sync::Arc};
+
+/// Limit on concurrent requests to the IPFS daemon. It is raised if `concurrent_pins` requires more.
+const IPFS_CONNECTIONS: usize = 64;
+
+/// Memory for the caches and buffers of the node's index, in bytes.
+const INDEX_MEMORY: u64 = 96 << 20;
+
+/// Makes the connector to Kubo; opens no connection yet.
+pub fn kubo(prepared: &Prepared) -> Result<Kubo, KuboConfigError> {
+    Ok(Kubo::new(kubo_config(&prepared.config))?.keeping_blocks(prepared.base.join("kept-blocks")))
+}
+
+/// Returns the settings of the connector to Kubo.
+pub fn kubo_config(config: &Config) -> KuboConfig {
+    let ipfs = &config.ipfshttp;
+    KuboConfig {
+        node: ipfs.node_multiaddress.clone(),
+        api_secret: ipfs.api_secret.as_ref().map(|(_, secret)| secret.clone()),
+        ipfs_request_timeout: ipfs.ipfs_request_timeout,
+        pin_timeout: ipfs.pin_timeout,
+        unpin_timeout: ipfs.unpin_timeout,
+        repogc_timeout: ipfs.repogc_timeout,
+        unpin_disable: ipfs.unpin_disable,
+        // Pin requests may use only half of the connections, so allow at least twice `concurrent_pins`.
+        max_connections: IPFS_CONNECTIONS.max(config.tracker.concurrent_pins.saturating_mul(2)),
+        concurrent_pins: config.tracker.concurrent_pins,
+    }
+}
+
+/// Opens the embedded node, or creates it.
+pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, IpfsError> {
+    let config = NodeConfig {
+        id: prepared.identity.id(),
+        folder: prepared.base.join(&embedded.folder),
+        storage_max: embedded.storage_max.map(|size| size.bytes()),
+        verify_interval: embedded.verify_interval,
+        unpin_disable: prepared.config.ipfshttp.unpin_disable,
+    };
+    Node::open(config, open_index)
+}
+
+fn open_index(folder: &Path) -> Result<Arc<dyn Datastore>, OpenError> {
+    Ok(Arc::new(FjallStore::open_with_whole_keys(folder, INDEX_MEMORY)?))
+}

@@ -1,0 +1,104 @@
+//! `state convert`: switches the state and the configuration from CRDT to Raft consensus, or the other way round.
+//!
+//! The new state is built beside the old one, which is kept; then the configuration is changed. After a crash between
+//! the two steps, the peer refuses to start and says why. Running the command again completes the conversion.
+
+use crate::{
+    BesideGo, StateError,
+    fill::fill,
+    go_store, old_states,
+    opened::{OpenedState, facts_of, make_ready},
+    progress::Progress,
+};
+use cluster_config::{Config, ConsensusKind, Environment, Prepared};
+use cluster_consensus::raft::unapplied_changes;
+use cluster_core::{
+    Pin,
+    facts::{Fact, Facts},
+    pinset::{counters::Counters, read},
+    ports::datastore::{Cursor, Snapshot, Tree},
+};
+use cluster_datastore::{BuildPurpose, EngineKind};
+
+/// Number of pins to read from the store per page.
+const PAGE: usize = 256;
+
+pub(crate) fn run(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateError> {
+    if let Some(sourced) = &prepared.config.sourced {
+        return Err(StateError::Sourced { url: sourced.url.to_string() });
+    }
+    let opened = OpenedState::open_any(prepared, BesideGo::Refuse)?;
+    // `kept_by` returns `None` for an empty store, which needs no conversion.
+    if opened.kept_by()?.is_none_or(|kept_by| kept_by == wanted) {
+        opened.store.close()?;
+    } else {
+        convert(prepared, opened, wanted)?;
+    }
+    write_config(prepared, wanted)
+}
+
+fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> Result<(), StateError> {
+    match unapplied_changes(&*opened.store)? {
+        0 => {}
+        changes => return Err(StateError::Behind { changes }),
+    }
+    let building = opened.generations.build(BuildPurpose::Convert { consensus: wanted.name().to_owned() })?;
+    let store = building.store()?;
+    make_ready(&*store, &opened.path, &prepared.identity.id())?;
+    go_store::accept_empty(&*store)?;
+    let count = {
+        let view = opened.store.long_snapshot()?;
+        let total = Counters::load(&*view)?.pins();
+        let progress = Progress::of_pins_to_store("converting", total);
+        fill(prepared, wanted, &store, &opened.path, pins(&*view).inspect(|_| progress.advance(1)))?
+    };
+    convert_facts(prepared, facts_of(Some(&*opened.store)), wanted).store(&*store)?;
+    drop(store);
+    opened.store.close()?;
+    let place = old_states::make_room(prepared)?;
+    building.finish_keeping(&place)?;
+    tracing::info!(
+        target: "service", pins = count,
+        "converted the state to {} consensus; the previous state is kept in {}", wanted.name(), place.display()
+    );
+    Ok(())
+}
+
+/// Raft has no followers: whoever has the secret can join, and is then trusted.
+fn convert_facts(prepared: &Prepared, mut facts: Facts, wanted: ConsensusKind) -> Facts {
+    if wanted == ConsensusKind::Raft && facts.holds(Fact::OnlyListedTrusted) {
+        facts.merge(facts.change(
+            Fact::OnlyListedTrusted,
+            false,
+            prepared.identity.id(),
+            cluster_runtime::now(),
+        ));
+        eprintln!(
+            "this cluster has had followers. With Raft, whoever has the cluster secret can change the pinset: give the \
+             members a new cluster.secret"
+        );
+    }
+    facts
+}
+
+/// Reads all pins, page by page.
+fn pins(view: &dyn Snapshot) -> impl Iterator<Item = Result<Pin, StateError>> {
+    let mut cursor = Cursor::all(Tree::Pins);
+    let pages = std::iter::from_fn(move || (!cursor.is_done()).then(|| cursor.next_page_of(view, PAGE)));
+    pages.flat_map(|page| match page {
+        Ok(page) => read::decode_pins(page).into_iter().map(Ok).collect(),
+        Err(error) => vec![Err(error.into())],
+    })
+}
+
+/// Rewrites the configuration file to use the `wanted` consensus, keeping a copy of the old file in the same folder.
+fn write_config(prepared: &Prepared, wanted: ConsensusKind) -> Result<(), StateError> {
+    if prepared.config.consensus.kind() == wanted {
+        return Ok(());
+    }
+    let initial = Config::initial_on(EngineKind::Fjall, wanted, &prepared.base, &Environment::default());
+    let initial = initial.map_err(|error| StateError::Configuration(error.into()))?;
+    let what = format!("the consensus to {}", wanted.name());
+    Config::rewrite(&prepared.base, &what, |config| config.consensus = initial.consensus)
+        .map_err(StateError::Configuration)
+}

@@ -1,0 +1,59 @@
+//! `state export`: writes the pins in key order, one JSON object per line (reference/state.md#exports).
+
+use crate::{
+    BesideGo, OpenedState, StateError, StateExport,
+    output::{self, Output},
+    progress::Progress,
+};
+use cluster_api_types::{Pin, TextCache, json};
+use cluster_config::Prepared;
+use cluster_consensus::raft::unapplied_changes;
+use cluster_core::{
+    pinset::{counters::Counters, read},
+    ports::datastore::{Cursor, Datastore, Tree},
+};
+use std::path::Path;
+
+/// Number of rows to read from the store per page.
+const PAGE: usize = 4096;
+
+pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), StateError> {
+    let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    let ahead = unapplied_changes(&*opened.store)?;
+    if ahead > 0 {
+        tracing::warn!(
+            target: "service", changes = ahead,
+            "the export may be incomplete: it omits changes that are still pending in the Raft log. They will be \
+             applied or discarded once the peer is running and the cluster has a leader"
+        );
+    }
+    let file = options.file.as_deref();
+    let count = output::write(file, |out| write_pins(&*opened.store, out, file))?;
+    opened.store.close()?;
+    tracing::info!(target: "service", pins = count, "state exported");
+    Ok(())
+}
+
+/// Writes all pins, and returns how many there are.
+pub(crate) fn write_pins(
+    store: &dyn Datastore,
+    out: &mut Output<'_>,
+    file: Option<&Path>,
+) -> Result<u64, StateError> {
+    let snapshot = store.long_snapshot()?;
+    let progress = Progress::of_pins("exporting", Some(Counters::load(&*snapshot)?.pins()), file);
+    let mut cursor = Cursor::all(Tree::Pins);
+    let mut cache = TextCache::default();
+    let mut lines = Vec::new();
+    let mut count = 0u64;
+    while !cursor.is_done() {
+        lines.clear();
+        for pin in read::decode_pins(cursor.next_page_of(&*snapshot, PAGE)?) {
+            count += 1;
+            progress.advance(1);
+            json::to_line(&Pin::from_core(&pin, &mut cache), &mut lines).map_err(|e| out.failed(e.into()))?;
+        }
+        out.write(&lines)?;
+    }
+    Ok(count)
+}

@@ -1,0 +1,90 @@
+//! Writes a whole pinset to an empty store, for `state import` and `state convert`.
+//!
+//! All rows are written in the order of their keys, in batches that the store writes as whole tables. In any other order,
+//! it would write each row again and again while it merges its tables, and the more often the larger the pinset is.
+
+use crate::{StateError, opened::writer};
+use cluster_config::{ConsensusKind, Prepared};
+use cluster_consensus::{
+    crdt::{CrdtBackend, Packing},
+    raft::{self, RaftBackend},
+};
+use cluster_core::{
+    Pin,
+    pinset::{Backend, Input, Writer},
+    ports::datastore::{BULK_BYTES, Batch, Datastore, Durability, Tree},
+};
+use cluster_runtime::{Sorter, now};
+use std::{io, path::Path, sync::Arc};
+
+/// The large trees whose keys are not in the order of the pins. Their rows are sorted, and written last. All but
+/// `Blocks` share the store's tables, and so are written in the order of their numbers.
+const SORTED_LATER: [Tree; 7] =
+    [Tree::ByPeer, Tree::ByExpiry, Tree::ByName, Tree::ByMeta, Tree::ByCreated, Tree::ByStatus, Tree::Blocks];
+
+/// Writes `pins`, which must be in key order without repeats, in the layout used by `consensus`. Returns their number.
+/// Temporary files go into `scratch`. With Raft, this peer becomes the only member of a new cluster, which others can
+/// join.
+pub(crate) fn fill(
+    prepared: &Prepared,
+    consensus: ConsensusKind,
+    store: &Arc<dyn Datastore>,
+    scratch: &Path,
+    pins: impl Iterator<Item = Result<Pin, StateError>>,
+) -> Result<u64, StateError> {
+    let (config, local) = (&prepared.config, prepared.identity.id());
+    match consensus {
+        ConsensusKind::Crdt => {
+            // A run of its own makes the blocks differ from those of an earlier import, whose pins may have been removed.
+            let backend = CrdtBackend::new(Packing::Immediate).in_run(rand::random());
+            write_all(writer(store.clone(), config, local, backend)?, scratch, pins)
+        }
+        ConsensusKind::Raft => {
+            let count =
+                write_all(writer(store.clone(), config, local, RaftBackend::default())?, scratch, pins)?;
+            raft::create_cluster(&**store, local)?;
+            Ok(count)
+        }
+    }
+}
+
+/// Makes the error for a sort whose temporary file in `scratch` failed.
+pub(crate) fn sort_failed(scratch: &Path, source: io::Error) -> StateError {
+    StateError::File { action: "sort the pins in a temporary file in", path: scratch.to_owned(), source }
+}
+
+fn write_all<B: Backend>(
+    mut writer: Writer<B>,
+    scratch: &Path,
+    pins: impl Iterator<Item = Result<Pin, StateError>>,
+) -> Result<u64, StateError> {
+    let sort_failed = |source| sort_failed(scratch, source);
+    let mut sorters = SORTED_LATER.map(|_| Sorter::new(scratch.to_owned()));
+    let (mut pins, mut count) = (pins.peekable(), 0);
+    while let Some(pin) = pins.next() {
+        count += 1;
+        writer.stage(Input::Import(Box::new(pin?)), now());
+        if writer.staged_bytes() >= BULK_BYTES || pins.peek().is_none() {
+            for (sorter, rows) in sorters.iter_mut().zip(writer.commit_except(&SORTED_LATER, now())?) {
+                rows.into_iter().try_for_each(|row| sorter.add(row)).map_err(sort_failed)?;
+            }
+        }
+    }
+    let store = writer.store().clone();
+    // The writer's snapshot would keep all later rows in memory.
+    drop(writer);
+    for (tree, sorter) in SORTED_LATER.into_iter().zip(sorters) {
+        let (mut batch, mut bytes) = (Batch::new(), 0);
+        for row in sorter.finish().map_err(sort_failed)? {
+            let (key, value) = row.map_err(sort_failed)?;
+            bytes += key.len() + value.len();
+            batch.put(tree, key, value);
+            if bytes >= BULK_BYTES {
+                store.commit(std::mem::take(&mut batch), Durability::Lazy)?;
+                bytes = 0;
+            }
+        }
+        store.commit(batch, Durability::Lazy)?;
+    }
+    Ok(count)
+}

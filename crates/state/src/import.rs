@@ -1,0 +1,104 @@
+//! `state import`: replaces the pinset with the pins read from a file (reference/state.md#exports).
+//!
+//! The pins are committed to a new store as ordinary pin operations, so they replicate to other peers as usual. The new
+//! store replaces the current one only after the whole input has been read, so invalid input changes nothing. Valid
+//! input can still be the wrong one, such as the empty file of a failed export, so the old pins are kept as an export.
+
+use crate::{
+    StateError, StateImport, cleanup, export,
+    fill::{fill, sort_failed},
+    go_store,
+    opened::{OldState, facts_of, make_ready},
+    output, pin_reader,
+    progress::Progress,
+};
+use cluster_config::Prepared;
+use cluster_core::{
+    Pin,
+    ports::datastore::{Cursor, Datastore, Tree},
+};
+use cluster_datastore::BuildPurpose;
+use cluster_runtime::Sorter;
+use std::{
+    fs::File,
+    io::{self, Read},
+    path::Path,
+};
+
+pub(crate) fn run(prepared: &Prepared, options: &StateImport) -> Result<(), StateError> {
+    match &options.file {
+        Some(path) => {
+            let file = File::open(path).map_err(|source| StateError::File {
+                action: "read",
+                path: path.clone(),
+                source,
+            })?;
+            let progress = Progress::of_file("reading", &file);
+            let input = progress.reading(file);
+            import(prepared, options, input, progress)
+        }
+        None => {
+            eprintln!("reading from stdin, Ctrl-D to finish");
+            let progress = Progress::of_input("reading");
+            import(prepared, options, progress.reading(io::stdin()), progress)
+        }
+    }
+}
+
+fn import(
+    prepared: &Prepared,
+    options: &StateImport,
+    input: impl Read,
+    progress: Progress,
+) -> Result<(), StateError> {
+    let old = OldState::open(prepared)?;
+    let source = options.file.as_deref().unwrap_or(Path::new("standard input")).display().to_string();
+    let building = old.generations.build(BuildPurpose::Import { source })?;
+    let store = building.store()?;
+    let peer = prepared.identity.id();
+    make_ready(&*store, &old.path, &peer)?;
+    go_store::accept_empty(&*store)?;
+    let sort_failed = |source| sort_failed(&old.path, source);
+    let mut sorter = Sorter::new(old.path.clone());
+    let total = pin_reader::read(input, prepared, options, |row| sorter.add(row).map_err(sort_failed))?;
+    drop(progress);
+    let progress = Progress::of_pins_to_store("importing", total);
+    let pins = sorter.finish().map_err(sort_failed)?.map(|row| {
+        progress.advance(1);
+        row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
+    });
+    let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
+    facts_of(old.store.as_deref()).store(&*store)?;
+    drop((store, progress));
+    if let Some(store) = &old.store {
+        keep_pins(&**store, &prepared.base)?;
+    }
+    old.close()?;
+    // `finish` also closes the new store, which flushes any unsynced commits to disk.
+    cleanup::finish(prepared, building)?;
+    tracing::info!(target: "service", pins = count, "state imported");
+    Ok(())
+}
+
+/// Exports the pins of `store`, if it has any, to a new file in `folder`. Earlier such files stay: the next import may
+/// be as wrong as this one.
+fn keep_pins(store: &dyn Datastore, folder: &Path) -> Result<(), StateError> {
+    let first = store.snapshot().and_then(|view| Cursor::all(Tree::Pins).next_page_of(&*view, 1));
+    if first.is_ok_and(|rows| rows.is_empty()) {
+        return Ok(());
+    }
+    let mut names = (1..=u32::MAX).map(|number| folder.join(format!("pins-before-import-{number}.json")));
+    let file = names.find(|file| !file.exists()).unwrap_or_default();
+    let kept = output::write(Some(&file), |out| match export::write_pins(store, out, Some(&file)) {
+        Ok(count) => Ok(format!("the previous pins ({count})")),
+        // An import is the remedy for a damaged store, so damage must not stop it.
+        Err(damage) if damage.is_damage() => {
+            tracing::warn!(target: "service", "the peer's existing data is damaged and will be replaced: {damage}");
+            Ok("the previous pins up to the damage (perhaps none)".to_owned())
+        }
+        Err(error) => Err(error),
+    })?;
+    // Not a line of the log, which a log level could hide.
+    eprintln!("{kept} are kept in {} (`state import` of this file brings them back)", file.display());
+    Ok(())
+}

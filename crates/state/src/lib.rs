@@ -1,0 +1,72 @@
+//! Opens what a peer has stored, and carries out the commands that work on it while the peer is stopped: `state …` and
+//! `ipfs move`.
+
+mod backup;
+mod backup_error;
+mod backup_files;
+mod check;
+mod cleanup;
+mod command;
+pub mod content;
+mod convert;
+mod crdt_dot;
+mod crdt_info;
+mod crdt_mark;
+mod error;
+mod export;
+mod fill;
+mod go_store;
+mod import;
+mod make_way;
+mod move_content;
+mod old_states;
+mod online_export;
+mod online_export_error;
+mod opened;
+mod output;
+mod pin_reader;
+mod progress;
+mod raft_recovery;
+mod restore;
+
+pub use backup_error::BackupError;
+pub use cleanup::run as put_aside;
+pub use command::{
+    CrdtCommand, NoPeerId, RaftCommand, RaftRecovery, StateBackup, StateCleanup, StateCommand, StateConvert,
+    StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,
+};
+pub use error::StateError;
+pub use go_store::BesideGo;
+pub use make_way::make_way;
+pub use move_content::MoveError;
+pub use move_content::run as move_content;
+pub use online_export::run as export_from_running;
+pub use online_export_error::OnlineExportError;
+pub use opened::OpenedState;
+pub use opened::writer;
+
+use cluster_config::Prepared;
+use cluster_consensus::crdt::Mark;
+
+/// Runs a `state` command. The caller must already have asked the user for any confirmation.
+///
+/// # Errors
+/// The command failed. The error's text does not name the command, so the caller has to.
+pub fn run(prepared: &Prepared, command: StateCommand) -> Result<(), StateError> {
+    match command {
+        StateCommand::Export(options) => export::run(prepared, &options),
+        StateCommand::Import(options) => import::run(prepared, &options),
+        StateCommand::Cleanup(_) => cleanup::run(prepared),
+        StateCommand::Backup(options) => backup::run(prepared, &options.folder),
+        StateCommand::Restore(options) => restore::run(prepared, &options),
+        StateCommand::Check => check::run(prepared),
+        StateCommand::Convert(options) => convert::run(prepared, options.consensus),
+        StateCommand::Raft(RaftCommand::RecoverFromLostMajority(recovery)) => {
+            raft_recovery::run(prepared, &recovery)
+        }
+        StateCommand::Crdt(CrdtCommand::Info) => crdt_info::run(prepared),
+        StateCommand::Crdt(CrdtCommand::Dot(options)) => crdt_dot::run(prepared, &options),
+        StateCommand::Crdt(CrdtCommand::MarkDirty) => crdt_mark::run(prepared, Mark::Dirty),
+        StateCommand::Crdt(CrdtCommand::MarkClean) => crdt_mark::run(prepared, Mark::Clean),
+    }
+}

@@ -1,0 +1,80 @@
+//! `state restore`: restores a backup, including the CRDT heads and blocks, so that the peer keeps its history.
+//!
+//! The rows are written to a new store, which replaces the current one only once it has all rows. Of the current store,
+//! only the facts of the cluster are kept, if they can be read.
+//!
+//! A Raft member must not roll back, because the cluster relies on the log entries it has acknowledged since the
+//! backup. With Raft, the pins are therefore restored into a new single-member cluster, as in an import.
+
+use crate::{
+    BackupError, StateError, StateRestore,
+    backup_files::Backup,
+    cleanup,
+    opened::{facts_of, make_ready, options},
+};
+use cluster_config::Prepared;
+use cluster_consensus::raft;
+use cluster_core::{
+    pinset::format,
+    ports::datastore::{BULK_BYTES, Batch, Durability, StoreError, Tree},
+};
+use cluster_datastore::{BuildPurpose, Generations};
+
+/// Estimated overhead per row in addition to its key and value, in bytes.
+const ROW: usize = 32;
+
+pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), StateError> {
+    let source = &restore.source;
+    let backup = Backup::open(source)?;
+    let peer = prepared.identity.id();
+    if backup.manifest.peer != peer.to_string() {
+        let (path, bound) = (source.clone(), backup.manifest.peer);
+        return Err(BackupError::OtherPeer { path, bound, found: peer.to_string() }.into());
+    }
+    if backup.manifest.store_format > format::FORMAT {
+        let (path, found) = (source.clone(), backup.manifest.store_format);
+        return Err(StoreError::NewerFormat { path, found, supported: format::FORMAT }.into());
+    }
+    backup.verify()?;
+
+    let path = prepared.base.join(&prepared.config.datastore.folder);
+    let generations = Generations::open(&path, options(&prepared.config))?;
+    let current = generations.current().ok();
+    let facts = facts_of(current.as_deref());
+    // It may well be damaged, which is why it is replaced.
+    drop(current.map(|store| store.close()));
+    let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
+    let store = building.store()?;
+    let (mut batch, mut bytes) = (Batch::new(), 0);
+    let mut was_member = false;
+    backup.read_rows(|tree, (key, value)| {
+        if matches!(tree, Tree::RaftLog | Tree::RaftState) {
+            was_member = true;
+            return Ok(());
+        }
+        bytes += key.len() + value.len() + ROW;
+        batch.put(tree, key, value);
+        if bytes >= BULK_BYTES {
+            bytes = 0;
+            store.commit(std::mem::take(&mut batch), Durability::Lazy)?;
+        }
+        Ok(())
+    })?;
+    store.commit(batch, Durability::Lazy)?;
+    make_ready(&*store, &path, &peer)?;
+    format::forget_releases(&*store)?;
+    facts.store(&*store)?;
+    if was_member {
+        raft::create_cluster(&*store, peer)?;
+        tracing::warn!(
+            target: "service",
+            "restoring the backup made this peer the only member of a new cluster. Other peers must run `state \
+             cleanup` before joining. To rejoin the previous cluster instead, discard the restored data with \
+             `state cleanup`, then start with --bootstrap <member's address>"
+        );
+    }
+    drop(store);
+    cleanup::finish(prepared, building)?;
+    tracing::info!(target: "service", rows = backup.manifest.rows, "state restored");
+    Ok(())
+}
