@@ -6,11 +6,11 @@ use crate::{
     running::{Api, RunningError},
 };
 use cluster_config::{ConfigFormat, Environment};
+use cluster_daemon::print;
 use cluster_daemon::{
     follow::{self, FollowError, Follower, Info, InitFollower, RemoveAnswer, SourceState, StopAnswer},
     say,
 };
-use cluster_runtime as printing;
 use std::{
     io::{self, BufWriter, Write},
     path::Path,
@@ -35,7 +35,7 @@ pub(crate) fn perform(parsed: Parsed, environment: &Environment) -> Result<(), T
         Task::ListAll => list_all(program, &folder),
         Task::Describe { name, help } => {
             show_info(&named(&name)?, environment)?;
-            printing::print(format_args!("\nAdditional help:\n\n-------------------\n\n{help}"));
+            print(format_args!("\nAdditional help:\n\n-------------------\n\n{help}"));
             Ok(())
         }
         Task::Perform { name, verb } => work(&named(&name)?, verb, environment),

@@ -62,6 +62,7 @@ const MAP: &[(&str, &[&str])] = &[
     ),
     ("client", &["api-types"]),
     ("cli", &[]),
+    ("full-check", &[]),
     ("quickstart", &[]),
     ("release", &[]),
     ("service", &["daemon", "state", "config", "cli"]),

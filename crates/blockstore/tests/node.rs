@@ -391,14 +391,16 @@ async fn the_limit_on_space_holds() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn without_a_limit_the_node_leaves_room_on_the_disk() {
-    let Some(disk) = SmallDisk::mount(104).unwrap() else { return };
+    let disk = SmallDisk::mount(104).unwrap();
     fill_and_free(&open(disk.folder()), disk.folder(), 40 << 20).await;
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn the_node_goes_on_after_somebody_else_has_filled_the_disk() {
-    let Some(disk) = SmallDisk::mount(104).unwrap() else { return };
+    let disk = SmallDisk::mount(104).unwrap();
     let node = open(disk.folder());
     let (kept, garbage) = (file(1, 500), file(2, 500));
     kept.add(&node).await.unwrap();

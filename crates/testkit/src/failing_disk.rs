@@ -26,16 +26,15 @@ pub struct FailingDisk {
 }
 
 impl FailingDisk {
-    /// Mounts a disk. If that is not permitted, or `mkfs.ext4` is missing, prints a line with "skipped" and returns
-    /// `None`.
+    /// Mounts a disk.
     ///
     /// # Errors
-    /// If a temporary file or folder cannot be made.
-    pub fn mount() -> Result<Option<Self>> {
+    /// If that is not permitted, or `mkfs.ext4` is missing.
+    pub fn mount() -> Result<Self> {
         let parent = tempfile::tempdir()?;
-        let Some(outer) = Mounted::make(&parent.path().join("outer"), OUTER_LEN)? else { return Ok(None) };
-        let Some(disk) = Mounted::make(&outer.folder.join("disk"), DISK_LEN)? else { return Ok(None) };
-        Ok(Some(Self { disk, outer, _parent: parent }))
+        let outer = Mounted::make(&parent.path().join("outer"), OUTER_LEN)?;
+        let disk = Mounted::make(&outer.folder.join("disk"), DISK_LEN)?;
+        Ok(Self { disk, outer, _parent: parent })
     }
 
     /// Returns where the disk is mounted.
@@ -94,19 +93,13 @@ impl Mounted {
 
     /// Creates a file system image of `len` bytes next to `folder`, and mounts it. `folder` is the mount point, and
     /// must not exist yet.
-    fn make(folder: &Path, len: u64) -> Result<Option<Self>> {
+    fn make(folder: &Path, len: u64) -> Result<Self> {
         let image = folder.with_extension("image");
         File::create(&image)?.set_len(len)?;
         // Initialize the inode tables and the journal now. By default the kernel does that lazily in the background,
         // possibly while the test is making writes fail.
-        let made = run("mkfs.ext4", &["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0"], &[&image]);
-        match made.and_then(|()| Self::mount(image, folder.to_owned())) {
-            Ok(mounted) => Ok(Some(mounted)),
-            Err(error) => {
-                println!("skipped: cannot make a file system for this test: {error:#}");
-                Ok(None)
-            }
-        }
+        run("mkfs.ext4", &["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0"], &[&image])?;
+        Self::mount(image, folder.to_owned())
     }
 
     fn mount(image: PathBuf, folder: PathBuf) -> Result<Self> {

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use cluster_config::Environment;
 use cluster_daemon::{
-    command::Prepared,
+    command::prepare,
     daemon::{Bootstrap, RunningPeer},
 };
 use std::path::PathBuf;
@@ -29,7 +29,7 @@ pub fn run(folders: &[PeerFolder], ready: impl FnOnce(), until: impl Future<Outp
         let mut peers = Vec::new();
         for folder in folders {
             let environment = Environment::of(folder.variables.clone());
-            let prepared = cluster_daemon::command::prepare(&folder.base, &environment)?;
+            let prepared = prepare(&folder.base, &environment)?;
             let addresses = folder.join.iter().map(|address| address.parse()).collect::<Result<_, _>>();
             let addresses = addresses.context("an address to join is invalid")?;
             let bootstrap = Bootstrap { addresses, trusted: true, ..Bootstrap::default() };

@@ -22,29 +22,20 @@ impl OwnNetwork {
     /// Re-runs the calling test in a child process, in a network namespace that has only loopback. Call this at the
     /// very start of the test, with the test's full name (as for `--exact`).
     ///
-    /// Returns `Some` in the child. Returns `None` in the parent, where the test must then return: either the child has
-    /// passed, or namespaces are not permitted and "skipped" was printed.
+    /// Returns `Some` in the child. Returns `None` in the parent, where the test must then return: the child has
+    /// passed.
     ///
     /// # Errors
-    /// If the test fails in the child process.
+    /// If namespaces are not permitted, or the test fails in the child process.
     pub fn enter(test: &str) -> Result<Option<Self>> {
         if let Some(folder) = env::var_os(FOLDER) {
             return Ok(Some(Self { folder: folder.into() }));
         }
-        let unshare = || {
-            let mut command = Command::new("unshare");
-            command.arg("-rnm");
-            command
-        };
-        if !unshare().arg("true").output().is_ok_and(|output| output.status.success()) {
-            println!("skipped: namespaces are not permitted");
-            return Ok(None);
-        }
         let folder = tempfile::tempdir()?;
         fs::write(folder.path().join("resolv.conf"), "")?;
         fs::write(folder.path().join("hosts"), "127.0.0.1 localhost\n")?;
-        let output = unshare()
-            .args(["sh", "-c", ENTER])
+        let output = Command::new("unshare")
+            .args(["-rnm", "sh", "-c", ENTER])
             .arg(folder.path())
             .arg(env::current_exe()?)
             .args(["--exact", test, "--nocapture", "--include-ignored"])

@@ -126,16 +126,16 @@ pub struct GoPrograms {
 }
 
 impl GoPrograms {
-    /// Finds the programs in the folder that `CLUSTER_GO_BIN` names. Without this variable, prints that the test is
-    /// skipped and returns `None`.
-    pub fn given() -> Option<Self> {
+    /// Finds the programs in the folder that `CLUSTER_GO_BIN` names.
+    ///
+    /// # Errors
+    /// If it names none.
+    pub fn given() -> Result<Self> {
         let folder = std::env::var_os("CLUSTER_GO_BIN").map(PathBuf::from).filter(|folder| folder.is_dir());
-        let Some(folder) = folder else {
-            println!("skipped: CLUSTER_GO_BIN does not name a folder with the programs of Go IPFS Cluster");
-            return None;
-        };
+        let folder =
+            folder.context("CLUSTER_GO_BIN does not name a folder with the programs of Go IPFS Cluster")?;
         let program = |name: &str| folder.join(format!("ipfs-cluster-{name}"));
-        Some(Self { service: program("service"), ctl: program("ctl"), follow: program("follow") })
+        Ok(Self { service: program("service"), ctl: program("ctl"), follow: program("follow") })
     }
 }
 

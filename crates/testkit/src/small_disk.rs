@@ -1,6 +1,6 @@
 //! A small file system that tests can fill up.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -15,22 +15,18 @@ pub struct SmallDisk {
 }
 
 impl SmallDisk {
-    /// Mounts a file system of this size. If mounting is not permitted, prints a line with "skipped" and returns
-    /// `None`.
+    /// Mounts a file system of this size.
     ///
     /// # Errors
-    /// If a temporary folder cannot be made.
-    pub fn mount(mebibytes: u32) -> Result<Option<Self>> {
+    /// If that is not permitted.
+    pub fn mount(mebibytes: u32) -> Result<Self> {
         let parent = tempfile::tempdir()?;
         let folder = parent.path().join("disk");
         fs::create_dir(&folder)?;
         let size = format!("size={mebibytes}m");
         let mounted = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "tmpfs"]).arg(&folder).output();
-        if mounted.is_ok_and(|output| output.status.success()) {
-            return Ok(Some(Self { folder, _parent: parent }));
-        }
-        println!("skipped: mounting a small file system is not permitted");
-        Ok(None)
+        ensure!(mounted?.status.success(), "mounting a small file system is not permitted");
+        Ok(Self { folder, _parent: parent })
     }
 
     /// Returns the folder where the file system is mounted.

@@ -26,20 +26,19 @@ pub struct TwoSides {
 }
 
 impl TwoSides {
-    /// Creates the machines; `left` and `right` are the sizes of the two groups. If namespaces are not permitted,
-    /// prints a line with "skipped" and returns `None`.
+    /// Creates the machines; `left` and `right` are the sizes of the two groups.
     ///
     /// # Errors
-    /// If the setup fails although namespaces are permitted.
-    pub fn build(left: u8, right: u8) -> Result<Option<Self>> {
+    /// If namespaces are not permitted, or the setup fails.
+    pub fn build(left: u8, right: u8) -> Result<Self> {
         Self::build_in([10, 77, 0], left, right)
     }
 
     /// Like [`Self::build`], but uses `network` as the first three octets of every machine's IP address.
     ///
     /// # Errors
-    /// If the setup fails although namespaces are permitted.
-    pub fn build_in(network: [u8; 3], left: u8, right: u8) -> Result<Option<Self>> {
+    /// If namespaces are not permitted, or the setup fails.
+    pub fn build_in(network: [u8; 3], left: u8, right: u8) -> Result<Self> {
         static BUILT: AtomicU32 = AtomicU32::new(0);
         ensure!(left + right <= MAX_MACHINES, "{} machines are too many", left + right);
         let (pid, number) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
@@ -48,12 +47,9 @@ impl TwoSides {
         let third = pid.wrapping_mul(8).wrapping_add(number);
         let control = [100, 64 + (third >> 8) as u8 % 64, third as u8];
         let both = Self { tag, control, network, machines: left + right };
-        if ip(&format!("netns add {}", both.switch())).is_err() {
-            println!("skipped: network namespaces are not permitted");
-            return Ok(None);
-        }
+        ip(&format!("netns add {}", both.switch()))?;
         both.join(left)?;
-        Ok(Some(both))
+        Ok(both)
     }
 
     /// Creates and connects the machines. Machines `0..left` go on the left side of the cable.

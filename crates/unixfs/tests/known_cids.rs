@@ -121,7 +121,7 @@ fn every_hash_function_that_kubo_takes() {
 }
 
 #[test]
-#[ignore = "hashes 2 GiB"]
+#[ignore = "takes a minute"]
 fn large_files_of_the_newer_profile() {
     let (full, more) = (
         "bafybeihmf37wcuvtx4hpu7he5zl5qaf2ineo2lqlfrapokkm5zzw7zyhvm",

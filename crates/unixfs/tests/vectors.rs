@@ -1,5 +1,5 @@
 //! Checks CIDs that go-ipfs made for a few files with many combinations of options. The vectors are not part of the
-//! repository; without them the test is skipped.
+//! repository.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use cluster_unixfs::{
@@ -20,8 +20,8 @@ fn folder() -> PathBuf {
 }
 
 /// Reads the test vectors from the TSV file, grouped by input file and chunker.
-fn rows() -> Option<BTreeMap<(String, String), Vec<Row>>> {
-    let text = std::fs::read_to_string(folder().join("dagger-go-ipfs.tsv")).ok()?;
+fn rows() -> BTreeMap<(String, String), Vec<Row>> {
+    let text = std::fs::read_to_string(folder().join("dagger-go-ipfs.tsv")).unwrap();
     let mut rows: BTreeMap<_, Vec<Row>> = BTreeMap::new();
     for line in text.lines().skip(1) {
         let [file, trickle, raw_leaves, inline, version, chunker, cid] =
@@ -36,7 +36,7 @@ fn rows() -> Option<BTreeMap<(String, String), Vec<Row>>> {
         };
         rows.entry((file.to_owned(), chunker.to_owned())).or_default().push((flags, cid.to_owned()));
     }
-    Some(rows)
+    rows
 }
 
 fn chunks(data: &[u8], options: &Options) -> Vec<Vec<u8>> {
@@ -77,11 +77,9 @@ fn check(file: &str, data: &[u8], rows: &[Row]) -> usize {
 }
 
 #[test]
+#[ignore = "needs unixfs-vectors"]
 fn files_get_the_cids_that_go_ipfs_gave_them() {
-    let Some(rows) = rows() else {
-        eprintln!("skipped: there are no vectors in {}", folder().display());
-        return;
-    };
+    let rows = rows();
     let check_file = |file: &str| -> usize {
         let mut data = Vec::new();
         let packed = File::open(folder().join(format!("{file}.zst"))).unwrap();

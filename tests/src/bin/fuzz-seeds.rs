@@ -219,7 +219,7 @@ impl Corpus {
         )?;
         self.write("config", "toml", b"[cluster]\npeername = \"p\"\nreplication_factor_min = 1\n[consensus.crdt]\ntrusted_peers = [\"*\"]\n[api.restapi]\nhttp_listen_multiaddress = [\"/ip4/127.0.0.1/tcp/9094\"]\nread_timeout = \"30s\"\n")?;
         let file = fs::read(
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/daemon/tests/fixtures/go-service.json"),
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/config/tests/fixtures/go-service.json"),
         )?;
         self.write("config", "go", &file)
     }

@@ -48,19 +48,17 @@ pub struct MixedCluster {
 }
 
 impl MixedCluster {
-    /// Starts a cluster and waits until all peers see each other. Returns `None` if the Go binaries are unavailable or
-    /// network namespaces are not permitted.
+    /// Starts a cluster and waits until all peers see each other.
     ///
     /// # Errors
     /// When a daemon does not start, or the peers do not see each other in time.
-    pub async fn start(plan: &Plan) -> Result<Option<Self>> {
-        let Some(go) = GoPrograms::given() else { return Ok(None) };
+    pub async fn start(plan: &Plan) -> Result<Self> {
+        let go = GoPrograms::given()?;
         let ours = Programs::build()?;
         let binary = KuboBinary::find_or_build(None)?;
         let turn = TURN.lock().await;
         let count = plan.go + plan.ours;
         let machines = TwoSides::build_in(plan.network, u8::try_from(count + plan.spare)?, 0)?;
-        let Some(machines) = machines else { return Ok(None) };
         let started = Instant::now();
         let folder = tempfile::tempdir()?;
         let mut kubos = Vec::new();
@@ -120,7 +118,7 @@ impl MixedCluster {
         }
         println!("{count} peers and {} Kubos run after {}", plan.kubos, seconds_since(started));
         cluster.until_all_see(count).await?;
-        Ok(Some(cluster))
+        Ok(cluster)
     }
 
     /// Returns the secret of the cluster.

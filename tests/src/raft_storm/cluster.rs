@@ -32,7 +32,7 @@ impl Cluster {
         let program = Programs::service_to_test()?;
         let machines = match options.partitions {
             0 => None,
-            _ => TwoSides::build(u8::try_from(options.peers)?, 0)?,
+            _ => Some(TwoSides::build(u8::try_from(options.peers)?, 0)?),
         };
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let mut made = Self {
@@ -114,10 +114,6 @@ impl Cluster {
     pub(super) fn reachable_from(&self, peer: usize) -> Vec<usize> {
         let side = |peer: usize| self.is_right.as_ref().map(|is_right| is_right[peer]);
         (0..self.peers.len()).filter(|other| self.runs(*other) && side(*other) == side(peer)).collect()
-    }
-
-    pub(super) fn has_machines(&self) -> bool {
-        self.machines.is_some()
     }
 
     pub(super) fn is_partitioned(&self) -> bool {

@@ -53,9 +53,6 @@ impl<'a> Nemesis<'a> {
     /// When a peer exits on its own, or a fault cannot be injected.
     pub(super) fn run(mut self, summary: &mut StormSummary) -> Result<()> {
         let (mut kills, mut partitions) = (self.options.kills, self.options.partitions);
-        if !self.cluster.has_machines() {
-            partitions = 0;
-        }
         while kills + partitions > 0 {
             self.pause(50, 1000)?;
             // A run must time at least one election. Until it has, only kill leaders whose followers can elect a

@@ -27,7 +27,6 @@ pub fn storm(options: &StormOptions) -> Result<StormSummary> {
         seed: options.seed,
         peers: options.peers,
         election_timeout: options.election_timeout,
-        are_partitions_skipped: options.partitions > 0 && !cluster.has_machines(),
         ..StormSummary::default()
     };
     let outcome = run(options, &mut cluster, &mut summary);

@@ -54,8 +54,6 @@ pub struct StormSummary {
     pub kills: usize,
     /// How many times the network was partitioned.
     pub partitions: usize,
-    /// Whether partitions were skipped because network namespaces are not permitted.
-    pub are_partitions_skipped: bool,
     /// Duration of each election, measured from the fault that left a connected majority without a leader.
     pub elections: Vec<Duration>,
     /// Number of elections timed from the end of an earlier network outage rather than from the fault, because the
@@ -115,10 +113,9 @@ impl StormSummary {
 impl fmt::Display for StormSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { seed, peers, kills, partitions, elections, after_outage, interrupted, .. } = self;
-        let skipped = if self.are_partitions_skipped { " (skipped)" } else { "" };
         writeln!(
             f,
-            "raft storm: seed {seed}, {peers} peers, {kills} kills, {partitions} partitions{skipped} in {:.1?}",
+            "raft storm: seed {seed}, {peers} peers, {kills} kills, {partitions} partitions in {:.1?}",
             self.took
         )?;
         writeln!(

@@ -19,16 +19,19 @@ use std::{
 const SHOWN: usize = 1500;
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn two_and_two_agree() {
     agree(2, 2).await;
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn one_go_peer_and_four_agree() {
     agree(1, 4).await;
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn four_go_peers_and_one_agree() {
     agree(4, 1).await;
 }
@@ -36,7 +39,7 @@ async fn four_go_peers_and_one_agree() {
 async fn agree(go: usize, ours: usize) {
     // Go peers pin all direct pins again at this interval, which would change their statuses during a comparison.
     let plan = Plan::new(go, ours).variable("CLUSTER_PINRECOVERINTERVAL", "1h");
-    let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&plan).await.unwrap();
     until_metrics(&cluster).await;
     let mut entries = 0;
     for number in 0..cluster.peers.len() {

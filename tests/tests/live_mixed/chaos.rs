@@ -35,11 +35,13 @@ const PERCENT_BACK: u64 = 12;
 const LATEST_KILL: u64 = 30;
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn all_agree_after_random_operations_and_kills() {
     play_all("CLUSTER_LIVE_SEEDS", &Plan::new(2, 2), SHORT).await;
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn all_agree_with_usual_intervals() {
     play_all("CLUSTER_LIVE_USUAL_SEEDS", &Plan::new(2, 2).usual_intervals(), USUAL).await;
 }
@@ -52,8 +54,7 @@ async fn play_all(count: &str, plan: &Plan, limits: Limits) {
         let started = Instant::now();
         println!("=== seed {seed}");
         match play(seed, plan, limits).await {
-            Ok(true) => println!("=== seed {seed} passed after {} s", started.elapsed().as_secs()),
-            Ok(false) => return,
+            Ok(()) => println!("=== seed {seed} passed after {} s", started.elapsed().as_secs()),
             Err(error) => {
                 println!("=== seed {seed} failed: {error:#}");
                 failed.push(seed);
@@ -63,13 +64,13 @@ async fn play_all(count: &str, plan: &Plan, limits: Limits) {
     assert!(failed.is_empty(), "failed with CLUSTER_LIVE_SEED={failed:?}");
 }
 
-/// Runs the test with one seed. Returns `false` if this machine cannot run a mixed cluster.
-async fn play(seed: u64, plan: &Plan, limits: Limits) -> Result<bool> {
-    let Some(cluster) = MixedCluster::start(plan).await? else { return Ok(false) };
+/// Runs the test with one seed.
+async fn play(seed: u64, plan: &Plan, limits: Limits) -> Result<()> {
+    let cluster = MixedCluster::start(plan).await?;
     let book = Book::new(cluster.peers.len());
     let mut game = Game { book, cluster, dice: Dice::new(seed), done: 0, fetching: false, limits };
     match game.play().await {
-        Ok(()) => Ok(true),
+        Ok(()) => Ok(()),
         Err(error) => {
             game.cluster.keep_if_configured();
             let history = game.book.history_of(&format!("{error:#}"));

@@ -41,8 +41,9 @@ impl Drop for Follower {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn a_go_follower_follows_a_peer_of_ours() {
-    let Some(mut cluster) = MixedCluster::start(&Plan::new(1, 1).spare()).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&Plan::new(1, 1).spare()).await.unwrap();
     let follow = GoPrograms::given().unwrap().follow;
     let ours = cluster.of(Family::Ours)[0];
     let machine = u8::try_from(cluster.peers.len()).unwrap();

@@ -1,7 +1,7 @@
 //! Tests clusters that mix Go IPFS Cluster 1.1.6 peers with ours, on private addresses, with real Kubos.
 //!
-//! `cargo live` runs these tests. `CLUSTER_GO_BIN` must name the folder of the Go programs; without it every test
-//! prints "skipped". Other variables, with defaults in parentheses:
+//! `cargo live` runs these tests. `CLUSTER_GO_BIN` must name the folder of the Go programs.
+//! Other variables, with defaults in parentheses:
 //!
 //! - `CLUSTER_LIVE_SEED`: the first seed of the random tests (1).
 //! - `CLUSTER_LIVE_SEEDS`: how many seeds to run (1).

@@ -9,8 +9,9 @@ use cluster_tests::{
 };
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn rsa_identities_on_both_sides() {
-    let Some(cluster) = MixedCluster::start(&Plan::new(2, 2).rsa(&[0, 1])).await.unwrap() else { return };
+    let cluster = MixedCluster::start(&Plan::new(2, 2).rsa(&[0, 1])).await.unwrap();
     for peer in &cluster.peers[..2] {
         assert!(peer.service.id().starts_with("Qm"), "{} has no RSA identity", peer.name);
     }
@@ -18,10 +19,9 @@ async fn rsa_identities_on_both_sides() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn websockets_on_both_sides() {
-    let Some(cluster) = MixedCluster::start(&Plan::new(2, 2).websocket(&[0, 1])).await.unwrap() else {
-        return;
-    };
+    let cluster = MixedCluster::start(&Plan::new(2, 2).websocket(&[0, 1])).await.unwrap();
     for (number, peer) in cluster.peers.iter().enumerate() {
         let addresses = peer.client.id().await.unwrap().addresses.unwrap_or_default();
         assert_eq!(addresses.iter().all(|a| a.contains("/ws/")), number < 2, "{}: {addresses:?}", peer.name);
@@ -30,14 +30,16 @@ async fn websockets_on_both_sides() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn found_by_multicast() {
-    let Some(cluster) = MixedCluster::start(&Plan::new(2, 2).by_multicast()).await.unwrap() else { return };
+    let cluster = MixedCluster::start(&Plan::new(2, 2).by_multicast()).await.unwrap();
     exchange(cluster, 10).await;
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn a_mesh_of_twelve() {
-    let Some(cluster) = MixedCluster::start(&Plan::new(6, 6).kubos(3)).await.unwrap() else { return };
+    let cluster = MixedCluster::start(&Plan::new(6, 6).kubos(3)).await.unwrap();
     exchange(cluster, 10).await;
 }
 

@@ -44,11 +44,10 @@ const CALLED: [&str; 6] = [
 
 // Use a multi-threaded runtime, because some calls block the test's thread.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs go-cluster, root"]
 async fn a_session_is_recorded_and_replayed() {
     // Give Go peer 0 an extra listen address, so that the recording peer in this test process can dial it.
-    let Some(mut cluster) = MixedCluster::start(&Plan::new(2, 1).reachable_by_test(0)).await.unwrap() else {
-        return;
-    };
+    let mut cluster = MixedCluster::start(&Plan::new(2, 1).reachable_by_test(0)).await.unwrap();
     let secret = cluster.secret().to_owned();
     let played = &cluster.peers[0];
     let recorder = RawPeer::meet(&secret, &cluster.address_for_test(0)).await.unwrap();

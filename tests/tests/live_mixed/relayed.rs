@@ -13,8 +13,9 @@ use std::time::Duration;
 const RESERVED_LIMIT: Duration = Duration::from_secs(540);
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root, nft"]
 async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
-    let Some(mut cluster) = MixedCluster::start(&Plan::new(1, 2).public()).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&Plan::new(1, 2).public()).await.unwrap();
     let (walled, relay) = (cluster.of(Family::Go)[0], cluster.of(Family::Ours)[0]);
     let far = cluster.of(Family::Ours)[1];
     cluster.machines.wall(u8::try_from(walled).unwrap()).unwrap();

@@ -21,6 +21,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 const CIDS: usize = 50;
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn nothing_grows() {
     let minutes = number("CLUSTER_LIVE_MINUTES", 2);
     let plan = Plan::new(2, 2)
@@ -36,7 +37,7 @@ async fn nothing_grows() {
         .variable("CLUSTER_FJALL_MEMORYBUDGET", "16MiB")
         .variable("CLUSTER_METRICS_ENABLESTATS", "true")
         .variable("CLUSTER_METRICS_PROMETHEUSENDPOINT", "/ip4/0.0.0.0/tcp/8888");
-    let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&plan).await.unwrap();
     let seed = number("CLUSTER_LIVE_SEED", 1);
     let mut dice = Dice::new(seed);
     let started = Instant::now();

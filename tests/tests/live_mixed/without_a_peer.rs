@@ -20,11 +20,13 @@ const PINS: usize = 24;
 const LIFE: Duration = Duration::from_secs(8);
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn pins_of_a_lost_go_peer_are_repinned() {
     repin_after_loss_of(Family::Go).await;
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn pins_of_a_lost_peer_of_ours_are_repinned() {
     repin_after_loss_of(Family::Ours).await;
 }
@@ -33,7 +35,7 @@ async fn repin_after_loss_of(family: Family) {
     let plan = Plan::new(2, 2)
         .variable("CLUSTER_DISABLEREPINNING", "false")
         .variable("CLUSTER_REPINGRACEPERIOD", "1s");
-    let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&plan).await.unwrap();
     for metric in ["freespace", "tag:group"] {
         let look = async |peer: &MixedPeer| Ok(peer.client.metrics(metric).await?.len());
         cluster.converge(metric, LIMIT, look, |seen| seen.iter().all(|n| *n == 4)).await.unwrap();
@@ -78,10 +80,11 @@ async fn repin_after_loss_of(family: Family) {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn expired_pins_are_removed() {
     let plan =
         Plan::new(2, 2).variable("CLUSTER_STATESYNCINTERVAL", "3s").variable("CLUSTER_CATCHUPTIMEOUT", "10s");
-    let Some(mut cluster) = MixedCluster::start(&plan).await.unwrap() else { return };
+    let mut cluster = MixedCluster::start(&plan).await.unwrap();
     expire(&cluster, "all").await;
     // Go peers come last, because they stall if the peers that they are catching up from stop
     // (docs/interoperability.md, "Weaknesses of Go peers").

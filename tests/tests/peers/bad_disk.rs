@@ -58,8 +58,9 @@ fn raw(peer: &Service, request: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn on_a_full_disk_writes_fail_and_reads_work_until_there_is_space() {
-    let Some(disk) = SmallDisk::mount(160).unwrap() else { return };
+    let disk = SmallDisk::mount(160).unwrap();
     let mut peer = peer(&disk.folder().join("peer"));
     let api = client_of(&peer).await.unwrap();
     let mut acknowledged = Vec::new();

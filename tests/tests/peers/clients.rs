@@ -48,26 +48,17 @@ struct Runner {
 }
 
 impl Runner {
-    fn node() -> Option<Self> {
-        let is_new = "process.exit(parseInt(process.versions.node) >= 20 ? 0 : 1)";
-        if !succeeds("node", &["-e", is_new]) || !succeeds("npm", &["--version"]) {
-            println!("skipped: Node.js 20 or later, or npm, is not installed");
-            return None;
-        }
+    fn node() -> Self {
         let install = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
         let folder = installed("package-lock.json", &[&install]);
-        Some(Self { program: "node".into(), folder })
+        Self { program: "node".into(), folder }
     }
 
-    fn python() -> Option<Self> {
-        if !succeeds("python3", &["-c", "import ensurepip, venv"]) {
-            println!("skipped: python3 is not installed, or has no venv");
-            return None;
-        }
+    fn python() -> Self {
         let list = "requirements.txt";
         let install = ["venv/bin/python", "-m", "pip", "install", "--quiet", "--requirement", list];
         let folder = installed(list, &[&["python3", "-m", "venv", "--clear", "venv"], &install]);
-        Some(Self { program: folder.join("venv/bin/python"), folder })
+        Self { program: folder.join("venv/bin/python"), folder }
     }
 
     /// Runs a script and returns what it prints.
@@ -80,12 +71,6 @@ impl Runner {
         assert!(output.status.success(), "{text}\n{}", String::from_utf8_lossy(&output.stderr));
         text
     }
-}
-
-fn succeeds(program: &str, arguments: &[&str]) -> bool {
-    let mut command = Command::new(program);
-    command.args(arguments).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
 }
 
 /// Copies the client scripts to a folder under `target`, and installs their dependencies there if the dependency file
@@ -165,32 +150,37 @@ fn all_are_good(printed: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs node"]
 async fn kubo_rpc_client_works_with_the_proxy() {
-    let Some(node) = Runner::node() else { return };
+    let node = Runner::node();
     proxy_behaves_like_kubo(node, &["kubo-rpc-client.js", "kubo-rpc-client"], true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs node"]
 async fn ipfs_http_client_works_with_the_proxy() {
-    let Some(node) = Runner::node() else { return };
+    let node = Runner::node();
     proxy_behaves_like_kubo(node, &["kubo-rpc-client.js", "ipfs-http-client"], true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs python"]
 async fn ipfshttpclient_works_with_the_proxy() {
-    let Some(python) = Runner::python() else { return };
+    let python = Runner::python();
     proxy_behaves_like_kubo(python, &["with_ipfshttpclient.py"], false).await;
 }
 
 #[tokio::test]
+#[ignore = "needs python"]
 async fn aioipfs_works_with_the_proxy() {
-    let Some(python) = Runner::python() else { return };
+    let python = Runner::python();
     proxy_behaves_like_kubo(python, &["with_aioipfs.py"], false).await;
 }
 
 #[tokio::test]
+#[ignore = "needs node"]
 async fn clients_of_the_rest_api_work() {
-    let Some(node) = Runner::node() else { return };
+    let node = Runner::node();
     let one = OnePeer::with_kubo(&[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", LOGIN)]).await.unwrap();
     let (api, kubo) = (url(one.peer.rest()), url(one.ipfs.api()));
     // Run `ipfs-cluster-api` first, while the pinset is empty: that older library cannot parse a listing of several
@@ -200,8 +190,9 @@ async fn clients_of_the_rest_api_work() {
 }
 
 #[tokio::test]
+#[ignore = "needs node"]
 async fn clients_of_the_pinning_service_api_work() {
-    let Some(node) = Runner::node() else { return };
+    let node = Runner::node();
     let users = [("CLUSTER_PINSVCAPI_BASICAUTHCREDENTIALS", LOGIN)];
     let mut one = OnePeer::with_kubo(&users).await.unwrap();
     // The Pinning Service API requires an IPFS daemon's address in each response, but peers do not share loopback

@@ -98,8 +98,9 @@ async fn disagreement_on_trust_topic_and_secret_is_logged() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn disagreement_with_a_go_peer_is_logged() {
-    let Some(go) = GoPrograms::given() else { return };
+    let go = GoPrograms::given().unwrap();
     disagreements_with(&go.service).await;
 }
 

@@ -134,12 +134,9 @@ async fn a_half_done_reconciliation_unpins_nothing() {
 
 /// `CLUSTER_BEFORE_BIN` names a folder with the `cluster-service` of a release that cannot reconcile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs earlier-release"]
 async fn a_cluster_is_upgraded_peer_by_peer_and_pruned_only_then() {
-    let Some(before) =
-        std::env::var_os("CLUSTER_BEFORE_BIN").map(|folder| PathBuf::from(folder).join("cluster-service"))
-    else {
-        return println!("skipped: CLUSTER_BEFORE_BIN does not name a folder with an earlier release");
-    };
+    let before = PathBuf::from(std::env::var_os("CLUSTER_BEFORE_BIN").unwrap()).join("cluster-service");
     let peers = Peers::new();
     let mut first = peers.imported("first", 6000, 0).await;
     let second = peers.joined("second", &first).await;

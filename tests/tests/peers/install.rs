@@ -46,16 +46,12 @@ fn base(folder: &Path) -> PathBuf {
     folder.join("data/ipfs-cluster")
 }
 
-/// Runs shell `commands` with mounts of their own. Returns their output, or `None` if that is not permitted.
-fn with_mounts(folder: &Path, commands: &str) -> Option<String> {
-    if !Command::new("unshare").args(["-rnm", "true"]).status().is_ok_and(|status| status.success()) {
-        println!("skipped: namespaces are not permitted");
-        return None;
-    }
+/// Runs shell `commands` with mounts of their own. Returns their output.
+fn with_mounts(folder: &Path, commands: &str) -> String {
     let mut shell = Command::new("unshare");
     shell.args(["-rnm", "sh", "-ec", commands]);
     let output = script(shell, folder).output().unwrap();
-    Some(String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
 /// Runs the script and waits until the peer's API answers; returns the peer ID.
@@ -125,6 +121,7 @@ fn the_start_script_makes_the_peer_that_is_asked_for_before_any_command() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn the_start_script_takes_a_read_only_configuration() {
     // The namespace has only the user root, so two tools pretend that the script becomes the user ipfs.
     let commands = r#"
@@ -138,11 +135,12 @@ fn the_start_script_takes_a_read_only_configuration() {
         mount --bind -o ro "$file" "$file"
         sh "$0" state check"#;
     let folder = tempfile::tempdir().unwrap();
-    let Some(said) = with_mounts(folder.path(), commands) else { return };
+    let said = with_mounts(folder.path(), commands);
     assert!(said.contains("0 mismatches") && folder.path().join("dropped").exists(), "{said}");
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn the_start_script_starts_no_new_peer_over_a_hidden_one() {
     let commands = r#"
         unnamed=volumes/$(printf %064d 0)/_data
@@ -151,11 +149,12 @@ fn the_start_script_starts_no_new_peer_over_a_hidden_one() {
         mount --bind "$unnamed" "$IPFS_CLUSTER_PATH"
         sh "$0" state check"#;
     let folder = tempfile::tempdir().unwrap();
-    let Some(said) = with_mounts(folder.path(), commands) else { return };
+    let said = with_mounts(folder.path(), commands);
     assert!(said.contains("is hidden by an empty one") && !said.contains("mismatches"), "{said}");
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_content_folder_that_systemd_protects_is_explained() {
     let commands = r#"
         mkdir disk
@@ -163,7 +162,7 @@ fn a_content_folder_that_systemd_protects_is_explained() {
         CLUSTER_EMBEDDED_FOLDER=$PWD/disk/blocks cluster-service init --ipfs embedded
         timeout 30 cluster-service daemon"#;
     let folder = tempfile::tempdir().unwrap();
-    let Some(said) = with_mounts(folder.path(), commands) else { return };
+    let said = with_mounts(folder.path(), commands);
     assert!(said.contains("ReadWritePaths=/") && said.contains("/disk/blocks to the section"), "{said}");
 }
 

@@ -86,8 +86,9 @@ async fn side(
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn a_go_peer_and_one_of_ours_share_pins() {
-    let Some(theirs) = GoPrograms::given() else { return };
+    let theirs = GoPrograms::given().unwrap();
     let programs = Programs::build().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let secret = random_secret().unwrap();
@@ -178,8 +179,9 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn a_go_peer_confirms_its_copies_and_is_removed_without_a_loss() {
-    let Some(theirs) = GoPrograms::given() else { return };
+    let theirs = GoPrograms::given().unwrap();
     let (programs, folder) = (Programs::build().unwrap(), tempfile::tempdir().unwrap());
     let secret = random_secret().unwrap();
     let go = side("go", &theirs.service, &theirs.ctl, folder.path(), &secret, None).await;
@@ -213,8 +215,9 @@ async fn a_go_peer_confirms_its_copies_and_is_removed_without_a_loss() {
 const CHAIN: usize = 3000;
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn our_peer_helps_a_go_peer_that_was_killed_during_its_first_sync() {
-    let Some(theirs) = GoPrograms::given() else { return };
+    let theirs = GoPrograms::given().unwrap();
     let programs = Programs::build().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let secret = random_secret().unwrap();

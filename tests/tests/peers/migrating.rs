@@ -24,7 +24,7 @@ use std::{
 const GUIDE: &str = include_str!("../../../docs/migrating-from-go.md");
 
 /// An identity with an RSA key.
-const RSA: &str = include_str!("../../../crates/daemon/tests/fixtures/rsa.json");
+const RSA: &str = include_str!("../../../crates/config/tests/fixtures/rsa.json");
 
 /// Timeout for conditions that must eventually hold. A Go peer may take 2.6 minutes to rebroadcast its heads.
 const LIMIT: Duration = Duration::from_secs(200);
@@ -42,7 +42,7 @@ struct Lab {
 
 impl Lab {
     fn new() -> Self {
-        let go = GoPrograms::given().map(|programs| programs.service);
+        let go = GoPrograms::given().ok().map(|programs| programs.service);
         let lab = Self { folder: tempfile::tempdir().unwrap(), go, secret: random_secret().unwrap() };
         let programs = Programs::build().unwrap();
         fs::create_dir(lab.programs()).unwrap();
@@ -345,10 +345,9 @@ async fn a_whole_cluster_migrates_and_back() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn a_raft_cluster_migrates() {
-    if GoPrograms::given().is_none() {
-        return;
-    }
+    GoPrograms::given().unwrap();
     let lab = Lab::new();
     let old = lab.path("raft");
     let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();

@@ -34,6 +34,7 @@ async fn until_it_knows(one: &OnePeer<MockKubo>, members: &[&OnePeer<MockKubo>])
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
 async fn a_domain_stands_for_the_peers_that_it_names() {
     // Build first: the test re-executes itself in a network without internet access, where cargo cannot build.
     Programs::build().unwrap();
@@ -64,6 +65,7 @@ async fn a_domain_stands_for_the_peers_that_it_names() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
 async fn a_domain_can_name_the_tcp_address_of_a_rest_api() {
     let programs = Programs::build().unwrap();
     let test = "names::a_domain_can_name_the_tcp_address_of_a_rest_api";

@@ -26,8 +26,8 @@ struct Nginx {
 }
 
 impl Nginx {
-    /// `servers` gets nginx's folder, its two ports, and those of the peer. Returns `None` if nginx is not installed.
-    fn start(peer: &ContentPeer, servers: impl Fn(&Path, [u16; 2], [u16; 2]) -> String) -> Option<Self> {
+    /// `servers` gets nginx's folder, its two ports, and those of the peer.
+    fn start(peer: &ContentPeer, servers: impl Fn(&Path, [u16; 2], [u16; 2]) -> String) -> Self {
         let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
         let behind = ["CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS"];
         let servers = servers(folder.path(), ports, behind.map(|name| port_in(&peer.peer, name).unwrap()));
@@ -40,16 +40,13 @@ impl Nginx {
         fs::write(folder.path().join("conf"), text).unwrap();
         let mut command = Command::new("nginx");
         command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
-        let Ok(child) = command.args(["-e", "stderr", "-c", "conf", "-p"]).arg(folder.path()).spawn() else {
-            println!("skipped: nginx is not installed");
-            return None;
-        };
+        let child = command.args(["-e", "stderr", "-c", "conf", "-p"]).arg(folder.path()).spawn().unwrap();
         let nginx = Self { child, folder, ports };
         peer.until("nginx listens", || Ok(TcpStream::connect(("127.0.0.1", ports[1])).is_ok())).unwrap();
-        Some(nginx)
+        nginx
     }
 
-    fn plain(peer: &ContentPeer, directives: &str) -> Option<Self> {
+    fn plain(peer: &ContentPeer, directives: &str) -> Self {
         Self::start(peer, |_, ports, behind| {
             let server = |(port, behind)| {
                 format!(
@@ -108,12 +105,13 @@ fn printed(output: Output) -> String {
 }
 
 #[test]
+#[ignore = "needs nginx"]
 fn a_folder_passes_with_and_without_buffering() {
     let peer = ContentPeer::start(Holder::Kubo, &[]).unwrap();
     let site = site(&peer, 16);
     let (root, site) = (peer.add(&site, &[]).unwrap(), site.to_str().unwrap());
     for directives in ["", UNBUFFERED] {
-        let Some(nginx) = Nginx::plain(&peer, directives) else { return };
+        let nginx = Nginx::plain(&peer, directives);
         assert_eq!(printed(nginx.ctl(&["add", "-r", "-Q", site])), root, "{directives}");
         // With `--empty-dirs=false`, Kubo itself takes the upload.
         for options in [&["--progress"][..], &["-n", "--empty-dirs=false"]] {
@@ -124,11 +122,12 @@ fn a_folder_passes_with_and_without_buffering() {
 }
 
 #[test]
+#[ignore = "needs nginx"]
 fn an_add_that_fails_late_is_an_error_and_names_no_root() {
     let peer = ContentPeer::start(Holder::Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
     let site = site(&peer, 60);
     for directives in ["", UNBUFFERED] {
-        let Some(nginx) = Nginx::plain(&peer, directives) else { return };
+        let nginx = Nginx::plain(&peer, directives);
         let arguments = ["add", "-r", "-Q", site.to_str().unwrap()];
         for output in [nginx.ctl(&arguments), nginx.ipfs("", &arguments)] {
             let [out, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
@@ -140,12 +139,13 @@ fn an_add_that_fails_late_is_an_error_and_names_no_root() {
 }
 
 #[test]
+#[ignore = "needs nginx"]
 fn the_recipe_of_the_manual_works() {
     let users = ["CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "CLUSTER_IPFSPROXY_BASICAUTHCREDENTIALS"];
     let peer = ContentPeer::start(Holder::Node, &users.map(|name| (name, "ann:secret"))).unwrap();
     let manual = include_str!("../../../docs/configuration.md");
     let recipe = manual.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
-    let Some(nginx) = Nginx::start(&peer, |folder, ports, behind| {
+    let nginx = Nginx::start(&peer, |folder, ports, behind| {
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         fs::write(folder.join("fullchain.pem"), made.cert.pem()).unwrap();
         fs::write(folder.join("privkey.pem"), made.key_pair.serialize_pem()).unwrap();
@@ -155,9 +155,7 @@ fn the_recipe_of_the_manual_works() {
             .replace(":9095;", &format!(":{};", behind[1]))
             .replace("listen 443 ", &format!("listen 127.0.0.1:{} ", ports[0]))
             .replace("listen 5443 ", &format!("listen 127.0.0.1:{} ", ports[1]))
-    }) else {
-        return;
-    };
+    });
     let site = site(&peer, 16);
     let add = ["add", "-r", "-Q", site.to_str().unwrap()];
     let root = printed(nginx.ctl(&[&["--basic-auth=ann:secret"], &add[..], &["--wait"]].concat()));

@@ -38,9 +38,9 @@ struct Peers {
 }
 
 impl Peers {
-    /// Starts the peers, each in its own network namespace. Returns `None` if namespaces are unavailable.
-    async fn start() -> Option<Self> {
-        let sides = TwoSides::build(2, 2).unwrap()?;
+    /// Starts the peers, each in its own network namespace.
+    async fn start() -> Self {
+        let sides = TwoSides::build(2, 2).unwrap();
         let programs = Programs::build().unwrap();
         let secret = random_secret().unwrap();
         let folder = tempfile::tempdir().unwrap();
@@ -71,7 +71,7 @@ impl Peers {
         }
         let all = Self { peers, clients, _mocks: mocks, _folder: folder, sides };
         all.until_all_see(4).await;
-        Some(all)
+        all
     }
 
     /// Polls every peer with `look` until the results satisfy `holds`.
@@ -156,8 +156,9 @@ impl Peers {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
-    let Some(mut peers) = Peers::start().await else { return };
+    let mut peers = Peers::start().await;
     let cid = |number| made_up_cid(number).unwrap();
     for number in 0..5 {
         peers.pin(usize::try_from(number).unwrap() % 4, &cid(number), "before").await;
@@ -210,8 +211,9 @@ async fn both_sides_change_pins_during_a_partition_and_agree_afterwards() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn peers_notice_dead_connections_and_replace_them() {
-    let Some(mut peers) = Peers::start().await else { return };
+    let mut peers = Peers::start().await;
     let cid = |number| made_up_cid(number).unwrap();
     // Before the partition, every peer is connected to every other.
     let across = async |number: usize| peers.connections_across(number);

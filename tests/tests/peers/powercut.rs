@@ -2,7 +2,7 @@
 //! deliberate bugs of a toy store.
 #![cfg(target_os = "linux")]
 
-use cluster_testkit::powercut::{Campaign, CampaignOptions, NameModel, Summary, Workload, is_permitted};
+use cluster_testkit::powercut::{Campaign, CampaignOptions, NameModel, Summary, Workload};
 use cluster_tests::powercut::{
     ClusterWorkload, Engine, Fault, PeerProgram, ServiceWorkload, ToyWorkload, Variant,
 };
@@ -10,25 +10,21 @@ use std::path::PathBuf;
 
 const SEED: u64 = 20_240_613;
 
-fn cut(workload: &dyn Workload, disks: usize, recordings: usize) -> Option<Summary> {
-    if !is_permitted() {
-        println!("skipped: strace is not installed, or this process may not trace others");
-        return None;
-    }
+fn cut(workload: &dyn Workload, disks: usize, recordings: usize) -> Summary {
     let keep = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("powercut");
     let options = CampaignOptions { disks, recordings, seed: SEED, names: NameModel::Strict, keep };
     let summary = Campaign::new(workload, options).run().unwrap();
     println!("{summary}");
-    Some(summary)
+    summary
 }
 
-fn toy(fault: Fault, disks: usize) -> Option<Summary> {
+fn toy(fault: Fault, disks: usize) -> Summary {
     cut(&ToyWorkload::new(env!("CARGO_BIN_EXE_powercut").into(), fault, 60), disks, 1)
 }
 
 fn service(variant: Variant, engine: Engine) {
     let workload = ServiceWorkload::new(PeerProgram::find(variant, engine).unwrap(), 320);
-    let Some(summary) = cut(&workload, 10, 2) else { return };
+    let summary = cut(&workload, 10, 2);
     assert!(summary.is_clean(), "{summary}");
     assert_eq!((summary.cuts, summary.reopened, summary.lost), (10, 10, 0));
     // Allow a few `weak` proofs: a pin that is removed in the same batch is never written, so the recording cannot show
@@ -38,8 +34,9 @@ fn service(variant: Variant, engine: Engine) {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_store_that_syncs_before_it_answers_loses_nothing() {
-    let Some(summary) = toy(Fault::None, 60) else { return };
+    let summary = toy(Fault::None, 60);
     assert!(summary.is_clean(), "{summary}");
     assert_eq!((summary.cuts, summary.reopened), (60, 60));
     assert_eq!((summary.acknowledged, summary.proven), (60, 60));
@@ -47,8 +44,9 @@ fn a_store_that_syncs_before_it_answers_loses_nothing() {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_store_that_answers_before_it_syncs_is_found() {
-    let Some(summary) = toy(Fault::EarlyAnswer, 60) else { return };
+    let summary = toy(Fault::EarlyAnswer, 60);
     assert!(summary.lost > 0, "{summary}");
     assert_eq!(summary.proven, 0, "every answer came before the sync of its bytes");
     assert!(
@@ -58,8 +56,9 @@ fn a_store_that_answers_before_it_syncs_is_found() {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_store_that_does_not_sync_its_folder_is_found() {
-    let Some(summary) = toy(Fault::NamelessLog, 20) else { return };
+    let summary = toy(Fault::NamelessLog, 20);
     assert!(summary.lost > 0, "{summary}");
     assert!(
         summary.failures.iter().any(|failure| failure.contains("ext4's order of names, the same cut passes")),
@@ -68,39 +67,45 @@ fn a_store_that_does_not_sync_its_folder_is_found() {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_store_that_accepts_an_incomplete_record_is_found() {
     // Simulate many power cuts, because a torn record rarely looks valid.
-    let Some(summary) = toy(Fault::TrustingReader, 600) else { return };
+    let summary = toy(Fault::TrustingReader, 600);
     assert!(summary.lost > 0, "{summary}");
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_peer_survives_power_cuts() {
     service(Variant::Default, Engine::Fjall);
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_peer_with_batching_survives_power_cuts() {
     service(Variant::Batching, Engine::Fjall);
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_peer_on_sled_survives_power_cuts() {
     service(Variant::Default, Engine::Sled);
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn three_peers_with_raft_survive_a_common_power_cut() {
     let workload = ClusterWorkload::new(200).unwrap();
-    let Some(summary) = cut(&workload, 4, 2) else { return };
+    let summary = cut(&workload, 4, 2);
     assert!(summary.is_clean(), "{summary}");
     assert_eq!((summary.cuts, summary.reopened, summary.lost), (4, 4, 0));
     assert_eq!(summary.proven + summary.weak, summary.acknowledged);
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_peer_with_an_embedded_node_loses_no_content() {
     let workload = ServiceWorkload::new(PeerProgram::find(Variant::Embedded, Engine::Fjall).unwrap(), 96);
-    let Some(summary) = cut(&workload, 8, 1) else { return };
+    let summary = cut(&workload, 8, 1);
     assert!(summary.is_clean() && summary.checked > 0, "{summary}");
 }

@@ -65,6 +65,7 @@ fn content_flows_both_ways(network: &ClosedNetwork) -> (ContentPeer, Kubo) {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn strangers_and_the_peer_exchange_content_and_nothing_else() {
     let test = "strangers_and_the_peer_exchange_content_and_nothing_else";
     let Some(network) = ClosedNetwork::enter(test, TCP, 2) else { return };
@@ -93,12 +94,14 @@ fn strangers_and_the_peer_exchange_content_and_nothing_else() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn content_flows_over_quic_alone() {
     let Some(network) = ClosedNetwork::enter("content_flows_over_quic_alone", QUIC, 1) else { return };
     content_flows_both_ways(&network);
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn content_comes_from_outside_once() {
     let Some(network) = ClosedNetwork::enter("content_comes_from_outside_once", TCP, 1) else { return };
     let first = network.peer(None, &[]);
@@ -119,6 +122,7 @@ fn content_comes_from_outside_once() {
 
 /// Kubo sends them on hundreds of streams at once.
 #[test]
+#[ignore = "needs namespaces"]
 fn no_block_of_many_small_files_is_lost_on_its_way() {
     let Some(network) = ClosedNetwork::enter("no_block_of_many_small_files_is_lost_on_its_way", TCP, 0)
     else {
@@ -134,6 +138,7 @@ fn no_block_of_many_small_files_is_lost_on_its_way() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_folder_comes_from_several_providers_of_which_none_has_all() {
     let test = "a_folder_comes_from_several_providers_of_which_none_has_all";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
@@ -152,6 +157,7 @@ fn a_folder_comes_from_several_providers_of_which_none_has_all() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
 async fn a_follower_needs_no_kubo() {
     let Some(network) = ClosedNetwork::enter("a_follower_needs_no_kubo", TCP, 1) else { return };
     // Its node is not public, so the follower can get the content only from the stranger.

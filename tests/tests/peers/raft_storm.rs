@@ -5,6 +5,7 @@ use cluster_tests::raft_storm::{StormOptions, storm};
 use std::time::Duration;
 
 #[test]
+#[ignore = "needs root"]
 fn kills_and_partitions_lose_no_acknowledged_change() {
     let summary = storm(&StormOptions {
         peers: 5,
@@ -20,6 +21,6 @@ fn kills_and_partitions_lose_no_acknowledged_change() {
     assert!(summary.failures.is_empty(), "{summary}");
     // Election times depend on the machine, so only `cargo raft-storm` checks them.
     assert_eq!((summary.kills, summary.unexplained), (10, 0));
-    assert_eq!(summary.partitions, if summary.are_partitions_skipped { 0 } else { 3 });
+    assert_eq!(summary.partitions, 3);
     assert!(summary.acknowledged >= 100 && !summary.elections.is_empty(), "{summary}");
 }

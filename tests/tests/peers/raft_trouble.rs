@@ -263,8 +263,9 @@ async fn all_there(cluster: &Peers, number: usize, acknowledged: &[u64]) {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_voter_with_a_full_disk_pauses_and_the_others_continue() {
-    let Some(disk) = SmallDisk::mount(160).unwrap() else { return };
+    let disk = SmallDisk::mount(160).unwrap();
     let mut cluster = Peers::start(2).await;
     cluster.add_at("raft", &disk.folder().join("peer")).await;
     cluster.start_last();

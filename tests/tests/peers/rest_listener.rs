@@ -288,11 +288,8 @@ async fn streams_have_the_headers_and_trailers_that_clients_expect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs ipv6"]
 async fn one_port_accepts_ipv4_and_ipv6() {
-    if std::net::TcpListener::bind("[::1]:0").is_err() {
-        println!("skipped: this system has no IPv6");
-        return;
-    }
     let mut bench = Bench::new(&[]).await;
     let rest: u16 = bench.peer.socket().unwrap().rsplit(':').next().unwrap().parse().unwrap();
     let [swarm] = free_ports().unwrap();

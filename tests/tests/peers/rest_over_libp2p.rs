@@ -43,6 +43,7 @@ fn printed(output: &Output) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn ctl_reaches_a_peer_by_the_id_of_its_api() {
     let folder = tempfile::tempdir().unwrap();
     let (id, key) = identity(&folder.path().join("of the api"));
@@ -86,7 +87,7 @@ async fn ctl_reaches_a_peer_by_the_id_of_its_api() {
         assert!(!String::from_utf8_lossy(&failed.stdout).contains("5ec5"), "{failed:?}");
     }
 
-    let Some(GoPrograms { ctl: go, .. }) = GoPrograms::given() else { return };
+    let GoPrograms { ctl: go, .. } = GoPrograms::given().unwrap();
     let shown = printed(&ctl(&go, &host, &with(&["id"])));
     assert!(shown.starts_with(one.peer.id()), "{shown}");
     assert_eq!(printed(&ctl(&go, &host, &with(&["pin", "ls"]))).lines().count(), 3);

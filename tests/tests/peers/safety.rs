@@ -175,7 +175,7 @@ fn importing_the_first_file_again_brings_a_removed_pin_back() {
 }
 
 #[test]
-#[ignore = "needs faketime: cargo operator-acts"]
+#[ignore = "needs faketime"]
 fn a_pruning_with_the_clock_a_year_ahead_does_not_stop_the_regular_ones() {
     // `faketime` itself would stay between this test and the peer, and swallow the signal that stops it.
     const A_YEAR_AHEAD: &str = "library=$(faketime -m -f +0 printenv LD_PRELOAD) && \
@@ -191,7 +191,7 @@ fn a_pruning_with_the_clock_a_year_ahead_does_not_stop_the_regular_ones() {
             serde_json::from_slice::<History>(&fleet.peers[0].rest("GET", "/history").unwrap().body).unwrap()
         };
         fleet.peers[0].until("the history is pruned", || Ok(history().blocks == 1)).unwrap();
-        prunings.push(history().pruned_at);
+        prunings.push(history().pruned_at.to_string());
     }
     assert!(prunings[1] < prunings[0], "{prunings:?}");
 }

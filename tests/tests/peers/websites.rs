@@ -44,6 +44,7 @@ pub(crate) fn put_record(peer: &ContentPeer, name: &str, record: &[u8]) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
 async fn a_site_is_served_and_pinned_under_its_domain() {
     KuboBinary::find_or_build(None).unwrap();
     let Some(names) = name_server("a_site_is_served_and_pinned_under_its_domain").await else { return };
@@ -96,11 +97,9 @@ fn files_in(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs gateway-suite, namespaces"]
 async fn the_gateway_passes_the_conformance_suite() {
-    let Some(suite) = env::var_os("GATEWAY_SUITE").map(PathBuf::from) else {
-        println!("skipped: GATEWAY_SUITE does not name the folder of ipfs/gateway-conformance");
-        return;
-    };
+    let suite = PathBuf::from(env::var_os("GATEWAY_SUITE").unwrap());
     let Some(_names) = name_server("the_gateway_passes_the_conformance_suite").await else { return };
     let fixtures = files_in(&suite.join("fixtures"));
     let ending =

@@ -168,11 +168,8 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs ipv6"]
     async fn ipv4_and_ipv6_can_share_a_port_in_any_order() {
-        if std::net::TcpListener::bind("[::1]:0").is_err() {
-            println!("skipped: this system has no IPv6");
-            return;
-        }
         // Reserves the port without listening on it, so that no other process takes it during the test.
         let holder = socket2::Socket::new(socket2::Domain::IPV6, socket2::Type::STREAM, None).unwrap();
         holder.set_reuse_address(true).unwrap();

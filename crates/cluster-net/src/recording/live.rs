@@ -171,11 +171,9 @@ async fn call_go(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs go-cluster"]
 async fn a_live_go_peer_and_this_crate_understand_each_other() {
-    let Some(bin) = std::env::var_os("CLUSTER_GO_BIN").map(PathBuf::from) else {
-        println!("skipped: CLUSTER_GO_BIN names no folder");
-        return;
-    };
+    let bin = PathBuf::from(std::env::var_os("CLUSTER_GO_BIN").unwrap());
     let ipfs = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let secret = ClusterSecret::from_bytes(rand::random());

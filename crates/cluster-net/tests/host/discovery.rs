@@ -20,6 +20,7 @@ async fn the_table_of_the_local_network_finds_a_third_peer() {
 
 /// Child process that runs a host in its own network namespace. Does nothing unless spawned by another test.
 #[tokio::test]
+#[ignore = "the child of another test"]
 async fn namespace_child() {
     if std::env::var_os(MACHINE).is_none() {
         return;
@@ -36,8 +37,9 @@ async fn namespace_child() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn multicast_finds_peers_of_the_local_network() {
-    let Some(machines) = TwoSides::build(1, 1).unwrap() else { return };
+    let machines = TwoSides::build(1, 1).unwrap();
     let mut hosts = [0, 1].map(|machine| run_test(&machines, machine, "discovery::namespace_child"));
     for host in &mut hosts {
         Lines::of(host).wait("found").await;

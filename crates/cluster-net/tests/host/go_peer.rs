@@ -28,12 +28,8 @@ use tokio::{
 /// The secret all hosts of these tests share.
 const SECRET: &str = "0707070707070707070707070707070707070707070707070707070707070707";
 
-fn program() -> Option<PathBuf> {
-    let folder = std::env::var_os("CLUSTER_GO_BIN").map(PathBuf::from);
-    if folder.is_none() {
-        println!("skipped: CLUSTER_GO_BIN does not name the folder of Go's programs");
-    }
-    Some(folder?.join("ipfs-cluster-service"))
+fn program() -> PathBuf {
+    PathBuf::from(std::env::var_os("CLUSTER_GO_BIN").unwrap()).join("ipfs-cluster-service")
 }
 
 /// A fake IPFS daemon that answers every request with an `id` response. The Go peer needs this before it broadcasts
@@ -85,8 +81,9 @@ async fn start(mut command: impl FnMut() -> Command, listen: &str, mdns: &str) -
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster"]
 async fn a_go_peer_connects_subscribes_and_broadcasts() {
-    let Some(program) = program() else { return };
+    let program = program();
     let [port] = free_ports().unwrap();
     let listen = loopback(port);
     let (_daemon, peer, _folder) = start(|| Command::new(&program), &listen, "0s").await;
@@ -119,9 +116,10 @@ async fn a_go_peer_connects_subscribes_and_broadcasts() {
 }
 
 #[tokio::test]
+#[ignore = "needs go-cluster, root"]
 async fn a_go_peer_of_the_local_network_is_found_and_finds_us() {
-    let Some(program) = program() else { return };
-    let Some(machines) = TwoSides::build(1, 1).unwrap() else { return };
+    let program = program();
+    let machines = TwoSides::build(1, 1).unwrap();
     let listen = "/ip4/0.0.0.0/tcp/9096";
     let (_daemon, _, _folder) = start(|| command(&machines, 0, &program), listen, "10s").await;
     let mut host = run_test(&machines, 1, "discovery::namespace_child");

@@ -28,6 +28,7 @@ fn naming(hosts: &[&Host]) -> Vec<Record> {
 }
 
 #[tokio::test]
+#[ignore = "needs namespaces"]
 async fn a_name_is_looked_up_again_after_it_led_nowhere() {
     let Some(network) = OwnNetwork::enter("names::a_name_is_looked_up_again_after_it_led_nowhere").unwrap()
     else {
@@ -44,6 +45,7 @@ async fn a_name_is_looked_up_again_after_it_led_nowhere() {
 }
 
 #[tokio::test]
+#[ignore = "needs namespaces"]
 async fn name_servers_may_come_later_and_change() {
     let Some(network) = OwnNetwork::enter("names::name_servers_may_come_later_and_change").unwrap() else {
         return;
@@ -61,6 +63,7 @@ async fn name_servers_may_come_later_and_change() {
 }
 
 #[tokio::test]
+#[ignore = "needs namespaces"]
 async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
     let test = "names::a_configured_domain_leads_to_its_peers_also_when_they_move";
     let Some(network) = OwnNetwork::enter(test).unwrap() else { return };
@@ -89,6 +92,7 @@ async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
 }
 
 #[tokio::test]
+#[ignore = "needs namespaces"]
 async fn a_domain_in_the_file_of_peers_is_queried_and_stays() {
     let Some(network) =
         OwnNetwork::enter("names::a_domain_in_the_file_of_peers_is_queried_and_stays").unwrap()
@@ -111,6 +115,7 @@ async fn a_domain_in_the_file_of_peers_is_queried_and_stays() {
 }
 
 #[tokio::test]
+#[ignore = "needs namespaces"]
 async fn a_domain_names_several_peers_through_other_domains_and_by_any_transport() {
     let test = "names::a_domain_names_several_peers_through_other_domains_and_by_any_transport";
     let Some(network) = OwnNetwork::enter(test).unwrap() else { return };

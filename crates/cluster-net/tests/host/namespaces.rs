@@ -23,7 +23,7 @@ pub(crate) fn command(machines: &TwoSides, machine: u8, program: &Path) -> Comma
 /// Runs `test` from this test binary in `machine`'s network namespace, passing the machine number in [`MACHINE`].
 pub(crate) fn run_test(machines: &TwoSides, machine: u8, test: &str) -> Child {
     command(machines, machine, &std::env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--exact", test, "--ignored", "--nocapture"])
         .stdout(Stdio::piped())
         .spawn()
         .unwrap()

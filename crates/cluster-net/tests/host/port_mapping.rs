@@ -42,6 +42,7 @@ fn run(machines: &TwoSides, machine: u8, command: &str) {
 
 /// Child process that runs the peer. Does nothing unless spawned by another test.
 #[tokio::test]
+#[ignore = "the child of another test"]
 async fn peer_child() {
     if env::var_os(MACHINE).is_none() {
         return;
@@ -66,6 +67,7 @@ async fn peer_child() {
 
 /// Child process that runs the fake router. Does nothing unless spawned by another test.
 #[test]
+#[ignore = "the child of another test"]
 fn router_child() {
     if let Ok(speaks) = env::var(SPEAKS) {
         let (protocol, inside) = speaks.split_once(' ').unwrap();
@@ -76,7 +78,7 @@ fn router_child() {
 /// Spawns `test` from this test binary in `machine`'s network namespace. It runs until its stdin is closed.
 fn spawn(machines: &TwoSides, machine: u8, test: &str, speaks: &str) -> Child {
     command(machines, machine, &env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--exact", test, "--ignored", "--nocapture"])
         .env(SPEAKS, speaks)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -85,8 +87,9 @@ fn spawn(machines: &TwoSides, machine: u8, test: &str, speaks: &str) -> Child {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn the_port_is_requested_from_the_router_and_given_back() {
-    let Some(machines) = TwoSides::build(1, 1).unwrap() else { return };
+    let machines = TwoSides::build(1, 1).unwrap();
     for machine in [PEER, ROUTER] {
         // Delete the network interface `control`, which leads to the test host, so that no packet can leave the two
         // machines.

@@ -111,6 +111,7 @@ fn machine() -> Option<u8> {
 
 /// Child process that runs a relay. Does nothing unless spawned by another test.
 #[tokio::test]
+#[ignore = "the child of another test"]
 async fn relay_child() {
     let Some(machine) = machine() else { return };
     let relay = start(machine).await;
@@ -120,6 +121,7 @@ async fn relay_child() {
 
 /// Child process that runs the firewalled host `FAR`. Does nothing unless spawned by another test.
 #[tokio::test]
+#[ignore = "the child of another test"]
 async fn far_child() {
     let Some(machine) = machine() else { return };
     let far = start(machine).await;
@@ -141,6 +143,7 @@ async fn far_child() {
 
 /// Child process that runs the firewalled host `NEAR`. Does nothing unless spawned by another test.
 #[tokio::test]
+#[ignore = "the child of another test"]
 async fn near_child() {
     let Some(machine) = machine() else { return };
     let near = start(machine).await;
@@ -181,12 +184,10 @@ async fn near_child() {
 }
 
 #[tokio::test]
+#[ignore = "needs root, nft"]
 async fn who_cannot_be_reached_is_reached_through_a_relay_and_then_without() {
-    let Some(machines) = TwoSides::build_in(NETWORK, 4, 0).unwrap() else { return };
-    if let Err(error) = machines.wall(NEAR).and_then(|()| machines.wall(FAR)) {
-        println!("skipped: {error:#}");
-        return;
-    }
+    let machines = TwoSides::build_in(NETWORK, 4, 0).unwrap();
+    machines.wall(NEAR).and_then(|()| machines.wall(FAR)).unwrap();
     let relays = RELAYS.map(|relay| run_test(&machines, relay, "relaying::relay_child"));
     let mut far = run_test(&machines, FAR, "relaying::far_child");
     let mut far_lines = Lines::of(&mut far);

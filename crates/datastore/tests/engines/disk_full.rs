@@ -29,12 +29,13 @@ fn recover_within(store: &dyn Datastore, limit: Duration) {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_commit_that_finds_the_disk_full_leaves_a_readable_store_that_recovers() {
     ON_DISK.into_iter().for_each(fill_and_recover);
 }
 
 fn fill_and_recover(engine: EngineKind) {
-    let Some(disk) = SmallDisk::mount(48).unwrap() else { return };
+    let disk = SmallDisk::mount(48).unwrap();
     let open = || open_with(engine, &store_on(&disk), 64 * 1024 * 1024).unwrap();
     let store = open();
     for number in 0..10 {
@@ -83,8 +84,9 @@ fn fill_and_recover(engine: EngineKind) {
 /// The disk has room for the journal but not for SSTables, so fjall's background flush fails. [`FjallStore`] must
 /// detect this, or later commits would block forever.
 #[test]
+#[ignore = "needs root"]
 fn a_table_that_finds_the_disk_full_stops_writes_and_loses_nothing() {
-    let Some(disk) = SmallDisk::mount(200).unwrap() else { return };
+    let disk = SmallDisk::mount(200).unwrap();
     // A small memory budget forces frequent memtable flushes.
     let store = FjallStore::open(&store_on(&disk), 4 * 1024 * 1024).unwrap();
     write(&store, 1, Durability::Flushed);
@@ -126,8 +128,9 @@ fn check(store: &FjallStore, stored: &[u32]) {
 
 /// The store can be reopened and read while the disk is still full.
 #[test]
+#[ignore = "needs root"]
 fn a_store_that_met_a_full_disk_opens_while_it_is_full_and_recovers_later() {
-    let Some(disk) = SmallDisk::mount(48).unwrap() else { return };
+    let disk = SmallDisk::mount(48).unwrap();
     let open = || FjallStore::open(&store_on(&disk), 64 * 1024 * 1024).unwrap();
     let store = open();
     write(&store, 1, Durability::Flushed);
@@ -149,9 +152,10 @@ fn a_store_that_met_a_full_disk_opens_while_it_is_full_and_recovers_later() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_store_cannot_be_created_before_the_full_disk_has_room() {
     for engine in ON_DISK {
-        let Some(disk) = SmallDisk::mount(8).unwrap() else { return };
+        let disk = SmallDisk::mount(8).unwrap();
         disk.fill(0).unwrap();
         let open = || open_with(engine, &store_on(&disk), 4 * 1024 * 1024);
         let error = open().map(|_| ()).unwrap_err();

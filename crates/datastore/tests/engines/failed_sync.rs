@@ -52,9 +52,10 @@ fn all_survives(engine: EngineKind, disk: &FailingDisk, store: &dyn Datastore) {
 }
 
 #[test]
+#[ignore = "needs loop-devices"]
 fn what_is_stored_after_a_failed_sync_survives_a_power_cut() {
     for engine in ON_DISK {
-        let Some(disk) = FailingDisk::mount().unwrap() else { return };
+        let disk = FailingDisk::mount().unwrap();
         let store = failed(engine, &disk);
         store.recover().unwrap();
         all_survives(engine, &disk, &*store);
@@ -62,9 +63,10 @@ fn what_is_stored_after_a_failed_sync_survives_a_power_cut() {
 }
 
 #[test]
+#[ignore = "needs loop-devices"]
 fn the_next_process_does_not_believe_a_failed_sync_either() {
     for engine in ON_DISK {
-        let Some(disk) = FailingDisk::mount().unwrap() else { return };
+        let disk = FailingDisk::mount().unwrap();
         // Drop the store without closing it, as if the process had been killed.
         drop(failed(engine, &disk));
         let store = open(engine, &store_on(&disk)).unwrap();

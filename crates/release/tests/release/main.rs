@@ -23,22 +23,10 @@ fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|ended| ended.status.success())
 }
 
-/// Says that a test is skipped. The gate installs all tools, so there it fails.
-fn lacks<T>(what: &str) -> Option<T> {
-    assert!(env::var_os("SUITE_GATE").is_none(), "{what} is missing");
-    println!("skipped: {what} is missing");
-    None
-}
-
 /// Returns the folder of the three programs. `cargo test --workspace` has built them.
-fn programs() -> Option<PathBuf> {
+fn programs() -> PathBuf {
     let built = || Path::new(env!("CARGO_BIN_EXE_package-release")).parent().unwrap().to_owned();
-    let folder = env::var_os("SUITE_BIN_DIR").map_or_else(built, PathBuf::from);
-    let names = ["cluster-service", "cluster-ctl", "cluster-follow"];
-    match names.map(|name| folder.join(name)).iter().find(|program| !program.exists()) {
-        Some(program) => lacks(&program.to_string_lossy()),
-        None => Some(folder),
-    }
+    env::var_os("SUITE_BIN_DIR").map_or_else(built, PathBuf::from)
 }
 
 /// Returns a path below the root of the repository.

@@ -1,6 +1,6 @@
 //! Tests the alert rules and the dashboard of `docs/install` with Prometheus.
 
-use crate::{lacks, output, programs, source, succeeds};
+use crate::{output, programs, source, succeeds};
 use serde_json::{Value, json};
 use std::{
     collections::BTreeSet,
@@ -15,14 +15,14 @@ const CASES: &str = "crates/release/tests/release/alerts.yaml";
 const PROMETHEUS: &str = "127.0.0.1:9090";
 
 /// Returns a program of Prometheus, from `PROMETHEUS_BIN` or the search path.
-fn tool(name: &str) -> Option<PathBuf> {
-    let path = PathBuf::from(env::var_os("PROMETHEUS_BIN").unwrap_or_default()).join(name);
-    if succeeds(Command::new(&path).arg("--version")) { Some(path) } else { lacks(name) }
+fn tool(name: &str) -> PathBuf {
+    PathBuf::from(env::var_os("PROMETHEUS_BIN").unwrap_or_default()).join(name)
 }
 
 #[test]
+#[ignore = "needs prometheus"]
 fn each_alert_fires_when_it_should() {
-    let Some(promtool) = tool("promtool") else { return };
+    let promtool = tool("promtool");
     output(Command::new(&promtool).args(["check", "rules"]).arg(source(RULES)));
     output(Command::new(&promtool).args(["test", "rules"]).arg(source(CASES)));
     let [rules, cases] = [RULES, CASES].map(|file| fs::read_to_string(source(file)).unwrap());
@@ -32,8 +32,9 @@ fn each_alert_fires_when_it_should() {
 }
 
 #[test]
+#[ignore = "needs namespaces, prometheus"]
 fn prometheus_scrapes_real_peers() {
-    let (Some(programs), Some(prometheus)) = (programs(), tool("prometheus")) else { return };
+    let (programs, prometheus) = (programs(), tool("prometheus"));
     if !enter_own_network("monitoring::prometheus_scrapes_real_peers") {
         return;
     }
@@ -110,18 +111,12 @@ fn enter_own_network(test: &str) -> bool {
     if env::var_os(INSIDE).is_some() {
         return true;
     }
-    let unshare = || {
-        let mut command = Command::new("unshare");
-        command.args(["-rn", "sh", "-c", r#"ip link set lo up && exec "$0" "$@""#]);
-        command
-    };
-    if succeeds(unshare().arg("true")) {
-        let said =
-            output(unshare().arg(env::current_exe().unwrap()).args(["--exact", test]).env(INSIDE, "1"));
-        assert!(said.contains("1 passed"), "{said}");
-    } else {
-        println!("skipped: namespaces are not permitted");
-    }
+    let mut unshare = Command::new("unshare");
+    unshare
+        .args(["-rn", "sh", "-c", r#"ip link set lo up && exec "$0" "$@""#])
+        .arg(env::current_exe().unwrap());
+    let said = output(unshare.args(["--exact", test, "--ignored"]).env(INSIDE, "1"));
+    assert!(said.contains("1 passed"), "{said}");
     false
 }
 

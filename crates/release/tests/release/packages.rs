@@ -1,6 +1,6 @@
 //! Packs the programs, and uses the archive and the Debian package.
 
-use crate::{lacks, output, programs, source, succeeds};
+use crate::{output, programs, source};
 use std::{fs, path::Path, process::Command};
 
 /// Makes a copy of the system whose changes stay in memory, and runs `install.sh` in it. Its `/run` is empty, so that
@@ -8,7 +8,6 @@ use std::{fs, path::Path, process::Command};
 const IN_A_COPY: &str = r#"
     mount -t tmpfs none "$1" && cd "$1" && mkdir upper work root
     mount -t overlay none -o lowerdir=/,upperdir=upper,workdir=work root
-    [ $# -gt 1 ] || exit 0
     for folder in run tmp dev; do mount -t tmpfs none root/$folder; done
     for device in null urandom; do touch root/dev/$device && mount --bind /dev/$device root/dev/$device; done
     mount -t proc none root/proc
@@ -25,13 +24,10 @@ fn package_release(programs: &Path, out: &Path) -> Command {
     command
 }
 
-fn has_dpkg() -> Option<()> {
-    if succeeds(Command::new("dpkg-shlibdeps").arg("--version")) { Some(()) } else { lacks("dpkg-dev") }
-}
-
 #[test]
+#[ignore = "needs overlayfs, dpkg"]
 fn the_archive_is_complete_and_the_package_runs_a_peer() {
-    let (Some(programs), Some(())) = (programs(), has_dpkg()) else { return };
+    let programs = programs();
     let out = tempfile::tempdir().unwrap();
     // As in a release. The symbols would take most of the test's time.
     let stripped = tempfile::tempdir().unwrap();
@@ -66,23 +62,17 @@ fn the_archive_is_complete_and_the_package_runs_a_peer() {
     assert!(depends.contains("libc6 (>= "), "{depends}");
 
     let scratch = tempfile::tempdir().unwrap();
-    let in_a_copy = || {
-        let mut command = Command::new("unshare");
-        // With its own process IDs, whatever the script leaves running ends with it.
-        command.args(["--mount", "--net", "--pid", "--kill-child", "sh", "-euc", IN_A_COPY, "sh"]);
-        command.arg(scratch.path());
-        command
-    };
-    if !succeeds(&mut in_a_copy()) {
-        println!("skipped: installing needs root, namespaces and overlayfs");
-        return;
-    }
-    output(in_a_copy().arg(deb).arg(source("crates/release/tests/release/install.sh")));
+    let mut in_a_copy = Command::new("unshare");
+    // With its own process IDs, whatever the script leaves running ends with it.
+    in_a_copy
+        .args(["--mount", "--net", "--pid", "--kill-child", "sh", "-euc", IN_A_COPY, "sh"])
+        .arg(scratch.path());
+    output(in_a_copy.arg(deb).arg(source("crates/release/tests/release/install.sh")));
 }
 
 #[test]
+#[ignore = "needs dpkg"]
 fn the_same_programs_give_the_same_checksums() {
-    let Some(()) = has_dpkg() else { return };
     let folder = tempfile::tempdir().unwrap();
     let refused = package_release(folder.path(), folder.path()).output().unwrap();
     assert!(!refused.status.success());

@@ -66,13 +66,7 @@ fn check(number: u64, pair: &Pair, expected: &Imported, found: &Imported) {
 
 /// Runs the test cases in `numbers`, each against a Kubo daemon with the settings that the case needs.
 async fn compare_all(numbers: std::ops::Range<u64>) {
-    let binary = match KuboBinary::find_or_build(None) {
-        Ok(binary) => binary,
-        Err(error) => {
-            eprintln!("skipped: {error:#}");
-            return;
-        }
-    };
+    let binary = KuboBinary::find_or_build(None).unwrap();
     let of = |daemon: Daemon| numbers.clone().filter(move |number| Daemon::of(*number) == daemon);
     let mut count = 0;
     for daemon in Daemon::ALL {

@@ -40,9 +40,6 @@ pub(crate) struct Case {
     pub(crate) peer: Settings,
     /// A second peer of the same cluster, which joins the first one.
     pub(crate) other: Option<Settings>,
-    /// Rust tests, each as `file::function`, that cover behaviour which cannot be tested with steps.
-    #[serde(default)]
-    pub(crate) proved_by: Vec<String>,
     #[serde(default)]
     pub(crate) steps: Vec<Step>,
 }
@@ -203,13 +200,6 @@ pub(crate) fn cases(file: &str, rows: &[&str]) -> Vec<Case> {
         "{file}: rows without a case: {missing:?}; cases for unknown rows: {foreign:?}"
     );
     cases.case
-}
-
-/// Returns whether the test function exists that a case's `proved_by` field names as `file::function`.
-pub(crate) fn is_there(test: &str) -> bool {
-    let Some((file, function)) = test.split_once("::") else { return false };
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    fs::read_to_string(root.join(file)).is_ok_and(|text| text.contains(&format!("fn {function}(")))
 }
 
 impl Stage<'_> {

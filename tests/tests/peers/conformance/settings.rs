@@ -1,7 +1,7 @@
 //! Runs the conformance cases that specify their own settings, each against a dedicated peer.
 
-use super::case::{Case, Player, Settings, Stage, is_there};
-use anyhow::{Context, Result, anyhow, ensure};
+use super::case::{Case, Player, Settings, Stage};
+use anyhow::{Context, Result, ensure};
 use cluster_testkit::{
     mock_kubo::{End, Endpoint, MockKubo, Script},
     ports::free_ports,
@@ -64,17 +64,8 @@ struct Made {
 }
 
 fn run(case: &Case, runtime: &Handle) -> Result<()> {
-    for test in &case.proved_by {
-        ensure!(is_there(test), "there is no test {test}");
-    }
     let settings = [Some(&case.peer), case.other.as_ref()];
-    if settings[0].is_none_or(|first| first.refused.is_empty()) && case.steps.is_empty() {
-        return if case.proved_by.is_empty() {
-            Err(anyhow!("the case has neither steps nor `proved_by`"))
-        } else {
-            Ok(())
-        };
-    }
+    ensure!(!case.steps.is_empty() || !case.peer.refused.is_empty(), "the case has no steps");
     let folder = tempfile::tempdir()?;
     let secret = random_secret()?;
     let free: Vec<u16> = free_ports::<2>()?.into_iter().collect();

@@ -3,16 +3,14 @@
 use super::peers::{Peers, change, until, until_same};
 use cluster_client::{PruneOptions, api_types::BulkAction};
 use cluster_testkit::{
-    powercut::{Disk, Event, EventKind, NameModel, Recorder, Recording, choose_cuts, is_permitted},
+    powercut::{Disk, Event, EventKind, NameModel, Recorder, Recording, choose_cuts},
     service::Programs,
 };
 use std::{fs, process::Command};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs strace"]
 async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
-    if !is_permitted() {
-        return println!("skipped: strace is not installed, or this process may not trace others");
-    }
     let (peers, program) = (Peers::new(), Programs::build().unwrap().service);
     // With the index of so much metadata, even the first answer makes a large batch.
     let source = peers.imported("source", 2300, 45).await;

@@ -54,6 +54,7 @@ fn old_kubo() -> String {
 }
 
 #[test]
+#[ignore = "needs namespaces, faketime"]
 fn each_seeded_mistake_is_found_and_nothing_else() {
     let mut first = ContentPeer::start(Kubo, &[]).unwrap();
     let mut second = first.add_peer(Node, &[]).unwrap();
@@ -94,10 +95,6 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
         ("CLUSTER_MONITORPINGINTERVAL=often", "configuration"),
         ("trap 'chmod 600 $BASE/identity.json' EXIT; chmod 644 $BASE/identity.json;", "file-mode"),
     ] {
-        if before.starts_with("faketime") && Command::new("faketime").output().is_err() {
-            println!("skipped: the check of the clock needs faketime");
-            continue;
-        }
         assert_eq!(findings(&first, &format!(r#"{before} "$@""#)), expected, "{before}");
     }
 

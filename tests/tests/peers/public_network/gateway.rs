@@ -8,6 +8,7 @@ use super::{
 use crate::websites::{put_record, signed_by_kubo};
 
 #[test]
+#[ignore = "needs namespaces"]
 fn names_travel_both_ways_and_visitors_get_content_of_strangers_only_if_allowed() {
     let test = "gateway::names_travel_both_ways_and_visitors_get_content_of_strangers_only_if_allowed";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };

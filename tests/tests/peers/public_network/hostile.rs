@@ -21,6 +21,7 @@ fn wants(cids: impl Iterator<Item = Vec<u8>>) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs namespaces"]
 async fn strangers_cannot_stall_the_cluster() {
     let test = "hostile::strangers_cannot_stall_the_cluster";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };

@@ -12,6 +12,7 @@ use std::{fs, net::TcpListener, sync::Arc};
 use tokio_rustls::rustls::{ServerConnection, StreamOwned};
 
 #[test]
+#[ignore = "needs namespaces"]
 fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger() {
     let test =
         "named_addresses::routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stranger";

@@ -11,6 +11,7 @@ use std::{net::Ipv4Addr, process::Command};
 const LISTEN: &str = "CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS";
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_peer_without_a_public_address_is_reached_through_a_relay() {
     let test = "reach::a_peer_without_a_public_address_is_reached_through_a_relay";
     let Some(network) = ClosedNetwork::enter(test, TCP, 1) else { return };
@@ -21,48 +22,42 @@ fn a_peer_without_a_public_address_is_reached_through_a_relay() {
     fetch(&reader, &file);
 }
 
-/// Has the servers see all callers at the address `outside`, and adds `chain` to these rules. Returns whether it could.
-fn behind_router(outside: &str, chain: &str) -> bool {
+/// Has the servers see all callers at the address `outside`, and adds `chain` to these rules.
+fn behind_router(outside: &str, chain: &str) {
     let nat = format!("type nat hook postrouting priority 100; tcp dport 4001 snat to {outside};");
     let rules = format!("table ip6 home {{ chain outgoing {{ {nat} }}; chain incoming {{ {chain} }}; }}");
     let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
-    let is_set =
-        Command::new("nft").env("PATH", path).arg(rules).status().is_ok_and(|status| status.success());
-    if !is_set {
-        println!("skipped: nft cannot translate addresses here");
-    }
-    is_set
+    assert!(Command::new("nft").env("PATH", path).arg(rules).status().unwrap().success());
 }
 
 #[test]
+#[ignore = "needs namespaces, nft"]
 fn autonat_finds_a_forwarded_port() {
     let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_forwarded_port", TCP, 1) else { return };
     let router = network.new_ip();
     run("ip -6 addr add fd00::2/128 dev lo nodad");
     let forward =
         format!("type nat hook output priority -100; ip6 daddr {router} tcp dport 4002 dnat to fd00::2;");
-    if behind_router(&router, &forward) {
-        let peer = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
-        until("the port is announced", || {
-            public_address(&peer).starts_with(&format!("/ip6/{router}/tcp/4002/"))
-        });
-        let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
-        reader.ipfs(&["swarm", "connect", &public_address(&peer)]).unwrap();
-        fetch(&reader, &file);
-    }
+    behind_router(&router, &forward);
+    let peer = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
+    until("the port is announced", || public_address(&peer).starts_with(&format!("/ip6/{router}/tcp/4002/")));
+    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+    reader.ipfs(&["swarm", "connect", &public_address(&peer)]).unwrap();
+    fetch(&reader, &file);
 }
 
 #[test]
+#[ignore = "needs namespaces, nft"]
 fn autonat_finds_a_firewall() {
     let Some(network) = ClosedNetwork::enter("reach::autonat_finds_a_firewall", TCP, 1) else { return };
     let own = network.new_ip();
-    if behind_router(&own, "type filter hook input priority 0; tcp dport 4002 ct state new drop;") {
-        let peer = network.peer(None, &[(LISTEN, &format!("/ip6/{own}/tcp/4002"))]);
-        until("the peer has a relay", || public_address(&peer).contains("/p2p-circuit/"));
-    }
+    behind_router(&own, "type filter hook input priority 0; tcp dport 4002 ct state new drop;");
+    let peer = network.peer(None, &[(LISTEN, &format!("/ip6/{own}/tcp/4002"))]);
+    until("the peer has a relay", || public_address(&peer).contains("/p2p-circuit/"));
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn the_ports_that_a_router_maps_are_announced() {
     let test = "reach::the_ports_that_a_router_maps_are_announced";
     let Some(network) = ClosedNetwork::enter(test, TCP, 0) else { return };

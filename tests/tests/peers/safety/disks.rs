@@ -91,6 +91,7 @@ fn on_disk_of(peer: &ContentPeer, line: &str) {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted() {
     let name = "safety::disks::a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted";
     // There the test may mount file systems.
