@@ -3,8 +3,8 @@
 use crate::{
     CrdtInbox,
     crdt::{
-        CrdtInput, Cut, Floor, read_past, read_progress,
-        reconcile::{Asked, HistoryInput, Question, Said, Status, has_all, status_question},
+        CrdtInput, Cut, Floor, has_forked, read_past, read_progress,
+        reconcile::{Asked, FloorMark, HistoryInput, Question, Said, Status, has_all, status_question},
         rows::PendingRow,
         undelivered_above,
     },
@@ -129,11 +129,14 @@ impl History for CrdtHistory {
 
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>> {
         Box::pin(async move {
-            let heads = self.status(peer, &self.question_about_heads().await?).await?.heads;
+            let Status { heads, mark, .. } = *self.status(peer, &self.question_about_heads().await?).await?;
             let has = || {
                 let heads = heads.clone();
                 self.read(move |store| {
-                    let has = has_all(&*store.snapshot()?, &heads)?;
+                    let view = store.snapshot()?;
+                    let has =
+                        has_all(&*view, &heads)? && !mark.is_news_to(FloorMark::of(&Floor::read(&*view)?));
+                    drop(view);
                     if has { store.sync().map(|()| true) } else { Ok(false) }
                 })
             };
@@ -191,12 +194,16 @@ impl History for CrdtHistory {
             let (mut question, priority, is_reconciling) = read.await?;
             let Some(Asked::Status(asked)) = &mut question.asked else { return Ok(false) };
             asked.wants_sync = true;
-            let (ours, question) = (asked.floor, &question);
+            let question = &question;
             let wait_for = |peer| {
                 until(HAND_OVER, move || async move {
-                    // A floor that this peer lacks may cover its blocks by mistake.
-                    let theirs = self.status(peer, question).await?;
-                    Ok::<_, CallError>(!theirs.has.contains(&false) && !theirs.mark.is_news_to(ours))
+                    // Its floor may cover this peer's blocks by mistake, and its blocks may show that another floor does.
+                    let has_ours = !self.status(peer, question).await?.has.contains(&false);
+                    Ok::<_, CallError>(
+                        has_ours
+                            && self.catch_up_with(peer).await?
+                            && !self.has_forked().await.map_err(unreadable)?,
+                    )
                 })
             };
             let waits = FuturesUnordered::from_iter(peers.into_iter().map(wait_for));
@@ -207,6 +214,14 @@ impl History for CrdtHistory {
             }
             Ok(has_one)
         })
+    }
+
+    fn has_forked(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(self.read(|store| has_forked(&*store.snapshot()?)))
+    }
+
+    fn on_floors_known(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.pinset.backend(CrdtInput::FloorsKnown))
     }
 
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>> {

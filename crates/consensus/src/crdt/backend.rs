@@ -60,6 +60,8 @@ pub enum CrdtInput {
     History(u64, Box<HistoryInput>),
     /// Another peer has stored this peer's blocks up to this priority.
     Delivered(u64),
+    /// This peer has the floors of all writers, so none that it lacks can cover a fork of its run.
+    FloorsKnown,
     /// Put the pending operations into a delta.
     Pack,
     /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
@@ -317,6 +319,10 @@ impl Backend for CrdtBackend {
                 self.take_history(mutation, *input)?;
                 self.urgent = true;
                 self.outputs.push(CrdtOutput::History { number, is_reconciling: self.is_reconciling });
+                Ok(())
+            }
+            CrdtInput::FloorsKnown => {
+                mutation.staged.delete(Tree::Meta, super::undelivered::FORKED_KEY.to_vec());
                 Ok(())
             }
             CrdtInput::Delivered(priority) => {

@@ -68,6 +68,7 @@ impl CrdtBackend {
         }
         let Some(walk) = self.step_walk(mutation.staged, id, &block.links)? else { return Ok(()) };
         MergedRow::add(mutation, id, stamp, walk, Some(bytes));
+        self.on_arrived(mutation.staged, stamp);
         self.put_max_priority(mutation.staged, stamp.priority);
         // A delta with a `dag_name` belongs to another pinset, so skip it. Its block still remains part of this DAG.
         if block.delta.dag_name.is_empty() {

@@ -125,6 +125,9 @@ impl Contact {
         let Some(history) = self.consensus.history() else { return };
         loop {
             sleep(PAUSE).await;
+            if history.has_forked().await.unwrap_or(false) && self.has_heard_all().await {
+                history.on_floors_known().await;
+            }
             if history.has_undelivered().await.unwrap_or(false) {
                 let mut peers = self.roster.heard();
                 peers.retain(|peer| {

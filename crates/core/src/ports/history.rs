@@ -67,7 +67,8 @@ pub trait History: Send + Sync + 'static {
     /// Asks `peer` about its history. If it trusts this peer, that also makes it take over this peer's last pruning.
     fn history_of(&self, peer: PeerId) -> BoxFuture<'_, Result<PeerHistory, CallError>>;
 
-    /// Waits until this peer has stored all blocks that `peer` has now. Returns false if that takes more than 2 s.
+    /// Waits until this peer has stored all blocks that `peer` has now, and its last pruning. Returns false if that takes more
+    /// than 2 s.
     fn catch_up_with(&self, peer: PeerId) -> BoxFuture<'_, Result<bool, CallError>>;
 
     /// Waits until the blocks that are known to be missing now have arrived. Returns false if that takes more than 2 s,
@@ -82,6 +83,12 @@ pub trait History: Send + Sync + 'static {
 
     /// Waits until one of `peers` has stored all blocks that this peer has now. Returns false if that takes more than 5 s.
     fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Returns whether this peer has found that it was put back to a snapshot. No [`History::hand_over`] works then.
+    fn has_forked(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
+
+    /// Ends that, because this peer has caught up with all writers since.
+    fn on_floors_known(&self) -> BoxFuture<'_, ()>;
 
     /// Returns whether this peer has written blocks that no [`History::hand_over`] has covered.
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>>;

@@ -84,7 +84,7 @@ pub struct FloorMark {
 }
 
 impl FloorMark {
-    pub(super) fn of(floor: &Floor) -> Self {
+    pub(crate) fn of(floor: &Floor) -> Self {
         Self { number: floor.number, digest: floor.digest() }
     }
 

@@ -240,6 +240,7 @@ impl CrdtBackend {
     fn add_block_id(&mut self, mutation: &mut Mutation<'_>, id: BlockId, block: &Entry, walk: u64) {
         self.put_max_priority(mutation.staged, block.priority.min(MAX_PRIORITY));
         MergedRow::add(mutation, id, block.stamp(), walk, None);
+        self.on_arrived(mutation.staged, block.stamp());
     }
 
     /// Replaces the heads that the source had, `known`, by its heads.
