@@ -1,4 +1,4 @@
-//! Reads the blocks of a pin from the IPFS daemon and checks them against their CIDs (reference/healing.md#the-scrub).
+//! Reads the blocks of a pin from the IPFS daemon and checks them against their CIDs (reference/copies.md#the-scrub).
 
 use bytes::Bytes;
 use cid::Cid;

@@ -1,4 +1,4 @@
-//! Gets as much of a damaged pin as any peer has (reference/healing.md#a-damaged-copy-on-a-peer-that-leaves).
+//! Gets as much of a damaged pin as any peer has (reference/copies.md#a-damaged-copy-on-a-peer-that-leaves).
 
 use crate::checking::{Walk, read_intact};
 use cid::Cid;

@@ -1,5 +1,5 @@
 //! Writes the facts of the cluster, and keeps this peer's copy of them up to date
-//! (reference/healing.md#facts-of-the-cluster).
+//! (reference/copies.md#facts-of-the-cluster).
 
 mod trusting;
 

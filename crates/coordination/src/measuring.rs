@@ -1,5 +1,5 @@
 //! Finds the sizes of pins that the IPFS daemon did not report while pinning, as when it had them already
-//! (reference/healing.md#space).
+//! (reference/copies.md#space).
 
 use crate::{TrackerPort, pages::read_store};
 use cluster_core::{

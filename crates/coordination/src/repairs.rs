@@ -1,4 +1,4 @@
-//! Runs the planner, takes the operator's orders for it, and reports on the copies of content (reference/healing.md).
+//! Runs the planner, takes the operator's orders for it, and reports on the copies of content (reference/copies.md).
 
 mod content_health;
 mod draining;

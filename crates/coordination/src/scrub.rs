@@ -1,4 +1,4 @@
-//! Reads this peer's copies from Kubo at an even pace, and marks the damaged ones (reference/healing.md#the-scrub).
+//! Reads this peer's copies from Kubo at an even pace, and marks the damaged ones (reference/copies.md#the-scrub).
 
 use crate::{TrackerPort, pages::read_store};
 use cluster_content::Walk;

@@ -1,5 +1,5 @@
 //! The facts of a cluster that are no pins: who drains, who is retired, who is trusted, which tokens exist, and what the
-//! planner is to do (reference/healing.md#facts-of-the-cluster).
+//! planner is to do (reference/copies.md#facts-of-the-cluster).
 
 use crate::{
     PeerId, UnixMillis,

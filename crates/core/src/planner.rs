@@ -1,5 +1,5 @@
 //! The planner moves copies: it heals, drains, rebalances, and finds room for pins that do not fit
-//! (reference/healing.md). Each time it *widens* a pin's allocations, *waits* for the new copy, and *narrows* them.
+//! (reference/copies.md#the-planner). Each time it *widens* a pin's allocations, *waits* for the new copy, and *narrows* them.
 //!
 //! It stores nothing. What is to be done follows from the pinset, the facts of the cluster and the pings, so another
 //! peer can take over at any time.

@@ -1,4 +1,4 @@
-//! Judges whether a running peer can go without a loss (reference/healing.md#the-verdict-of-a-drain). Every step needs an
+//! Judges whether a running peer can go without a loss (reference/copies.md#the-verdict-of-a-drain). Every step needs an
 //! answer: silence is a doubt, never a reason to go on.
 
 mod copies;

@@ -1,5 +1,5 @@
 //! A peer that departs may be wiped at any moment, so a change counts only once a peer that stays has it
-//! (reference/healing.md#the-verdict-of-a-drain).
+//! (reference/copies.md#the-verdict-of-a-drain).
 
 use super::Pinning;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};

@@ -1,4 +1,4 @@
-//! Answers "is my content safe?" (reference/healing.md#is-the-content-safe). The counts by holder set say how many copies
+//! Answers "is my content safe?" (reference/copies.md#is-the-content-safe). The counts by holder set say how many copies
 //! each pin has if all running peers are complete. Only the copies that are not complete are then listed, and taken off.
 
 use super::{Repairs, survey::Answers};

@@ -1,4 +1,4 @@
-//! Begins and ends drains, and reports on them (reference/healing.md#drain).
+//! Begins and ends drains, and reports on them (reference/copies.md#drain).
 
 use super::Repairs;
 use crate::{

@@ -1,4 +1,4 @@
-//! Chooses the copies to move so that all peers hold the same share of their capacity (reference/healing.md#rebalance).
+//! Chooses the copies to move so that all peers hold the same share of their capacity (reference/copies.md#rebalance).
 //!
 //! The peers give in turn, the fullest first. A copy moves only from above the mean fill to below it, so none moves back.
 //! The fills are read once and then kept up to date here, because Kubo reports no less before it collects garbage.

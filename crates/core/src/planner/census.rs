@@ -1,4 +1,4 @@
-//! Counts pins by how many living copies they have (reference/healing.md#is-the-content-safe).
+//! Counts pins by how many living copies they have (reference/copies.md#is-the-content-safe).
 
 /// The pins of the pinset, by their living copies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

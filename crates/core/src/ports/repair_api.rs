@@ -1,4 +1,4 @@
-//! API operations on the copies of content: their health, drains, and rebalancing (reference/healing.md).
+//! API operations on the copies of content: their health, drains, and rebalancing (reference/copies.md).
 
 use super::{BoxFuture, api_error::ApiError};
 use crate::{Cid, PeerId, planner::Census};
