@@ -1,0 +1,78 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["*"]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # .ci/run installs Debian's packages as root, and the tests create namespaces and mounts.
+    # rustup takes the version of Rust from rust-toolchain.toml.
+    container:
+      image: rust:trixie
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The tests build Kubo.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: tests/kubo/go.mod
+          cache-dependency-path: tests/kubo/go.sum
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update -qq && apt-get install -y -qq procps python3-venv
+      - run: .ci/run
+
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # The programs need a C library at least as new as this one.
+    container: rust:bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The packages take their commit and the time of their files from Git.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update -qq && apt-get install -y -qq dpkg-dev
+      - run: cargo package-release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: target/dist
+          if-no-files-found: error
+
+  book:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The gate checks the links between pages. In the book they work only if SUMMARY.md lists their target.
+      - name: Check that the book has every page
+        working-directory: docs
+        run: |
+          git ls-files '*.md' ':!SUMMARY.md' | while read -r page; do
+            grep -qF "($page)" SUMMARY.md || { echo "SUMMARY.md lacks $page"; exit 1; }
+          done
+      - run: cargo install --locked mdbook --version 0.5.2
+      - run: mdbook build docs
+      - uses: actions/upload-artifact@v4
+        with:
+          name: book
+          path: target/book
+          if-no-files-found: error
