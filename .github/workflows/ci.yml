@@ -66,7 +66,7 @@ jobs:
       - name: Check that the book has every page
         working-directory: docs
         run: |
-          git ls-files '*.md' ':!SUMMARY.md' | while read -r page; do
+          git ls-files '*.md' ':!SUMMARY.md' ':!plan.md' | while read -r page; do
             grep -qF "($page)" SUMMARY.md || { echo "SUMMARY.md lacks $page"; exit 1; }
           done
       - run: cargo install --locked mdbook --version 0.5.2

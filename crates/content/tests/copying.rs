@@ -1,4 +1,5 @@
 //! Tests for copying content from a store that has a bad block.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use bytes::Bytes;
 use cluster_content::copy_content;

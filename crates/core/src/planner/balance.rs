@@ -36,7 +36,7 @@ pub struct Balance {
 }
 
 impl Balance {
-    /// Begins a rebalance among those `sites` that know their fill, and for which `stays` is true.
+    /// Begins a rebalance among those `spaces` that know their fill, and for which `stays` is true.
     pub fn new(spaces: PeerSpaces, stays: impl Fn(&PeerId) -> bool) -> Self {
         let able =
             spaces.0.iter().filter(|(peer, space)| stays(peer) && space.may_confirm && space.capacity > 0);

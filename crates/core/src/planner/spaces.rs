@@ -34,7 +34,7 @@ impl PeerSpaces {
         self.0.values().any(|space| space.is_measuring)
     }
 
-    /// Counts, for each tag, the `holders` that share it and all earlier tags with `site`. Less is a better spread.
+    /// Counts, for each tag, the `holders` that share it and all earlier tags with `space`. Less is a better spread.
     pub(super) fn crowding(&self, space: &PeerSpace, holders: &[PeerId]) -> Vec<usize> {
         let holders = || holders.iter().filter_map(|holder| self.0.get(holder));
         let sharing = |depth| holders().filter(|other| other.tags.starts_with(&space.tags[..depth])).count();
