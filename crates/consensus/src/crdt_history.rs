@@ -122,7 +122,7 @@ impl History for CrdtHistory {
             let lacks_floor = matches!(&question.asked, Some(Asked::Status(ours)) if ours.floor.number > theirs.mark.number);
             Ok(PeerHistory {
                 has_pruned: !lacks_floor && !theirs.has_cleanup,
-                is_catching_up: theirs.is_unfinished,
+                is_catching_up: theirs.is_unfinished || theirs.has_forked,
             })
         })
     }

@@ -138,7 +138,7 @@ impl Honest {
     async fn assert_well(&self) {
         self.agree().await;
         let client = &self.clients[0];
-        let deadline = Instant::now() + AGREE_LIMIT;
+        let (cid, deadline) = (made_up_cid(self.next_pin.get() - 1).unwrap(), Instant::now() + AGREE_LIMIT);
         loop {
             let seen = async {
                 let (mut ids, mut lines) = (Vec::new(), client.peers().await.unwrap());
@@ -150,17 +150,17 @@ impl Honest {
             let seen = timeout(ANSWER_LIMIT, seen).await.expect("GET /peers did not end in time");
             let well = seen.iter().filter(|id| id.error.is_empty()).map(|id| id.id.to_string());
             let well: Vec<String> = well.collect();
-            if self.peers.iter().all(|peer| well.iter().any(|id| id == peer.id())) {
+            let status = timeout(ANSWER_LIMIT, client.status(&cid, Scope::Cluster)).await;
+            let status = status.expect("the status did not come in time").unwrap().peer_map.unwrap();
+            let is_listed =
+                |id: &str| well.iter().any(|one| one == id) && status.keys().any(|one| one.to_string() == id);
+            if self.peers.iter().all(|peer| is_listed(peer.id())) {
                 break;
             }
-            // Retry: on a busy machine, a late `ping` metric can make a peer drop out of the list briefly.
-            assert!(Instant::now() < deadline, "{seen:?}\n{}", self.peers[0].log_text());
+            // A flood can delay a `ping` past its lifetime, and its peer is then no member until the next one.
+            assert!(Instant::now() < deadline, "{seen:?}\n{status:?}\n{}", self.peers[0].log_text());
             tokio::time::sleep(POLL).await;
         }
-        let cid = made_up_cid(self.next_pin.get() - 1).unwrap();
-        let status = timeout(ANSWER_LIMIT, client.status(&cid, Scope::Cluster)).await;
-        let status = status.expect("the status did not come in time").unwrap().peer_map.unwrap();
-        assert!(status.iter().any(|(peer, _)| peer.to_string() == self.peers[1].id()), "{status:?}");
         let grown = self.resident().saturating_sub(self.memory);
         assert!(grown < GROWTH, "the peer's memory grew by {grown} KiB\n{}", self.peers[0].log_text());
     }

@@ -2,7 +2,7 @@
 
 use super::{
     assembly::writer_config,
-    faults::{excuse, lose_store},
+    faults::{cut_off, excuse, lose_store},
     machine::{Machine, Stage, new_store},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
@@ -24,7 +24,10 @@ use cluster_runtime::{now, random};
 use std::sync::Arc;
 
 pub(super) async fn prune(world: Arc<World>) -> Option<()> {
-    let machine = world.writer()?;
+    prune_on(&world, &*world.writer()?).await
+}
+
+async fn prune_on(world: &World, machine: &Machine) -> Option<()> {
     let options =
         PruneOptions { is_dry_run: false, is_forced: !world.setup.has_snapshots && world.chance(30) };
     let answer = machine.command(async move |peer| peer.operator()?.prune(options).await).await?;
@@ -94,7 +97,12 @@ pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
                 while remove_gone(world.clone()).await.is_some() {}
                 add_through(&world, &machine).await;
                 until_agreed(&world, 30).await;
-                prune(world.clone()).await;
+                let pruner = world.writer()?;
+                prune_on(&world, &pruner).await;
+                // The others may then learn of the pruning only after the machine has come back.
+                if world.chance(40) {
+                    cut_off(&world, &pruner, 3_000..9_000);
+                }
             }
             (machine.stage() == Stage::Member).then_some(())?;
             world.note("returns to snapshots", &machine);

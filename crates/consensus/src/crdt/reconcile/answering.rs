@@ -11,6 +11,7 @@ use super::{
 use crate::crdt::{
     BlockId, Cut, Floor,
     cleanup::Cleanup,
+    has_forked,
     rows::{ElementRow, MergedRow},
 };
 use cluster_core::{
@@ -151,6 +152,7 @@ impl<'a> State<'a> {
             digest: Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
             is_unfinished: Unfinished::read(self.view)?.is_some(),
             has_cleanup: Cleanup::read(self.view)?.is_some(),
+            has_forked: has_forked(self.view)?,
         })
     }
 }

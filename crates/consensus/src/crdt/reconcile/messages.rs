@@ -211,6 +211,9 @@ pub struct Status {
     /// Whether it is deleting rows, or giving their space back.
     #[prost(bool, tag = "10")]
     pub has_cleanup: bool,
+    /// Whether it was put back to a snapshot, and may yet have to publish pins again.
+    #[prost(bool, tag = "11")]
+    pub has_forked: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
