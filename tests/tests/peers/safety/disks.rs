@@ -105,7 +105,7 @@ fn a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted() {
          mount --bind $0.disk $0",
     );
     for (fault, remedy) in [
-        ("mount -o remount,bind,ro $0", "mount -o remount,bind,rw $0"),
+        ("mount --bind -o ro $0.disk $0", "umount --lazy $0"),
         ("! cat /dev/zero 2>/dev/null >$0/filler", "rm $0/filler"),
         ("umount --lazy $0", "mount --bind $0.disk $0"),
     ] {
@@ -113,13 +113,15 @@ fn a_drain_waits_while_the_other_disk_is_full_read_only_or_unmounted() {
         let cid = fleet.add(1, 1, &[0]).remove(0);
         fleet.peers[0].until_pinned(&cid).unwrap();
         until_safe(&fleet.peers[1]);
-        on_disk_of(&fleet.peers[1], fault);
+        // A drain that begins after the fault may be refused outright.
+        fleet.ctl(&["repair", "pause"]);
         fleet.ctl(&["peers", "drain", &leaving]);
+        on_disk_of(&fleet.peers[1], fault);
+        fleet.ctl(&["repair", "resume"]);
         let drain = until_drain(&fleet.peers[0], &leaving, |drain| {
             drain.safe_to_switch_off || !drain.problems.is_empty()
         });
-        println!("{fault}: {drain:?}");
-        assert!(!drain.safe_to_switch_off, "{fault}");
+        assert!(!drain.safe_to_switch_off, "{fault}: {drain:?}");
 
         on_disk_of(&fleet.peers[1], remedy);
         until_drain(&fleet.peers[0], &leaving, |drain| drain.safe_to_switch_off);
