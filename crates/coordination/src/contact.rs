@@ -75,6 +75,8 @@ pub struct Contact {
 pub(crate) struct State {
     touch: Mutex<Touch>,
     has_joined: AtomicBool,
+    /// Whether a writer that was not behind has been heard since the start.
+    was_vouched: AtomicBool,
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
@@ -86,6 +88,7 @@ impl State {
         Self {
             touch: Mutex::new(Touch::new(steady_now(), config.patience)),
             has_joined: AtomicBool::new(false),
+            was_vouched: AtomicBool::new(false),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
             may_listen: watch::Sender::new(false),
@@ -180,7 +183,19 @@ impl Contact {
         {
             return Err(self.why_behind());
         }
+        if self.has_joined_only_peers_behind(&writers) {
+            return Err("the peers that this one has joined may lack changes: ask one of them why".to_owned());
+        }
         Ok(())
+    }
+
+    /// A newcomer has all that its writers have. But if they are behind, they miss others of whom it has never heard.
+    fn has_joined_only_peers_behind(&self, writers: &BTreeMap<PeerId, bool>) -> bool {
+        let is_behind = |writer| self.roster.last_ping(writer).report.is_some_and(|report| report.is_behind);
+        self.config.joins
+            && !self.state.was_vouched.load(Relaxed)
+            && !writers.is_empty()
+            && writers.keys().all(is_behind)
     }
 
     async fn ask_leader(&self) -> Result<(), String> {

@@ -99,8 +99,13 @@ pub fn run(prepared: &Prepared, to: IpfsKind, environment: &Environment) -> Resu
     match to {
         IpfsKind::Embedded => eprintln!(
             "moved {pins} pins to {}. The peer needs Kubo no longer. Kubo still has its copy, and any pins that are not the \
-             cluster's. To read content over HTTP, add the section [api.gateway].",
-            folder.display()
+             cluster's.{}",
+            folder.display(),
+            if config.gateway.is_none() {
+                " To read content over HTTP, add the section [api.gateway]."
+            } else {
+                ""
+            }
         ),
         IpfsKind::Kubo => eprintln!(
             "moved {pins} pins to Kubo. To free the space of the old copy, delete {}.",

@@ -6,7 +6,7 @@ use cluster_runtime::{random, round, steady_now};
 use futures_util::future::{join_all, join3};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 use tokio::time::{Instant, sleep};
@@ -41,6 +41,9 @@ impl Contact {
             // After a crash, this peer must know whom to wait for.
             self.network.save_addresses().await;
         }
+        if writers.keys().any(|writer| self.vouches(writer)) {
+            self.state.was_vouched.store(true, Relaxed);
+        }
         self.publish();
         writers
     }
@@ -72,6 +75,8 @@ impl Contact {
                         .await;
                     let is_alone_for_now = writers.is_empty() && self.is_joining();
                     if is_behind && !is_alone_for_now && history.is_whole().await.unwrap_or(false) {
+                        // The changes may name writers that this peer did not know of.
+                        self.observe().await;
                         let heard = self.roster.heard();
                         touch
                             .lock()
