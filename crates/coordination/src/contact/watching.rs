@@ -133,7 +133,9 @@ impl Contact {
             if history.has_forked().await.unwrap_or(false) && self.has_heard_all().await {
                 history.on_floors_known().await;
             }
-            if history.has_undelivered().await.unwrap_or(false) {
+            // A writer that this peer has not reached may have pruned, and the peers that it reaches may not know yet.
+            let has_all_floors = self.state.touch.lock().awaited(steady_now()).is_empty();
+            if has_all_floors && history.has_undelivered().await.unwrap_or(false) {
                 let mut peers = self.roster.heard();
                 peers.retain(|peer| {
                     self.network.is_rust_peer(peer) == Some(true) && self.roster.is_writer(peer)

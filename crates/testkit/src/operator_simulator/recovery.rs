@@ -12,12 +12,12 @@ use super::{
     world::World,
 };
 use anyhow::Result;
-use cluster_consensus::crdt::{CrdtBackend, Packing};
+use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
 use cluster_core::{
     Cid, Pin,
     facts::Facts,
     pinset::{Input, Writer, format},
-    ports::{ClusterApi, Datastore, consensus::AppliedOn, history::PruneOptions},
+    ports::{ClusterApi, Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
 };
 use cluster_datastore::MemoryStore;
 use cluster_runtime::{now, random};
@@ -90,7 +90,10 @@ pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
         let state = machine.state.lock();
         (state.folder.copy(), state.run)
     };
-    let (content, on_their_way) = (machine.content.lock().clone(), world.promises.lock().unsettled());
+    let (content, mut on_their_way) = (machine.content.lock().clone(), world.promises.lock().unsettled());
+    // While a writer is silent, nothing counts as delivered. Such a pin may come back, but must not get lost.
+    let is_undelivered = folder.store.snapshot().ok()?.get(Tree::Meta, UNDELIVERED_KEY).ok()?.is_some();
+    let may_come_back = if is_undelivered { pins_of(&machine).ok()? } else { Vec::new() };
     Some(Box::new(move |world| {
         Box::pin(async move {
             if world.chance(80) {
@@ -106,6 +109,9 @@ pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
             }
             (machine.stage() == Stage::Member).then_some(())?;
             world.note("returns to snapshots", &machine);
+            let is_removed =
+                |cid: &Cid| world.promises.lock().pins.get(cid).is_some_and(|pin| pin.due == Due::Absent);
+            on_their_way.extend(may_come_back.iter().map(|pin| pin.cid).filter(is_removed));
             set_back(&world, &machine, &on_their_way);
             let newer = std::mem::replace(&mut *machine.content.lock(), content);
             excuse(&world, newer.blocks.into_keys().collect());
