@@ -40,5 +40,5 @@ pub use health::{WalkProgress, read_health, read_past, read_progress};
 pub use mark::Mark;
 pub use pin_history::PinHistory;
 pub use undelivered::UNDELIVERED_KEY;
-pub(crate) use undelivered::{has_forked, undelivered_above};
+pub(crate) use undelivered::Undelivered;
 pub use upgrade::upgrade;

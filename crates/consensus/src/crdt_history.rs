@@ -3,19 +3,19 @@
 use crate::{
     CrdtInbox,
     crdt::{
-        CrdtInput, Cut, Floor, has_forked, read_past, read_progress,
+        CrdtInput, Cut, Floor, Undelivered, read_past, read_progress,
         reconcile::{Asked, FloorMark, HistoryInput, Question, Said, Status, has_all, status_question},
         rows::PendingRow,
-        undelivered_above,
     },
     crdt_inbox::ask,
+    crdt_worker::warn_of_fork,
 };
 use cluster_core::{
     Backoff, PeerId,
     pinset::Input,
     ports::{
         BoxFuture, Datastore, History, Rpc,
-        datastore::{MAX_PAGE, StoreError, Tree},
+        datastore::{Cursor, MAX_PAGE, StoreError, Tree},
         history::{Past, PeerHistory, PruneError},
         rpc::CallError,
     },
@@ -25,7 +25,7 @@ use futures_util::{
     StreamExt, TryStreamExt,
     stream::{self, FuturesUnordered},
 };
-use std::{sync::Arc, time::Duration};
+use std::{future::ready, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long a writer may take to get the blocks that are to be pruned.
@@ -87,6 +87,42 @@ impl CrdtHistory {
 
     async fn question_about_heads(&self) -> Result<Question, CallError> {
         Ok(self.read(|store| status_question(&*store.snapshot()?)).await.map_err(unreadable)?.0)
+    }
+
+    async fn undelivered(&self) -> Result<Option<Undelivered>, StoreError> {
+        self.read(|store| Undelivered::read(&*store.snapshot()?)).await
+    }
+
+    /// Publishes again the pins that a floor from the other branch of a fork would drop. Returns whether that is done.
+    async fn mend_fork(&self, undelivered: Undelivered) -> Result<bool, StoreError> {
+        let (mut elements, mut pins) = (Cursor::all(Tree::Elements), 0);
+        while !elements.is_done() {
+            let undelivered = undelivered.clone();
+            let page = self.read(move |store| {
+                Ok((undelivered.next_at_risk(&*store.snapshot()?, &mut elements)?, elements))
+            });
+            let at_risk;
+            (at_risk, elements) = page.await?;
+            pins += at_risk.len();
+            if !at_risk.is_empty() && !self.carry_out(CrdtInput::PublishAgain(at_risk)).await {
+                return Ok(false);
+            }
+        }
+        if pins > 0 {
+            warn_of_fork(pins);
+        }
+        Ok(self.pack_all().await? && self.carry_out(CrdtInput::Delivered(undelivered.other_branch)).await)
+    }
+
+    async fn carry_out(&self, input: CrdtInput) -> bool {
+        self.pinset.carry_out(vec![(Input::Backend(input), now())]).await.is_ok()
+    }
+
+    /// Fails if one of `writers` answers, and has blocks that do not arrive.
+    async fn catch_up_with_all(&self, writers: &[PeerId]) -> Result<(), PruneError> {
+        let asked = stream::iter(Vec::from_iter(writers.iter().map(|peer| self.catch_up_with(*peer))));
+        let lacks_blocks = asked.buffer_unordered(ASKED_AT_ONCE).any(|has| ready(has == Ok(false))).await;
+        if lacks_blocks { Err(PruneError::Busy) } else { Ok(()) }
     }
 }
 
@@ -178,7 +214,7 @@ impl History for CrdtHistory {
             let is_packed = pending.len() < MAX_PAGE && pending.iter().all(|(_, row)| is_later(row));
             if !is_packed {
                 // If this fails, the rows are still there at the next look.
-                _ = self.pinset.carry_out(vec![(Input::Backend(CrdtInput::Pack), now())]).await;
+                self.carry_out(CrdtInput::Pack).await;
             }
             Ok(is_packed)
         }))
@@ -199,16 +235,14 @@ impl History for CrdtHistory {
                 until(HAND_OVER, move || async move {
                     // Its floor may cover this peer's blocks by mistake, and its blocks may show that another floor does.
                     let has_ours = !self.status(peer, question).await?.has.contains(&false);
-                    Ok::<_, CallError>(
-                        has_ours
-                            && self.catch_up_with(peer).await?
-                            && !self.has_forked().await.map_err(unreadable)?,
-                    )
+                    Ok::<_, CallError>(has_ours && self.catch_up_with(peer).await?)
                 })
             };
-            let waits = FuturesUnordered::from_iter(peers.into_iter().map(wait_for));
-            let has_one =
-                timeout(HAND_OVER, waits.any(|has| std::future::ready(has == Ok(true)))).await == Ok(true);
+            let waits = FuturesUnordered::from_iter(peers.iter().copied().map(wait_for));
+            let has_one = timeout(HAND_OVER, waits.any(|has| ready(has == Ok(true)))).await == Ok(true);
+            if let Some(forked) = self.undelivered().await?.filter(|blocks| has_one && blocks.has_forked()) {
+                return Ok(self.mend_fork(forked).await? && self.hand_over(peers).await?);
+            }
             if has_one && !is_reconciling {
                 self.pinset.backend(CrdtInput::Delivered(priority)).await;
             }
@@ -216,30 +250,13 @@ impl History for CrdtHistory {
         })
     }
 
-    fn has_forked(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
-        Box::pin(self.read(|store| has_forked(&*store.snapshot()?)))
-    }
-
-    fn on_floors_known(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.pinset.backend(CrdtInput::FloorsKnown))
-    }
-
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>> {
-        Box::pin(self.read(|store| Ok(undelivered_above(&*store.snapshot()?)?.is_some())))
+        Box::pin(async { Ok(self.undelivered().await?.is_some()) })
     }
 
     fn prune(&self, writers: Vec<PeerId>) -> BoxFuture<'_, Result<(), PruneError>> {
         Box::pin(async move {
-            // After a return to a snapshot, the floor would cover blocks of this peer's run that it has never seen.
-            let catching_up =
-                stream::iter(Vec::from_iter(writers.iter().map(|peer| self.catch_up_with(*peer))));
-            if catching_up
-                .buffer_unordered(ASKED_AT_ONCE)
-                .any(|has| std::future::ready(has == Ok(false)))
-                .await
-            {
-                return Err(PruneError::Busy);
-            }
+            self.catch_up_with_all(&writers).await?;
             let plan = self.read(|store| {
                 let view = store.snapshot()?;
                 let (cut, asked) = (Cut::read(&*view)?, status_question(&*view)?);
@@ -248,11 +265,13 @@ impl History for CrdtHistory {
                 Ok((Floor::over(&cut, store, now())?, asked))
             });
             let (floor, (question, heads)) = plan.await?;
-            let waits = Vec::from_iter(writers.into_iter().map(|peer| self.until_it_has(peer, &question)));
+            let waits = Vec::from_iter(writers.iter().map(|peer| self.until_it_has(*peer, &question)));
             stream::iter(waits).buffer_unordered(ASKED_AT_ONCE).try_collect::<()>().await?;
+            // If a run has forked, the floor also covers the blocks of a branch that may not have arrived yet.
+            self.catch_up_with_all(&writers).await?;
             let number = floor.number;
             let input = CrdtInput::History(0, Box::new(HistoryInput::Prune { floor, heads }));
-            self.pinset.carry_out(vec![(Input::Backend(input), now())]).await.or(Err(PruneError::Busy))?;
+            self.carry_out(input).await.then_some(()).ok_or(PruneError::Busy)?;
             let stored =
                 self.read(|store| store.sync().and_then(|()| Floor::read(&*store.snapshot()?))).await?;
             if stored.number >= number { Ok(()) } else { Err(PruneError::Busy) }

@@ -14,11 +14,15 @@ use cluster_core::{
     },
 };
 use merging::Merging;
+use parking_lot::Mutex;
 use questions::Questions;
 pub(crate) use questions::ask;
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 use tokio::sync::mpsc;
 
@@ -43,12 +47,16 @@ pub(crate) enum CrdtMessage {
     SlowPeers(bool),
 }
 
+/// The connected peers of this suite that are not trusted. Trust may come later, as to a peer that was invited.
+type Untrusted = Arc<Mutex<BTreeSet<PeerId>>>;
+
 /// Sends messages to the worker. Cheap to clone; never blocks.
 #[derive(Clone)]
 pub struct CrdtInbox {
     queue: mpsc::Sender<CrdtMessage>,
     store: Arc<dyn Datastore>,
     trusted: Arc<dyn Fn(&PeerId) -> bool + Send + Sync>,
+    untrusted: Untrusted,
     cluster_name: Arc<str>,
     counts: Arc<Counts>,
     merging: Merging,
@@ -77,6 +85,7 @@ pub struct CrdtMessages {
     pub(crate) queue: mpsc::Receiver<CrdtMessage>,
     pub(crate) cluster_name: Arc<str>,
     pub(crate) merging: Merging,
+    untrusted: Untrusted,
     counts: Arc<Counts>,
 }
 
@@ -87,6 +96,11 @@ impl std::fmt::Debug for CrdtMessages {
 }
 
 impl CrdtMessages {
+    /// Returns the peers that have gained trust since they connected.
+    pub(crate) fn take_newly_trusted(&self) -> Vec<PeerId> {
+        self.untrusted.lock().extract_if(.., |peer| (self.trusted)(peer)).collect()
+    }
+
     /// Tells the [`CrdtInbox`] how many heads the engine has dropped so far.
     pub(crate) fn note_dropped_heads(&self, count: u64) {
         self.counts.heads.store(count, Ordering::Relaxed);
@@ -103,14 +117,16 @@ impl CrdtInbox {
     ) -> (Self, CrdtMessages) {
         let (queue, messages) = mpsc::channel(QUEUE);
         let (counts, merging) = (Arc::<Counts>::default(), Merging::default());
+        let untrusted = Untrusted::default();
         let messages = CrdtMessages {
+            untrusted: untrusted.clone(),
             trusted: trusted.clone(),
             queue: messages,
             cluster_name: cluster_name.clone(),
             merging: merging.clone(),
             counts: counts.clone(),
         };
-        (Self { queue, store, trusted, cluster_name, counts, merging, questions: None }, messages)
+        (Self { queue, store, trusted, untrusted, cluster_name, counts, merging, questions: None }, messages)
     }
 
     /// Handles a gossiped head announcement: if `author` is trusted and `payload` is well-formed, forwards the heads to
@@ -144,16 +160,19 @@ impl CrdtInbox {
         }
     }
 
-    /// Reports a connected peer that runs ipfs-cluster-rs. If it is trusted, the worker exchanges heads with it now and
+    /// Reports a connected peer that runs ipfs-cluster-rs. Once it is trusted, the worker exchanges heads with it, and again
     /// after announcing new heads. An untrusted peer can still start an exchange itself.
     pub fn on_rust_peer(&self, peer: PeerId) {
         if (self.trusted)(&peer) {
             self.send(CrdtMessage::PeerConnected(peer));
+        } else {
+            self.untrusted.lock().insert(peer);
         }
     }
 
     /// Tells the worker that a peer disconnected.
     pub fn on_disconnected(&self, peer: PeerId) {
+        self.untrusted.lock().remove(&peer);
         self.send(CrdtMessage::PeerDisconnected(peer));
     }
 

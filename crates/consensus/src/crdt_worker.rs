@@ -165,7 +165,12 @@ impl CrdtWorker {
                 Some(message) = messages.queue.recv(), if may_listen => self.on_message(message),
                 Ok(()) = self.parts.may_listen.changed() => {}
                 Some(done) = self.jobs.next() => self.on_done(done),
-                _ = progress.tick() => self.log_progress(),
+                _ = progress.tick() => {
+                    self.log_progress();
+                    for peer in messages.take_newly_trusted() {
+                        self.on_message(CrdtMessage::PeerConnected(peer));
+                    }
+                }
                 () = tokio::time::sleep(wait) => {}
             }
             // Blocks that came with their announcement are fetched without waiting. Take them all before the writer is
@@ -399,6 +404,14 @@ impl CrdtWorker {
     }
 }
 
+pub(crate) fn warn_of_fork(pins: usize) {
+    tracing::warn!(
+        target: "crdt", pins,
+        "this peer seems to have been put back to a snapshot. It publishes again the pins that no other peer was known to \
+         have; one of them that was removed meanwhile may come back"
+    );
+}
+
 /// Logs the inputs for the writer that an operator should know of.
 fn log_input(input: &CrdtInput) {
     match input {
@@ -418,11 +431,7 @@ fn log_input(input: &CrdtInput) {
             HistoryInput::Begin { total, .. } => {
                 tracing::info!(target: "crdt", rows = total, "comparing the pinset with that of another peer");
             }
-            HistoryInput::Rows { ref forked, .. } if !forked.is_empty() => tracing::warn!(
-                target: "crdt", pins = forked.len(),
-                "this peer seems to have been put back to a snapshot from before a pruning. It publishes again the pins \
-                 that no other peer was known to have; any of them that was removed meanwhile comes back"
-            ),
+            HistoryInput::Rows { ref forked, .. } if !forked.is_empty() => warn_of_fork(forked.len()),
             HistoryInput::Finish { .. } => {
                 tracing::info!(target: "crdt", "the pinset has all that the other peer had")
             }

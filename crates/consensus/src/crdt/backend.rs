@@ -1,9 +1,9 @@
 //! The Merkle-CRDT backend of the pinset's writer.
 
 use super::{
-    BlockId, Floor, Mark, PinHistory,
+    BlockId, Floor, Mark, PinHistory, Undelivered,
     cleanup::Cleanup,
-    reconcile::{HistoryInput, Unfinished},
+    reconcile::{Entry, HistoryInput, Unfinished},
     rows::{ElementRow, OpenRemovalRow, PendingRow, Stamp, WalkRow, decode_height},
 };
 use cluster_core::{
@@ -60,8 +60,8 @@ pub enum CrdtInput {
     History(u64, Box<HistoryInput>),
     /// Another peer has stored this peer's blocks up to this priority.
     Delivered(u64),
-    /// This peer has the floors of all writers, so none that it lacks can cover a fork of its run.
-    FloorsKnown,
+    /// Write the pins of these elements anew, because this peer's run has forked.
+    PublishAgain(Vec<Entry>),
     /// Put the pending operations into a delta.
     Pack,
     /// Write a delta that links to the given old blocks and repeats the given removals. This is a no-op locally, but
@@ -112,8 +112,9 @@ pub struct CrdtBackend {
     pub(super) is_follower: bool,
     /// The run of the blocks that this peer writes.
     pub(super) run: Option<u64>,
-    /// While some of this peer's blocks may be undelivered, a priority that none of them exceeds.
-    pub(super) undelivered_to: Option<u64>,
+    pub(super) undelivered: Option<Undelivered>,
+    /// A priority that no block of this peer exceeds.
+    pub(super) last_written: u64,
     pub(super) floor: Floor,
     pub(super) cleanup: Option<Cleanup>,
     /// Whether a reconciliation is running. It is not resumed after a reload: the next one finds what is left.
@@ -156,7 +157,8 @@ impl CrdtBackend {
             configured: packing,
             is_follower: false,
             run: None,
-            undelivered_to: None,
+            undelivered: None,
+            last_written: 0,
             floor: Floor::default(),
             cleanup: None,
             is_reconciling: false,
@@ -276,7 +278,7 @@ impl Backend for CrdtBackend {
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
         (self.floor, self.cleanup, self.unfinished) =
             (Floor::read(view)?, Cleanup::read(view)?, Unfinished::read(view)?);
-        self.undelivered_to = super::undelivered_above(view)?.map(|_| self.max_priority);
+        (self.undelivered, self.last_written) = (Undelivered::read(view)?, self.max_priority);
         self.is_reconciling = false;
         let heads = staged.prefix(Tree::Heads, &[])?;
         self.head_heights =
@@ -321,9 +323,8 @@ impl Backend for CrdtBackend {
                 self.outputs.push(CrdtOutput::History { number, is_reconciling: self.is_reconciling });
                 Ok(())
             }
-            CrdtInput::FloorsKnown => {
-                mutation.staged.delete(Tree::Meta, super::undelivered::FORKED_KEY.to_vec());
-                Ok(())
+            CrdtInput::PublishAgain(elements) => {
+                elements.iter().try_for_each(|element| self.publish_again(mutation, element))
             }
             CrdtInput::Delivered(priority) => {
                 self.on_delivered(mutation.staged, priority);

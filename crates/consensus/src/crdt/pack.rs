@@ -161,7 +161,7 @@ impl CrdtBackend {
         let bytes = Block { links, delta }.encode();
         let id = BlockId::of(&bytes);
         self.put_max_priority(mutation.staged, priority);
-        self.on_written(mutation.staged, priority);
+        self.on_written(mutation.staged, stamp);
         for key in &draft.added {
             let row = ElementRow { stamp, value: None };
             mutation.staged.put(Tree::Elements, ElementRow::key(key, &id), row.encode());

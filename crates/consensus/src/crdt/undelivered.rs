@@ -2,86 +2,143 @@
 //! (adr/0022-safe-needs-evidence.md).
 //!
 //! A process that is put back to a snapshot goes on with its run, which thus *forks*. A floor that was made from the other
-//! branch covers its new blocks, though nobody has seen them. Only their author can tell: the floor's last block of that
-//! run is not one that it wrote.
-//!
-//! A peer that has stored such a block drops its pins when it takes that floor over. So once the author has met a block of
-//! the other branch, nothing counts as delivered until it has the floors of all writers.
+//! branch covers its new blocks, though nobody has seen them. Only their author can tell: it meets a block of its run that it
+//! never wrote, by itself or as the last block in a floor. It then publishes their pins again, above that block.
 
 use super::{
     CrdtBackend, Floor,
+    floor::read_message,
     reconcile::Entry,
-    rows::{MergedRow, Stamp},
+    rows::{ElementRow, MergedRow, Stamp},
 };
 use cluster_core::{
-    pinset::{RowReader, RowWriter, Staged},
-    ports::datastore::{Snapshot, StoreError, Tree},
+    pinset::{
+        Staged,
+        backend::Accepted,
+        mutation::{Before, Mutation},
+    },
+    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
 };
+use prost::Message;
 
-const VERSION: u8 = 1;
-
-/// Key of the row in [`Tree::Meta`] that exists while this peer has such blocks. They have greater priorities than the
-/// one in the row.
+/// Key of the row in [`Tree::Meta`] that exists while this peer has such blocks.
 pub const UNDELIVERED_KEY: &[u8] = b"crdt/undelivered";
 
-/// Key of the row in [`Tree::Meta`] that exists from when this peer meets the other branch until it has all floors.
-pub(super) const FORKED_KEY: &[u8] = b"crdt/forked";
-
-pub(crate) fn has_forked(view: &dyn Snapshot) -> Result<bool, StoreError> {
-    Ok(view.get(Tree::Meta, FORKED_KEY)?.is_some())
-}
-
-/// Reads the priority above which this peer's blocks may be undelivered.
-pub(crate) fn undelivered_above(view: &dyn Snapshot) -> Result<Option<u64>, StoreError> {
-    Ok(view.get(Tree::Meta, UNDELIVERED_KEY)?.and_then(|row| RowReader::new(&row, VERSION)?.int()))
-}
-
-/// Returns whether the floor `theirs` covers `element` although it may have been made without it.
-pub(super) fn is_forked(
-    view: &dyn Snapshot,
-    theirs: &Floor,
+/// The blocks of this peer that no other peer is known to have.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Undelivered {
+    /// They have greater priorities than this.
+    #[prost(uint64, tag = "1")]
     above: u64,
-    element: &Entry,
-) -> Result<bool, StoreError> {
-    let tip = element.run.and_then(|run| theirs.tips.get(&run));
-    let (Some(tip), Some(block)) = (tip, element.block()) else { return Ok(false) };
-    let is_own = |id: &[u8]| -> Result<bool, StoreError> {
-        let row = view.prefix(Tree::Merged, id, 1)?.pop().and_then(|(_, row)| MergedRow::decode(&row));
-        Ok(row.is_some_and(|row| row.walk == 0 && !row.is_absent))
-    };
-    Ok(element.priority > above
-        && theirs.covers(element.stamp())
-        && !Floor::read(view)?.covers(element.stamp())
-        && is_own(&block.0)?
-        && !is_own(&tip.to_be_bytes())?)
+    /// Their runs. There are several after a restart.
+    #[prost(fixed64, repeated, tag = "2")]
+    runs: Vec<u64>,
+    /// The greatest priority of a block in one of these runs that this peer never wrote.
+    #[prost(uint64, tag = "3")]
+    pub(crate) other_branch: u64,
+}
+
+impl Undelivered {
+    pub(crate) fn read(view: &dyn Snapshot) -> Result<Option<Self>, StoreError> {
+        read_message(view, Tree::Meta, UNDELIVERED_KEY)
+    }
+
+    /// Returns whether a floor that was made from the other branch would cover some of the blocks.
+    pub(crate) fn has_forked(&self) -> bool {
+        self.other_branch > self.above
+    }
+
+    /// Reads the next page of elements, and returns those that such a floor would cover.
+    pub(crate) fn next_at_risk(
+        &self,
+        view: &dyn Snapshot,
+        elements: &mut Cursor,
+    ) -> Result<Vec<Entry>, StoreError> {
+        let mut at_risk = Vec::new();
+        for (key, row) in elements.next_page_of(view, MAX_PAGE)? {
+            let element = ElementRow::decode(&row).map(|row| Entry::new(key, row.stamp));
+            if let Some(element) = element.filter(|element| element.priority <= self.other_branch)
+                && self.includes(view, &element)?
+            {
+                at_risk.push(element);
+            }
+        }
+        Ok(at_risk)
+    }
+
+    /// Returns whether the floor `theirs` covers `element` although it may have been made without it.
+    pub(super) fn is_covered_by_mistake(
+        &self,
+        view: &dyn Snapshot,
+        theirs: &Floor,
+        element: &Entry,
+    ) -> Result<bool, StoreError> {
+        let Some(tip) = element.run.and_then(|run| theirs.tips.get(&run)) else { return Ok(false) };
+        Ok(theirs.covers(element.stamp())
+            && self.includes(view, element)?
+            && !Floor::read(view)?.covers(element.stamp())
+            && !is_own(view, &tip.to_be_bytes())?)
+    }
+
+    fn includes(&self, view: &dyn Snapshot, element: &Entry) -> Result<bool, StoreError> {
+        element.block().filter(|_| element.priority > self.above).map_or(Ok(false), |id| is_own(view, &id.0))
+    }
+
+    fn stage(&self, staged: &mut Staged) {
+        staged.put(Tree::Meta, UNDELIVERED_KEY.to_vec(), self.encode_to_vec());
+    }
+}
+
+/// Returns whether this peer wrote the block whose ID begins with `id`.
+fn is_own(view: &dyn Snapshot, id: &[u8]) -> Result<bool, StoreError> {
+    let row = view.prefix(Tree::Merged, id, 1)?.pop().and_then(|(_, row)| MergedRow::decode(&row));
+    Ok(row.is_some_and(|row| row.walk == 0 && !row.is_absent))
 }
 
 impl CrdtBackend {
-    pub(super) fn on_written(&mut self, staged: &mut Staged, priority: u64) {
-        if self.undelivered_to.replace(priority).is_none() {
-            put(staged, priority - 1);
+    pub(super) fn on_written(&mut self, staged: &mut Staged, stamp: Stamp) {
+        self.last_written = stamp.priority;
+        let Some(run) = stamp.run else { return };
+        let first = || Undelivered { above: stamp.priority - 1, ..Undelivered::default() };
+        let undelivered = self.undelivered.get_or_insert_with(first);
+        if !undelivered.runs.contains(&run) {
+            undelivered.runs.push(run);
+            undelivered.stage(staged);
         }
     }
 
     /// Notes a block that has come from another peer.
-    pub(super) fn on_arrived(&self, staged: &mut Staged, stamp: Stamp) {
-        if stamp.run.is_some() && stamp.run == self.run {
-            staged.put(Tree::Meta, FORKED_KEY.to_vec(), Vec::new());
+    pub(super) fn on_arrived(&mut self, staged: &mut Staged, stamp: Stamp) {
+        if let Some(undelivered) = &mut self.undelivered
+            && stamp.run.is_some_and(|run| undelivered.runs.contains(&run))
+        {
+            undelivered.other_branch = undelivered.other_branch.max(stamp.priority);
+            undelivered.stage(staged);
         }
     }
 
     pub(super) fn on_delivered(&mut self, staged: &mut Staged, priority: u64) {
-        match self.undelivered_to {
-            Some(last) if last > priority => put(staged, priority),
-            Some(_) => {
-                self.undelivered_to = None;
-                staged.delete(Tree::Meta, UNDELIVERED_KEY.to_vec());
-            }
-            None => {}
+        if self.undelivered.take_if(|_| self.last_written <= priority).is_some() {
+            staged.delete(Tree::Meta, UNDELIVERED_KEY.to_vec());
+        } else if let Some(undelivered) = &mut self.undelivered {
+            undelivered.above = undelivered.above.max(priority);
+            undelivered.stage(staged);
         }
     }
-}
 
-fn put(staged: &mut Staged, above: u64) {
-    staged.put(Tree::Meta, UNDELIVERED_KEY.to_vec(), RowWriter::new(VERSION).int(above).finish());
+    /// Writes the pin of `element` anew, if that is its present version.
+    pub(super) fn publish_again(
+        &mut self,
+        mutation: &mut Mutation<'_>,
+        element: &Entry,
+    ) -> Result<(), StoreError> {
+        let row = mutation.staged.get(Tree::Elements, &element.key)?.as_deref().and_then(ElementRow::decode);
+        let key = ElementRow::pin_of(&element.key).filter(|_| row.is_some_and(|row| row.value.is_none()));
+        let Some(key) = key else { return Ok(()) };
+        let Some(pin) = Before::read(mutation.staged, &key)? else { return Ok(()) };
+        self.add_pending(
+            mutation,
+            Accepted { key: &key, value: Some(pin.value()), previous: Some(pin.value()) },
+        )
+    }
 }

@@ -130,12 +130,9 @@ impl Contact {
         let Some(history) = self.consensus.history() else { return };
         loop {
             sleep(PAUSE).await;
-            if history.has_forked().await.unwrap_or(false) && self.has_heard_all().await {
-                history.on_floors_known().await;
-            }
-            // A writer that this peer has not reached may have pruned, and the peers that it reaches may not know yet.
-            let has_all_floors = self.state.touch.lock().awaited(steady_now()).is_empty();
-            if has_all_floors && history.has_undelivered().await.unwrap_or(false) {
+            // A silent writer may be the only one that knows this peer's life before a return to a snapshot.
+            let misses_nobody = self.state.touch.lock().awaited(steady_now()).is_empty();
+            if misses_nobody && history.has_undelivered().await.unwrap_or(false) {
                 let mut peers = self.roster.heard();
                 peers.retain(|peer| {
                     self.network.is_rust_peer(peer) == Some(true) && self.roster.is_writer(peer)

@@ -82,13 +82,8 @@ pub trait History: Send + Sync + 'static {
     fn pack_all(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
 
     /// Waits until one of `peers` has stored all blocks that this peer has now. Returns false if that takes more than 5 s.
+    /// If this peer finds that it was put back to a snapshot, it first publishes its latest pins again.
     fn hand_over(&self, peers: Vec<PeerId>) -> BoxFuture<'_, Result<bool, StoreError>>;
-
-    /// Returns whether this peer has found that it was put back to a snapshot. No [`History::hand_over`] works then.
-    fn has_forked(&self) -> BoxFuture<'_, Result<bool, StoreError>>;
-
-    /// Ends that, because this peer has caught up with all writers since.
-    fn on_floors_known(&self) -> BoxFuture<'_, ()>;
 
     /// Returns whether this peer has written blocks that no [`History::hand_over`] has covered.
     fn has_undelivered(&self) -> BoxFuture<'_, Result<bool, StoreError>>;

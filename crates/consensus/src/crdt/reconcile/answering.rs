@@ -9,9 +9,8 @@ use super::{
     ranges::{MAX_READ, Rows, total},
 };
 use crate::crdt::{
-    BlockId, Cut, Floor,
+    BlockId, Cut, Floor, Undelivered,
     cleanup::Cleanup,
-    has_forked,
     rows::{ElementRow, MergedRow},
 };
 use cluster_core::{
@@ -152,7 +151,7 @@ impl<'a> State<'a> {
             digest: Fingerprint::load(self.view)?.digest_of_elements().to_vec(),
             is_unfinished: Unfinished::read(self.view)?.is_some(),
             has_cleanup: Cleanup::read(self.view)?.is_some(),
-            has_forked: has_forked(self.view)?,
+            has_forked: Undelivered::read(self.view)?.is_some_and(|blocks| blocks.has_forked()),
         })
     }
 }

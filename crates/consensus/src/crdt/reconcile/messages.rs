@@ -137,7 +137,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    pub(super) fn new(key: Vec<u8>, Stamp { priority, run }: Stamp) -> Self {
+    pub(in crate::crdt) fn new(key: Vec<u8>, Stamp { priority, run }: Stamp) -> Self {
         Self { key, priority, run, value: Vec::new() }
     }
 

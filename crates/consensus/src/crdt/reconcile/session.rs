@@ -9,7 +9,7 @@ use super::{
     },
     ranges::{MAX_READ, PAGE, Parts, Rows, total},
 };
-use crate::crdt::undelivered::{is_forked, undelivered_above};
+use crate::crdt::Undelivered;
 use cluster_core::{
     PeerId, UnixMillis,
     pinset::ranges::RangeDigest,
@@ -184,9 +184,10 @@ impl Session {
             }
             entries.extend(page.into_iter().filter_map(|(key, row)| rows.entry(key, &row)));
         }
-        let doubt = self.start.as_ref().map(|(_, status)| &status.floor).zip(undelivered_above(rows.view)?);
+        let doubt = self.start.as_ref().map(|(_, status)| &status.floor).zip(Undelivered::read(rows.view)?);
         let judge = |entry: &Entry| {
-            let is_forked = doubt.map(|(floor, above)| is_forked(rows.view, floor, above, entry));
+            let is_forked =
+                doubt.as_ref().map(|(floor, ours)| ours.is_covered_by_mistake(rows.view, floor, entry));
             Ok((entry.clone(), is_forked.transpose()? == Some(true)))
         };
         let judged = entries.iter().map(judge).collect::<Result<Vec<_>, StoreError>>()?;

@@ -10,11 +10,7 @@ use crate::crdt::{
 };
 use cluster_core::{
     PinKey,
-    pinset::{
-        Staged,
-        backend::Accepted,
-        mutation::{Before, Mutation},
-    },
+    pinset::{Staged, mutation::Mutation},
     ports::{
         datastore::{Snapshot, StoreError, Tree},
         history::{Progress, UNFINISHED_KEY},
@@ -179,18 +175,6 @@ impl CrdtBackend {
         if !walks.is_empty() {
             self.set_cleanup(staged, Some(Cleanup::dropping(walks)));
         }
-    }
-
-    /// Writes the pin of `element` anew, if that is its present version. The new block is above the source's floor.
-    fn publish_again(&mut self, mutation: &mut Mutation<'_>, element: &Entry) -> Result<(), StoreError> {
-        let row = mutation.staged.get(Tree::Elements, &element.key)?.as_deref().and_then(ElementRow::decode);
-        let key = ElementRow::pin_of(&element.key).filter(|_| row.is_some_and(|row| row.value.is_none()));
-        let Some(key) = key else { return Ok(()) };
-        let Some(pin) = Before::read(mutation.staged, &key)? else { return Ok(()) };
-        self.add_pending(
-            mutation,
-            Accepted { key: &key, value: Some(pin.value()), previous: Some(pin.value()) },
-        )
     }
 
     fn take_changes(
