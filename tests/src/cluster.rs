@@ -9,18 +9,9 @@ use cluster_client::{
 use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
     service::{Programs, Service},
+    waiting::pause_after,
 };
-use std::{
-    collections::BTreeMap,
-    fmt,
-    fs::File,
-    io::Read,
-    path::PathBuf,
-    time::{Duration, Instant},
-};
-
-/// Polling interval while waiting for a condition.
-const POLL: Duration = Duration::from_millis(20);
+use std::{collections::BTreeMap, fmt, fs::File, io::Read, path::PathBuf, time::Instant};
 
 /// One peer with its IPFS daemon.
 pub struct Member {
@@ -172,7 +163,7 @@ impl Cluster {
     where
         F: AsyncFn(&Member) -> Result<(bool, String)>,
     {
-        let deadline = Instant::now() + LIMIT;
+        let began = Instant::now();
         loop {
             let mut views = Vec::new();
             let mut holds = true;
@@ -187,7 +178,7 @@ impl Cluster {
             if holds {
                 return Ok(());
             }
-            if Instant::now() > deadline {
+            if began.elapsed() > LIMIT {
                 let logs = self.members.iter().map(|member| member.peer.log_text());
                 bail!(
                     "timed out waiting for: {what}\n{}\n{}",
@@ -195,7 +186,7 @@ impl Cluster {
                     logs.collect::<Vec<_>>().join("\n---\n")
                 );
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(pause_after(began.elapsed())).await;
         }
     }
 

@@ -10,6 +10,7 @@ use cluster_testkit::{
     kubo::{Kubo, KuboBinary},
     ports::{free_ports, loopback},
     service::{Programs, Service},
+    waiting::pause_after,
 };
 use std::{
     path::{Path, PathBuf},
@@ -202,7 +203,7 @@ impl ContentPeer {
             if began.elapsed() > self.limit {
                 bail!("timed out waiting for: {what}\n{}", self.peer.log_text());
             }
-            std::thread::sleep(Duration::from_millis(20));
+            std::thread::sleep(pause_after(began.elapsed()));
         }
         Ok(())
     }

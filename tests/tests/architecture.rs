@@ -65,9 +65,10 @@ const MAP: &[(&str, &[&str])] = &[
     ("full-check", &[]),
     ("quickstart", &[]),
     ("release", &[]),
+    ("same-features", &[]),
     ("service", &["daemon", "state", "config", "cli"]),
     ("follow", &["daemon", "config", "client", "cli"]),
-    ("ctl", &["client", "net", "cli", "unixfs"]),
+    ("ctl", &["client", "net", "cli", "unixfs", "same-features"]),
     (
         "testkit",
         &[
@@ -175,6 +176,48 @@ fn core_depends_on_no_runtime_network_or_engine() {
     for id in reached {
         assert!(!NOT_BELOW_CORE.contains(&names[id]), "crate core depends on {}", names[id]);
     }
+}
+
+#[test]
+fn the_two_programs_share_the_build_of_their_libraries() {
+    let libraries = |program| {
+        let output = Command::new(env!("CARGO"))
+            .args([
+                "tree",
+                "--offline",
+                "--edges=normal,build",
+                "--prefix=none",
+                "--format={p} {f}",
+                "--package",
+                program,
+            ])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let lines = String::from_utf8(output.stdout).unwrap();
+        BTreeSet::from_iter(lines.lines().map(|line| line.trim_end_matches(" (*)").to_owned()))
+    };
+    let (service, ctl) = (libraries("cluster-service"), libraries("cluster-ctl"));
+    let name = |line: &String| line.split(' ').next().unwrap().to_owned();
+    let in_both = |library: &String| service.iter().any(|line| name(line) == *library);
+    let differing = Vec::from_iter(ctl.difference(&service).map(name).filter(in_both));
+    // With the features of `cluster-service`, these would make `cluster-ctl` larger; or the other way round.
+    let meant = [
+        "aho-corasick",
+        "cluster-net",
+        "hyper",
+        "regex-automata",
+        "reqwest",
+        "rustls",
+        "tokio-rustls",
+        "tower",
+    ];
+    let others =
+        Vec::from_iter(differing.iter().filter(|name| !meant.iter().any(|start| name.starts_with(start))));
+    assert!(
+        !differing.is_empty() && others.is_empty(),
+        "add their features to crates/same-features: {others:?}"
+    );
 }
 
 #[test]

@@ -4,10 +4,11 @@ use crate::{
     CidText, PeerText,
     left_out::{is_empty, is_zero},
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One line of the response to `POST /add`: an added file or folder, or a progress update.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AddedOutput {
     /// The entry's path; empty for the wrapper folder created by `wrap-with-directory`.

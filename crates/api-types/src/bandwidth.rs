@@ -1,6 +1,7 @@
 //! Traffic between this peer and others (reference/objects.md#peers-and-health).
 
 use cluster_core::ports::swarm::Traffic;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 pub type BandwidthByProtocol = Option<BTreeMap<String, Bandwidth>>;
 
 /// Traffic of one protocol.
-#[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Bandwidth {
     /// Bytes received.

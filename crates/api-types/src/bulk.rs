@@ -1,11 +1,12 @@
 //! Types for bulk requests, which pin or unpin many CIDs at once. Go IPFS Cluster has no such requests.
 
 use crate::{CidText, PinOptions, json};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 /// The action of one line of a bulk request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BulkAction {
     /// Add or replace a pin.
@@ -16,8 +17,9 @@ pub enum BulkAction {
 }
 
 /// One line of a bulk request.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(deny_unknown_fields, extend("required" = ["cid"]))]
 pub struct BulkChange {
     /// Whether to pin or to unpin.
     pub op: BulkAction,
@@ -114,7 +116,7 @@ impl BulkChange {
 }
 
 /// The outcome of one line of a bulk request.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BulkOutcome {
     /// The 1-based line number in the request body, counting empty lines.

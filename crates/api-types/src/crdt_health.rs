@@ -2,10 +2,11 @@
 
 use crate::{CidText, Reconciling};
 use cluster_core::ports::consensus::CrdtHealth as CoreCrdtHealth;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// State of one peer's Merkle-CRDT.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CrdtHealth {
     /// The CIDs of the DAG's current heads, sorted.

@@ -5,10 +5,11 @@ use cluster_core::{
     pinset::ChangeKind,
     ports::browse_api::{Event as CoreEvent, EventPosition},
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One change of the pinset, or of a pin's status on the peer that reports it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Event {
     /// The position after this event, to resume the stream from.
@@ -18,6 +19,7 @@ pub struct Event {
     /// `pinned` (added or replaced), `unpinned` (removed), `status` (new status on this peer), `forgotten` (this peer
     /// has finished unpinning a removed pin), or `quiet` (nothing happened for a while).
     #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["pinned", "unpinned", "status", "forgotten", "quiet"]))]
     pub kind: String,
     /// The CID of the pin; missing for `quiet`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -27,6 +29,7 @@ pub struct Event {
     pub etag: Option<String>,
     /// Only for `status`: the name of the status.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "crate::schemas::status")]
     pub status: Option<String>,
 }
 

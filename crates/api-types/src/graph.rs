@@ -1,11 +1,12 @@
 //! The graph of connections (reference/objects.md#peers-and-health, reference/behaviour.md#the-connection-graph).
 
 use crate::PeerText;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Links among the peers of the cluster and their IPFS daemons.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConnectGraph {
     /// The ID of the peer that produced this graph.

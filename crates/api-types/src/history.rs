@@ -2,10 +2,11 @@
 
 use crate::{PeerText, Timestamp};
 use cluster_core::ports::history as core;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What the history of the pinset costs one peer, and what holds up its pruning.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct History {
@@ -29,7 +30,7 @@ pub struct History {
 }
 
 /// A peer that a [`History`] names.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct HistoryPeer {
@@ -43,7 +44,7 @@ pub struct HistoryPeer {
 }
 
 /// How far a peer is with receiving the pinset, in rows of the peer that sends it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Reconciling {

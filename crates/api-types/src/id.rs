@@ -1,10 +1,11 @@
 //! A peer's identity, as returned by `GET /id` (reference/objects.md#peers-and-health).
 
 use crate::{AddrText, PeerText, RaftHealth};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A cluster peer. If `error` is not empty, only `id` is valid.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Id {
     /// Its peer ID.
@@ -33,7 +34,7 @@ pub struct Id {
 }
 
 /// The IPFS daemon of a peer.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IpfsId {
     /// The daemon's own peer ID; omitted when unknown.

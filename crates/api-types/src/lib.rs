@@ -34,6 +34,7 @@ mod query;
 mod raft_health;
 mod repair;
 mod repo;
+mod schemas;
 mod status;
 mod status_lines;
 mod stream_end;

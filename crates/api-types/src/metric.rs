@@ -1,10 +1,11 @@
 //! Metrics and alerts (reference/objects.md#peers-and-health).
 
 use crate::{PeerText, Timestamp};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One metric of one peer.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Metric {
     /// Its name, such as `freespace` or `ping`.
@@ -26,7 +27,7 @@ pub struct Metric {
 }
 
 /// A metric that expired before the peer sent a new one.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Alert {
     /// The metric that expired.

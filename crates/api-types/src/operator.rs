@@ -6,10 +6,11 @@ use cluster_core::{
     pinset::removed::{KEPT_FOR, Removed},
     ports::operator_api,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Who the peer takes the client for.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Session {
     /// The name of the user or token; empty without either.
@@ -17,6 +18,7 @@ pub struct Session {
     /// Whether that is a token.
     pub token: bool,
     /// What the client may do.
+    #[schemars(schema_with = "crate::schemas::scopes")]
     pub scopes: Vec<String>,
     /// Whether the API refuses clients without a password or token.
     pub has_password: bool,
@@ -25,12 +27,13 @@ pub struct Session {
 }
 
 /// What is known of a token.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TokenInfo {
     /// Its name.
     pub name: String,
     /// What it may do.
+    #[schemars(schema_with = "crate::schemas::scopes")]
     pub scopes: Vec<String>,
     /// When it was made.
     pub created: Timestamp,
@@ -41,7 +44,7 @@ pub struct TokenInfo {
 }
 
 /// An invitation to the cluster.
-#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Invitation {
     /// The word for `init --join`. It is a secret, so `Debug` hides it.
@@ -57,7 +60,7 @@ impl std::fmt::Debug for Invitation {
 }
 
 /// A change that somebody has made.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AuditEntry {
     /// When.
@@ -81,7 +84,7 @@ pub struct AuditEntry {
 }
 
 /// What the peers have in their audit logs.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AuditTrail {
     /// The entries, newest first.
@@ -102,7 +105,7 @@ impl From<operator_api::AuditTrail> for AuditTrail {
 }
 
 /// A pin that can be restored.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RemovedPin {
     /// The pin as it was.
     pub pin: Pin,

@@ -2,10 +2,11 @@
 
 use crate::{CidText, PeerText, PinOptions, Timestamp};
 use cluster_core::PinKind;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One entry of the pinset. Missing keys get the zero values of Go IPFS Cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Pin {
     /// The options that the user chose.
     #[serde(flatten)]
@@ -15,6 +16,7 @@ pub struct Pin {
     pub cid: CidText,
     /// The type: an ordinary pin, or a part of sharded content.
     #[serde(rename = "type", with = "crate::names::kind", default = "crate::names::kind::bad")]
+    #[schemars(schema_with = "crate::schemas::kind")]
     pub kind: PinKind,
     /// The peers allocated to the pin; empty means every peer.
     #[serde(default)]

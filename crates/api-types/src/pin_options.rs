@@ -2,12 +2,13 @@
 
 use crate::{AddrText, CidText, PeerText, Timestamp};
 use cluster_core::PinMode;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 
 /// The options of a pin. When flattened into another JSON object, these fields come first, as in Go IPFS Cluster.
 /// A key with the value `null` is read like a missing one.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PinOptions {
     /// The minimum number of peers that must hold the pin. −1 means all peers, and 0 the cluster's default.
@@ -21,6 +22,7 @@ pub struct PinOptions {
     pub name: String,
     /// Recursive or direct.
     #[serde(with = "crate::names::mode")]
+    #[schemars(schema_with = "crate::schemas::mode")]
     pub mode: PinMode,
     /// Size of a shard in bytes; 0 when not sharded.
     #[serde(deserialize_with = "null_as_default")]

@@ -2,14 +2,16 @@
 
 use crate::PeerText;
 use cluster_core::ports::consensus::{RaftHealth as CoreRaftHealth, RaftRole};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A peer's Raft state. Log indexes start at 0, and are `null` if there is no such entry.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RaftHealth {
     /// The Raft node's state: `leader`, `follower`, `candidate`, `learner`, `waiting` (not yet a member), `removed`,
     /// `failed` (after a storage error) or `stopped`.
+    #[schemars(extend("enum" = ["leader", "follower", "candidate", "learner", "waiting", "removed", "failed", "stopped"]))]
     pub state: String,
     /// The leader, if the peer knows it.
     pub leader: Option<PeerText>,
@@ -40,12 +42,13 @@ pub struct RaftHealth {
 }
 
 /// A member of a Raft cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RaftMember {
     /// Its peer ID.
     pub peer: PeerText,
     /// `voter` or `learner`.
+    #[schemars(extend("enum" = ["voter", "learner"]))]
     pub role: String,
     /// How many log entries the member is behind; `null` unless reported by the leader.
     pub lag: Option<u64>,

@@ -2,10 +2,11 @@
 
 use crate::{CidText, PeerText};
 use cluster_core::ports::repair_api as core;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The answer to "is my content safe?".
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ContentHealth {
@@ -45,7 +46,7 @@ pub struct ContentHealth {
 }
 
 /// Something that keeps pins from having their copies.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Problem {
@@ -58,7 +59,7 @@ pub struct Problem {
 }
 
 /// A peer and its content.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct PeerContent {
@@ -84,7 +85,7 @@ pub struct PeerContent {
 }
 
 /// How far the drain of a peer is.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Drain {
@@ -109,7 +110,7 @@ pub struct Drain {
 }
 
 /// What a rebalance would move.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct RebalancePlan {

@@ -1,11 +1,12 @@
 //! Repositories of the IPFS daemons (reference/objects.md#peers-and-health).
 
 use crate::{CidText, PeerText};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// One block that garbage collection removed or failed to remove.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IpfsRepoGc {
     /// The removed block; `null` if there is an error.
@@ -16,7 +17,7 @@ pub struct IpfsRepoGc {
 }
 
 /// The result of garbage collection on one peer's IPFS daemon.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RepoGc {
     /// The cluster peer.
@@ -31,7 +32,7 @@ pub struct RepoGc {
 }
 
 /// The garbage collection results of all contacted peers.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GlobalRepoGc {
     /// The result of each cluster peer.

@@ -2,11 +2,12 @@
 
 use crate::{AddrText, CidText, PeerText, Timestamp, left_out::is_empty};
 use cluster_core::TrackerStatus;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Status of a pin on one peer.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PinInfoShort {
     /// Display name of the cluster peer.
     #[serde(default)]
@@ -19,6 +20,7 @@ pub struct PinInfoShort {
     pub ipfs_peer_addresses: Option<Vec<AddrText>>,
     /// The status of the pin on this peer.
     #[serde(with = "crate::names::tracker_status", default = "crate::names::tracker_status::undefined")]
+    #[schemars(schema_with = "crate::schemas::status")]
     pub status: TrackerStatus,
     /// When the pin entered this status.
     #[serde(default)]
@@ -44,7 +46,7 @@ pub struct PinInfoShort {
 }
 
 /// Status of a pin on all contacted peers.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GlobalPinInfo {
     /// The pinned content.

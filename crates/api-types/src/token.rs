@@ -1,10 +1,11 @@
 //! Bodies of `POST /token` and `POST /peers`.
 
 use crate::{AddrText, PeerText};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Response of `POST /token`.
-#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Token {
     /// The bearer token. `Debug` hides it.
@@ -18,8 +19,9 @@ impl std::fmt::Debug for Token {
 }
 
 /// Body of `POST /peers`.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(extend("required" = ["peer_id"]))]
 pub struct PeerAddBody {
     /// The peer to add.
     pub peer_id: PeerText,

@@ -1,11 +1,12 @@
 //! The response of `GET /totals`, which Go IPFS Cluster does not have.
 
 use cluster_core::ports::browse_api::Totals as CoreTotals;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Pin counts, in total and by type, status and peer. Zero counts are omitted from the maps.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Totals {
     /// The total number of pins in the pinset.

@@ -17,12 +17,14 @@ mod page;
 mod range;
 mod redirects;
 mod request;
+mod route;
 mod routing;
 mod subdomain;
 mod tar;
 mod target;
 #[cfg(test)]
 mod tests;
+mod url_path;
 
 use crate::server::{
     HttpServer,
@@ -177,7 +179,7 @@ pub(crate) fn fuzz_request(bytes: &[u8]) {
                 .is_none_or(|part| part.start < part.end && part.end <= size)
         );
     }
-    if let Ok(Some((_, to))) = redirects::apply(value, &address::names_of(target)) {
+    if let Ok(Some((_, to))) = redirects::apply(value, &url_path::names_of(target)) {
         redirects::with_query(&to, Some(target));
     }
     let request =

@@ -1,6 +1,7 @@
 //! The node's implementation of the ports. It moves all work to threads that may block.
 
 mod changes;
+mod public;
 mod upload;
 
 use crate::{
@@ -13,6 +14,7 @@ use cluster_core::{
     Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, Datastore, IpfsConnector, KeptBlocks,
+        content::UploadMessage,
         datastore::{Durability, StoreError},
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
@@ -181,8 +183,8 @@ impl ContentBlocks for Node {
         Box::pin(self.read(move |store| store.get(&cid)))
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.upload(blocks))
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.store_upload(messages))
     }
 }
 
@@ -196,8 +198,8 @@ impl KeptBlocks for Node {
         Box::pin(self.write(move |store| store.release(id.map_err(failed)?)))
     }
 
-    fn release_newest(&self, last: LongCid) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.write(move |store| store.release_newest(&last)))
+    fn release_newest(&self, root: LongCid) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.write(move |store| store.release_newest(&root)))
     }
 }
 

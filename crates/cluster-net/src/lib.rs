@@ -11,6 +11,7 @@ mod host;
 mod raft;
 mod rpc;
 mod swarm;
+mod trusted;
 mod visitor;
 
 #[cfg(test)]
@@ -26,5 +27,6 @@ pub use host::{
     SwarmError, TakeStream, heads_topic, look_up, look_up_with, txt_records,
 };
 pub use open_streams::{BoxedStream, Duplex, OpenError, OpenStreams};
-pub use swarm::{Swarm, SwarmParts, Trusted};
+pub use swarm::{Swarm, SwarmParts};
+pub use trusted::Trusted;
 pub use visitor::Visitor;

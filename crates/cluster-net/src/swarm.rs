@@ -1,6 +1,7 @@
 //! The swarm: a libp2p host, and the protocols that run on its streams.
 
 use crate::{
+    Trusted,
     bitswap::Bitswap,
     content::{ContentClient, ContentServer},
     host::{
@@ -27,9 +28,6 @@ use tokio_util::sync::CancellationToken;
 
 /// Maximum number of inbound RPCs queued before `Swarm::serve` is called. Further calls are dropped.
 const MAX_EARLY: usize = 64;
-
-/// Tells whether a peer is trusted.
-pub type Trusted = Arc<dyn Fn(&PeerId) -> bool + Send + Sync>;
 
 /// The callbacks and peer lists needed to start a `Swarm`.
 pub struct SwarmParts {

@@ -4,8 +4,10 @@ mod raft;
 
 pub use raft::RaftConfig;
 
-use crate::notation::{AnyDuration, AtLeast, HOUR, MINUTE, OptionalDuration, PeersOrStar, PositiveDuration};
-use cluster_core::PeerId;
+use crate::{
+    TrustedPeers,
+    notation::{AnyDuration, AtLeast, HOUR, MINUTE, OptionalDuration, PeersOrStar, PositiveDuration},
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
@@ -96,15 +98,6 @@ pub struct BatchingConfig {
     #[serde(with = "AtLeast::<1>")]
     #[schemars(extend("hidden" = true))]
     pub max_queue_size: u64,
-}
-
-/// Which peers may change the pinset.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TrustedPeers {
-    /// All peers (`*`).
-    Everyone,
-    /// Only this peer and the listed peers.
-    Only(Vec<PeerId>),
 }
 
 impl BatchingConfig {

@@ -97,7 +97,7 @@ mod without_effect;
 
 pub use byte_size::ByteSize;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
-pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig, TrustedPeers};
+pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig};
 pub use convert::{Conversion, ConvertError, Converted};
 pub use datastore::DatastoreConfig;
 pub use embedded::ALL_IS_PUBLIC;
@@ -112,6 +112,7 @@ pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
 pub use loading::FOLLOWER_NODE;
 pub use mistake::{Mistake, Origin, SyntaxMistake};
+pub use notation::TrustedPeers;
 pub use observations::{MetricsConfig, TracingConfig};
 pub use open_api::OpenApiError;
 pub use proxy::ProxyConfig;

@@ -6,7 +6,6 @@
 use crate::{
     address::AddressUse,
     byte_size::ByteSize,
-    consensus::TrustedPeers,
     identity::Identity,
     kind::Kind,
     mistake::{quote, wrong},
@@ -258,4 +257,13 @@ fn passwords(value: &Value) -> Result<BTreeMap<String, SecretText>, String> {
 
 fn texts(items: &[impl ToString]) -> Vec<String> {
     items.iter().map(ToString::to_string).collect()
+}
+
+/// Which peers may change the pinset.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TrustedPeers {
+    /// All peers (`*`).
+    Everyone,
+    /// Only this peer and the listed peers.
+    Only(Vec<PeerId>),
 }

@@ -1,7 +1,10 @@
 //! Reads a secret from a separate file.
 
-use crate::{mistake::wrong, secret_text::SecretText, variable};
-use cluster_core::text::{self, NotText};
+use crate::{mistake::wrong, secret_text::SecretText};
+use cluster_core::{
+    pasted::unquoted,
+    text::{self, NotText},
+};
 use std::{collections::BTreeMap, fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
 use zeroize::Zeroizing;
 
@@ -63,9 +66,15 @@ pub(crate) fn passwords(text: &str) -> Result<BTreeMap<String, SecretText>, Stri
         });
     }
     let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
-    let user = |(number, line)| match variable::pair(line) {
+    let user = |(number, line)| match pair(line) {
         Some((user, password)) => Ok((user.to_owned(), SecretText::new(password))),
         None => Err(wrong(format!("no user:password on its line {}", number + 1), expected)),
     };
     lines.map(user).collect()
+}
+
+/// Splits `name:value`. Returns `None` if there is no colon, or if either side is quoted, since it is unclear whether
+/// the quotes are meant literally.
+pub(crate) fn pair(text: &str) -> Option<(&str, &str)> {
+    text.split_once(':').filter(|(name, value)| unquoted(name).is_none() && unquoted(value).is_none())
 }

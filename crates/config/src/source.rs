@@ -6,7 +6,7 @@ mod fetch;
 mod url;
 
 pub use fetch::{FetchError, PublicFile, ReadPublicFile};
-pub use url::{SourceUrl, SourceUrlError};
+pub use url::{SourceUrl, SourceUrlError, Sourced};
 
 use crate::{
     Config,
@@ -51,15 +51,6 @@ pub enum SourceError {
         /// The URL or path that the configuration was read from.
         place: String,
     },
-}
-
-/// The origin of a remote configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sourced {
-    /// The URL.
-    pub url: SourceUrl,
-    /// The fetch error, if the cached copy was used as a fallback.
-    pub unavailable: Option<String>,
 }
 
 /// Whether to prefer the URL of a remote configuration or its locally cached copy.
@@ -111,7 +102,7 @@ pub(crate) fn read(
     let Some((text, age)) = copy.read(&url) else {
         return Err(SourceError::Fetch { url: Box::new(url), why, copy: copy.path().to_owned() });
     };
-    let age = go_duration::print(Duration::from_secs(age.as_secs()));
+    let age = go_duration::print_short(Duration::from_secs(age.as_secs()));
     tracing::warn!(
         target: "config", source = %url, %age, reason = %why,
         "cannot fetch the configuration: using the cached copy {}, saved {age} ago", copy.path().display()

@@ -4,7 +4,7 @@
 //! A quoted value is rejected if it is unclear whether the quotes are part of the value. No library for environment
 //! variables does this, or knows the `name:value` lists of Go IPFS Cluster.
 
-use crate::{kind::Kind, syntax};
+use crate::{kind::Kind, secret_file::pair, syntax};
 use cluster_core::pasted::{bare, unquoted};
 use serde_json::{Map, Value};
 
@@ -56,12 +56,6 @@ pub(crate) fn expected(kind: Kind) -> &'static str {
         Kind::Texts => "texts with a comma between two, or JSON such as [\"one\", \"two\"]",
         kind => kind.expected(),
     }
-}
-
-/// Splits `name:value`. Returns `None` if there is no colon, or if either side is quoted, since it is unclear whether
-/// the quotes are meant literally.
-pub(crate) fn pair(text: &str) -> Option<(&str, &str)> {
-    text.split_once(':').filter(|(name, value)| unquoted(name).is_none() && unquoted(value).is_none())
 }
 
 /// Splits `text` at commas and line breaks, skipping empty items.

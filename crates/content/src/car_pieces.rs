@@ -1,23 +1,17 @@
 //! Looks after pins whose blocks come in CAR files, perhaps in several (reference/behaviour.md#car-files).
 
-use crate::UploadNotice;
-use bytes::Bytes;
+use crate::checking::walk_of;
 use cid::Cid;
-use cluster_core::{
-    PinDepth,
-    ports::{
-        BoxFuture, BoxStream, ContentBlocks,
-        ipfs_connector::{ContentBlock, IpfsError, PinRequest},
-    },
+use cluster_core::ports::{
+    BoxFuture, BoxStream, ContentBlocks,
+    content::UploadMessage,
+    ipfs_connector::{IpfsError, PinRequest},
 };
-use cluster_unixfs::{
-    LongCid, cid_format,
-    links::{links, may_link},
-};
+use cluster_unixfs::{LongCid, cid_format::shorten};
 use futures_util::StreamExt;
 use parking_lot::Mutex;
 use std::{
-    collections::{HashSet, VecDeque},
+    collections::VecDeque,
     future::pending,
     sync::{Arc, OnceLock},
     time::Duration,
@@ -50,15 +44,19 @@ impl CarPieces {
     }
 
     /// Stores an upload, and notes it if it is a piece.
-    pub(crate) async fn put(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<(), IpfsError> {
+    pub(crate) async fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<(), IpfsError> {
         let root = Arc::new(OnceLock::new());
         let noted = root.clone();
-        let blocks = blocks.inspect(move |block| {
-            if let Some(UploadNotice::PieceOf(root)) = UploadNotice::of(&block.cid) {
-                _ = noted.set(root);
+        let messages = messages.inspect(move |message| {
+            if let UploadMessage::Root { cid, is_partial: true } = message {
+                shorten(cid).inspect(|root| _ = noted.set(*root));
             }
         });
-        self.local.put_blocks(blocks.boxed()).await?;
+        match self.local.upload(messages.boxed()).await {
+            // A CAR file may name its root and have no blocks.
+            Err(IpfsError::NoBlocks) if root.get().is_some() => {}
+            stored => stored?,
+        }
         if let Some(&root) = root.get() {
             let mut roots = self.roots.lock();
             roots.retain(|(known, _)| *known != root);
@@ -121,22 +119,19 @@ impl CarPieces {
     }
 
     async fn first_missing(&self, request: &PinRequest) -> Result<Option<LongCid>, IpfsError> {
-        let (mut open, mut followed) = (vec![cid_format::lengthen(&request.cid)], HashSet::new());
-        while let Some(cid) = open.pop() {
-            if request.depth == PinDepth::DIRECT || !may_link(&cid) {
-                if !self.local.has_block(cid).await? {
-                    return Ok(Some(cid));
-                }
-            } else if !followed.contains(&cid) {
-                let data = match cid_format::inlined(&cid) {
-                    Some(inlined) => Some(Bytes::copy_from_slice(inlined)),
-                    None => self.local.get_block(cid).await?,
-                };
-                let Some(data) = data else { return Ok(Some(cid)) };
-                // The attempt itself reports a block that cannot be read.
-                let links = links(&cid, &data).unwrap_or_default();
-                followed.extend((!links.is_empty()).then_some(cid));
-                open.extend(links);
+        let mut walk = walk_of(request.cid, request.depth);
+        while let Some(cid) = walk.next() {
+            // The attempt itself reports a block that is invalid.
+            if walk.follow_inlined(&cid).unwrap_or(true) {
+                continue;
+            }
+            let is_stored = if walk.needs_bytes_of(&cid) {
+                self.local.get_block(cid).await?.inspect(|data| _ = walk.follow(&cid, data)).is_some()
+            } else {
+                self.local.has_block(cid).await?
+            };
+            if !is_stored {
+                return Ok(Some(cid));
             }
         }
         Ok(None)

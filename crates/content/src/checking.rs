@@ -9,56 +9,27 @@ use cluster_core::{
         ipfs_connector::{ContentBlock, IpfsError},
     },
 };
-use cluster_unixfs::{LongCid, cid_format, links::links};
+use cluster_unixfs::{LongCid, Walk, cid_format};
 use futures_util::stream;
-use std::collections::HashSet;
 
-/// A walk over the blocks of one pin.
-pub struct Walk {
-    open: Vec<LongCid>,
-    /// The blocks whose links were added to `open`. Leaves are not remembered, so this is a small part of the DAG.
-    followed: HashSet<Vec<u8>>,
-    is_recursive: bool,
+/// Begins a walk over the blocks of a pin.
+pub fn walk_of(root: Cid, depth: PinDepth) -> Walk {
+    Walk::new(cid_format::lengthen(&root), depth != PinDepth::DIRECT)
 }
 
-impl Walk {
-    /// Begins at `root`.
-    pub fn new(root: Cid, depth: PinDepth) -> Self {
-        Self {
-            open: vec![cid_format::lengthen(&root)],
-            followed: HashSet::new(),
-            is_recursive: depth == PinDepth::RECURSIVE,
-        }
-    }
-
-    /// Reads the next block, and returns its length; `None` at the end.
-    ///
-    /// # Errors
-    /// [`IpfsError::Damaged`] if the block is missing or wrong. The next call reads it again.
-    pub async fn check_next(&mut self, blocks: &dyn ContentBlocks) -> Result<Option<usize>, IpfsError> {
-        let Some(cid) = self.peek() else { return Ok(None) };
-        let Some(data) = read_intact(blocks, cid).await? else {
-            return Err(IpfsError::Damaged { cid: cid.into(), remedy: "fetching it from another peer" });
-        };
-        self.pass(Some(&data));
-        Ok(Some(data.len()))
-    }
-
-    /// Returns the next block.
-    pub(crate) fn peek(&mut self) -> Option<LongCid> {
-        while self.open.pop_if(|cid| self.followed.contains(&cid.to_bytes())).is_some() {}
-        self.open.last().copied()
-    }
-
-    /// Goes on to the links of the next block, or without its `data` past them.
-    pub(crate) fn pass(&mut self, data: Option<&Bytes>) {
-        let (Some(cid), Some(data), true) = (self.open.pop(), data, self.is_recursive) else { return };
-        let links = links(&cid, data).unwrap_or_default();
-        if !links.is_empty() {
-            self.followed.insert(cid.to_bytes());
-            self.open.extend(links.into_iter().rev());
-        }
-    }
+/// Reads the next block of `walk`, and returns its length; `None` at the end.
+///
+/// # Errors
+/// [`IpfsError::Damaged`] if the block is missing or wrong. The next call reads it again.
+pub async fn check_next(walk: &mut Walk, blocks: &dyn ContentBlocks) -> Result<Option<usize>, IpfsError> {
+    let Some(cid) = walk.next() else { return Ok(None) };
+    let Some(data) = read_intact(blocks, cid).await? else {
+        walk.visit_next(vec![cid]);
+        return Err(IpfsError::Damaged { cid: cid.into(), remedy: "fetching it from another peer" });
+    };
+    // A block that is invalid in its codec is intact all the same.
+    _ = walk.follow(&cid, &data);
+    Ok(Some(data.len()))
 }
 
 /// Reads a block; `None` if it is missing or wrong. Kubo does not check what it reads.
@@ -77,10 +48,10 @@ pub(crate) async fn mend(
     others: &dyn ContentSource,
     (root, depth): (Cid, PinDepth),
 ) -> Result<(), IpfsError> {
-    let (mut walk, mut replaced) = (Walk::new(root, depth), 0);
+    let (mut walk, mut replaced) = (walk_of(root, depth), 0);
     let root = cid_format::lengthen(&root);
     loop {
-        let cid = match walk.check_next(blocks).await {
+        let cid = match check_next(&mut walk, blocks).await {
             Ok(None) => return Ok(()),
             Ok(Some(_)) => {
                 replaced = 0;

@@ -71,8 +71,8 @@ impl Download {
     }
 
     /// Returns the blocks that must be fetched in another way.
-    pub(crate) fn into_rest(self) -> impl Iterator<Item = LongCid> {
-        self.wanted.into_values()
+    pub(crate) fn into_rest(self) -> Vec<LongCid> {
+        self.wanted.into_values().collect()
     }
 }
 

@@ -17,15 +17,15 @@ use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, ContentSource, IpfsConnector, KeptBlocks,
+        content::UploadMessage,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
             ProgressSink, RepoStat,
         },
     },
 };
-use cluster_unixfs::LongCid;
 use cluster_unixfs::{
-    cid_format,
+    LongCid, cid_format,
     read::{Resolver, Step},
 };
 use futures_util::{FutureExt, StreamExt, future::OptionFuture, stream};
@@ -298,8 +298,8 @@ impl ContentBlocks for FetchingConnector {
         self.inner.get_block(cid)
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
-        Box::pin(self.pieces.put(blocks))
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        Box::pin(self.pieces.upload(messages))
     }
 }
 

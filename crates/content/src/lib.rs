@@ -14,12 +14,10 @@ mod missing;
 mod salvaging;
 mod small_pins;
 mod sources;
-mod upload_notice;
 
-pub use checking::{Walk, read_intact};
+pub use checking::{check_next, read_intact, walk_of};
 pub use copying::copy_content;
 pub use fetching_connector::{FetchingConnector, Strangers};
 pub use missing::Unavailable;
 pub use salvaging::salvage;
 pub use sources::{ContentHost, ContentHosts, ContentPeers, Sources};
-pub use upload_notice::UploadNotice;

@@ -13,9 +13,8 @@ use cluster_core::{
         content::{ContentBlock, SourceError},
     },
 };
-use cluster_unixfs::LongCid;
 use cluster_unixfs::{
-    cid_format,
+    LongCid, Walk, cid_format,
     links::{links, may_link},
 };
 use futures_util::{
@@ -48,11 +47,8 @@ const MAX_VAIN_DOWNLOADS: u32 = 3;
 /// The blocks of one DAG that are not stored.
 pub(crate) struct Missing {
     search: Arc<Search>,
-    /// The blocks to look at, the next one last.
-    open: Vec<LongCid>,
-    /// The blocks whose links were added to `open`. Leaves are not remembered, so this is a small part of the DAG.
-    followed: HashSet<Vec<u8>>,
-    /// The downloads that have not begun. They stand for their links in `open`.
+    walk: Walk,
+    /// The downloads that have not begun. They stand for their links in `walk`.
     downloads: Vec<Download>,
     vain_downloads: u32,
     running: FuturesUnordered<BoxFuture<'static, Step>>,
@@ -108,12 +104,11 @@ impl Missing {
         let root = cid_format::lengthen(&root);
         let (is_recursive, lacking) = (depth != PinDepth::DIRECT, Lacking::default());
         let search = Search { root, is_recursive, local, sources, lacking, root_data: OnceLock::new() };
-        let (followed, downloads, vain_downloads, running, fetched, unavailable) = Default::default();
-        let (search, open, patience) = (Arc::new(search), vec![root], Duration::MAX);
+        let (downloads, vain_downloads, running, fetched, unavailable) = Default::default();
+        let (search, walk, patience) = (Arc::new(search), Walk::new(root, is_recursive), Duration::MAX);
         Self {
             search,
-            open,
-            followed,
+            walk,
             downloads,
             vain_downloads,
             running,
@@ -165,19 +160,18 @@ impl Missing {
     fn start_steps(&mut self) {
         let may_download = self.vain_downloads < MAX_VAIN_DOWNLOADS && self.search.sources.has_outside();
         if !may_download {
-            self.open.extend(self.downloads.drain(..).flat_map(Download::into_rest));
+            self.downloads.drain(..).for_each(|download| self.walk.visit_next(download.into_rest()));
         }
         while self.running.len() < BATCHES_AT_ONCE {
             if let Some(download) = self.downloads.pop() {
                 self.running.push(self.search.clone().download(download).boxed());
-            } else if self.open.is_empty() {
-                break;
             } else {
                 let mut seen = HashSet::new();
-                let batch = self.open.drain(self.open.len().saturating_sub(self.batch_size)..).rev();
-                let batch = batch
-                    .filter(|cid| seen.insert(*cid) && !self.followed.contains(&cid.to_bytes()))
-                    .collect();
+                let batch = self.walk.by_ref().take(self.batch_size).filter(|cid| seen.insert(*cid));
+                let batch = Vec::from_iter(batch);
+                if batch.is_empty() {
+                    break;
+                }
                 self.running.push(self.search.clone().look(batch, may_download).boxed());
             }
         }
@@ -185,9 +179,9 @@ impl Missing {
 
     /// Returns whether the walk has made progress.
     fn on_looked(&mut self, Looked { found, has_progress, links, gateways }: Looked) -> bool {
-        self.open.extend(found.postponed.into_iter().rev());
+        self.walk.visit_next(found.postponed);
         for (cid, links) in links.into_iter().rev() {
-            if !self.followed.insert(cid.to_bytes()) {
+            if !self.walk.note_followed(&cid) {
                 continue;
             }
             match gateways.get(&cid).and_then(|gateway| Download::new(&**gateway, cid)) {
@@ -195,7 +189,7 @@ impl Missing {
                     download.want(links);
                     self.downloads.push(download);
                 }
-                None => self.open.extend(links.into_iter().rev()),
+                None => self.walk.visit_next(links),
             }
         }
         let bytes: usize = found.blocks.iter().map(|block| block.data.len()).sum();
@@ -207,7 +201,7 @@ impl Missing {
         if let Some(&cid) = found.missing.first() {
             if found.failure.is_some() {
                 // Going on would flood a source that is overloaded. The caller tries again after a pause.
-                self.open.clear();
+                self.walk.stop();
                 self.downloads.clear();
                 self.running.clear();
             }
@@ -220,11 +214,11 @@ impl Missing {
     fn on_downloaded(&mut self, mut download: Download, arrived: Option<Arrived>) -> bool {
         let Some(Arrived { block, is_stored }) = arrived else {
             self.vain_downloads = if download.has_worked { 0 } else { self.vain_downloads + 1 };
-            self.open.extend(download.into_rest());
+            self.walk.visit_next(download.into_rest());
             return false;
         };
         let links = self.search.links_of(&block.cid, &block.data);
-        if !links.is_empty() && self.followed.insert(block.cid.to_bytes()) {
+        if !links.is_empty() && self.walk.note_followed(&block.cid) {
             download.want(links);
         }
         self.fetched.extend((!is_stored).then_some(block));

@@ -1,6 +1,6 @@
 //! Gets as much of a damaged pin as any peer has (reference/copies.md#a-damaged-copy-on-a-peer-that-leaves).
 
-use crate::checking::{Walk, read_intact};
+use crate::checking::{read_intact, walk_of};
 use cid::Cid;
 use cluster_core::{
     PinDepth,
@@ -28,21 +28,21 @@ pub async fn salvage(
     let (sender, mut receiver) = mpsc::channel(1);
     let walk = async move {
         let (mut walk, mut gaps, mut last, mut has_sent) =
-            (Walk::new(root, depth), BTreeSet::new(), None, false);
-        while let Some(cid) = walk.peek() {
+            (walk_of(root, depth), BTreeSet::new(), None, false);
+        while let Some(cid) = walk.next() {
             let stored = read_intact(ipfs, cid).await?;
             let is_sent = with_stored || stored.is_none();
             let data = match stored {
                 Some(data) => Some(data),
                 None => others.fetch(&[cid]).await.ok().and_then(|mut sent| sent.pop()?),
             };
-            walk.pass(data.as_ref());
             let Some(data) = data else {
                 if gaps.insert(cid) && gaps.len() > MAX_GAPS {
                     return Err(IpfsError::NobodyHas(cid.into()));
                 }
                 continue;
             };
+            _ = walk.follow(&cid, &data);
             let block = ContentBlock { cid, data };
             if cid == lengthen(&root) {
                 last = Some(block.clone());

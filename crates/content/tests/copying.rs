@@ -5,7 +5,11 @@ use bytes::Bytes;
 use cluster_content::copy_content;
 use cluster_core::{
     PinDepth,
-    ports::{BoxFuture, BoxStream, ContentBlocks, content::ContentBlock, ipfs_connector::IpfsError},
+    ports::{
+        BoxFuture, BoxStream, ContentBlocks,
+        content::{ContentBlock, UploadMessage, UploadRoots},
+        ipfs_connector::IpfsError,
+    },
 };
 use cluster_testkit::content::FileBlocks;
 use cluster_unixfs::LongCid;
@@ -30,10 +34,11 @@ impl ContentBlocks for Stored {
         }))
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
-            let blocks: Vec<_> = blocks.collect().await;
-            self.0.lock().unwrap().extend(blocks);
+            let blocks: Vec<_> = messages.collect().await;
+            let mut roots = UploadRoots::default();
+            self.0.lock().unwrap().extend(blocks.into_iter().filter_map(|message| roots.note(message)));
             Ok(())
         })
     }

@@ -2,7 +2,6 @@
 //! protection once the root is pinned, or after giving up on the pin (reference/behaviour.md#blocks-on-their-way).
 
 use crate::pages::read_store;
-use cluster_content::UploadNotice;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, UnixMillis,
     pinset::{TrackedState, read},
@@ -68,14 +67,20 @@ impl BlockRelease {
         Ok(())
     }
 
-    /// Returns whether the root of an upload has been pinned recursively since the upload ended.
+    /// Returns whether all roots of an upload have been pinned recursively since the upload ended.
     async fn is_pinned(&self, stream: &KeptStream) -> Result<bool, ApiError> {
-        let (Some(root), ended) = (root_of(stream), stream.ended) else { return Ok(false) };
+        let (roots, ended) = (Vec::from_iter(roots_of(stream)), stream.ended);
         read_store(&self.store, move |store| {
-            let (view, key) = (store.snapshot()?, PinKey::from_cid(&root));
-            let is_whole = read::pin(&*view, &key)?.is_some_and(|(pin, _)| pin.depth == PinDepth::RECURSIVE);
-            let row = read::tracker_row(&*view, &key)?;
-            Ok(is_whole && row.is_some_and(|row| row.state == TrackedState::Pinned && row.since >= ended))
+            let view = store.snapshot()?;
+            roots.iter().try_fold(!roots.is_empty(), |all, root| {
+                let key = PinKey::from_cid(root);
+                let is_whole =
+                    read::pin(&*view, &key)?.is_some_and(|(pin, _)| pin.depth == PinDepth::RECURSIVE);
+                let row = read::tracker_row(&*view, &key)?;
+                Ok(all
+                    && is_whole
+                    && row.is_some_and(|row| row.state == TrackedState::Pinned && row.since >= ended))
+            })
         })
         .await
     }
@@ -96,7 +101,7 @@ impl BlockRelease {
                 break;
             }
             for pin in page.into_iter().filter_map(|tracked| tracked.pin) {
-                late.retain(|stream| root_of(stream) != Some(pin.cid));
+                late.retain(|stream| roots_of(stream).all(|root| root != pin.cid));
                 if late.iter().any(|stream| may_need(&pin, stream.ended))
                     && self.ipfs.has_block(lengthen(&pin.cid)).await?
                 {
@@ -108,12 +113,9 @@ impl BlockRelease {
     }
 }
 
-/// Returns the root that the last block of `stream` is or names.
-pub(crate) fn root_of(stream: &KeptStream) -> Option<Cid> {
-    stream.last.and_then(|last| match UploadNotice::of(&last) {
-        Some(UploadNotice::PieceOf(root)) => Some(root),
-        _ => shorten(&last),
-    })
+/// Lists the roots of an upload that can be pinned.
+pub(crate) fn roots_of(stream: &KeptStream) -> impl Iterator<Item = Cid> {
+    stream.roots.iter().filter_map(shorten)
 }
 
 fn may_need(pin: &Pin, ended: UnixMillis) -> bool {

@@ -4,8 +4,7 @@
 mod trusting;
 
 use crate::{
-    Informers, IpfsWatch, MetricsBoard, confirming::NO_SUCH_METHOD, pinset_reader::PinsetReader,
-    roster::Roster,
+    Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, question::NO_SUCH_METHOD, roster::Roster,
 };
 use cluster_core::{
     Keypair, PeerId,

@@ -1,6 +1,6 @@
 //! Asks other peers to confirm their copies (reference/copies.md#the-release-rule).
 
-use crate::{IpfsWatch, Witnesses, roster::Roster, status::PinCall};
+use crate::{IpfsWatch, Witnesses, question::NO_SUCH_METHOD, roster::Roster, status::PinCall};
 use cluster_core::{
     PeerId, PinKey, TrackerStatus,
     ports::{
@@ -15,9 +15,6 @@ use std::sync::Arc;
 
 /// Number of pins in one call. The other peer's IPFS daemon must look them all up within the call's time limit.
 pub(crate) const PINS_PER_CALL: usize = 512;
-
-/// How an older release answers a method that it lacks.
-pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
 
 /// Collects the confirmations without which no copy is given up.
 #[derive(Clone)]

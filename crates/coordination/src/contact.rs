@@ -5,7 +5,7 @@ mod lost_blocks;
 mod watching;
 
 use crate::{
-    ClusterFacts, Informers,
+    ClusterFacts, ContactConfig, Informers,
     inventory::Inquiry,
     pinset_reader::PinsetReader,
     roster::{REMOVED, Roster},
@@ -47,17 +47,6 @@ const PINNING_AGAIN: Duration = Duration::from_secs(1);
 const ASKED_AT_ONCE: usize = 32;
 
 const RECEIVING: &str = "this peer is still receiving the pinset: `cluster-ctl history` shows the progress";
-
-/// The settings of [`Contact`].
-#[derive(Debug, Clone, Copy, Default)]
-pub struct ContactConfig {
-    /// How long anything waits for a silent peer (`catch_up_timeout`).
-    pub patience: Duration,
-    /// How often Go peers announce their heads (`rebroadcast_interval`).
-    pub announce_interval: Duration,
-    /// Whether this peer is to join a cluster, so that it is not alone even if it knows nobody.
-    pub joins: bool,
-}
 
 /// This peer's contact with the other writers.
 pub struct Contact {
@@ -231,7 +220,7 @@ impl Contact {
     /// Why it may not.
     pub(crate) async fn until_garbage_is_known(&self) -> Result<(), String> {
         if !self.until_in_touch(COLLECTION_WAITS).await {
-            let patience = go_duration::print(self.config.patience);
+            let patience = go_duration::print_short(self.config.patience);
             return Err(format!(
                 "no garbage is collected for up to {patience} (catch_up_timeout): {}",
                 self.why_behind()

@@ -4,16 +4,13 @@ mod inviting;
 mod questions;
 mod tokens;
 
-pub(crate) use questions::UNKNOWN_QUESTION;
-pub use questions::{PeerSettings, Question};
-
 use crate::{
-    ClusterFacts, Pinning, Pruning, Twins, inventory::Inventory, pages, pinset_reader::PinsetReader,
-    roster::Roster,
+    ClusterFacts, OperatorConfig, Pinning, Pruning, Twins, inventory::Inventory, pages,
+    pinset_reader::PinsetReader, roster::Roster,
 };
 use bytes::Bytes;
 use cluster_core::{
-    ClusterSecret, Multiaddr, Pin, PinKey,
+    Multiaddr, Pin, PinKey,
     access::{Caller, Grant, Scopes},
     pinset::removed::{self, Removed},
     ports::{
@@ -26,21 +23,8 @@ use cluster_core::{
 };
 use cluster_runtime::now;
 use cluster_unixfs::LongCid;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 use zeroize::Zeroizing;
-
-/// The settings of the [`Operator`].
-#[derive(Debug, Clone, Default)]
-pub struct OperatorConfig {
-    /// The cluster secret, for invitations.
-    pub secret: Option<ClusterSecret>,
-    /// What this peer tells of its settings.
-    pub settings: PeerSettings,
-    /// The folder of the audit log.
-    pub audit_folder: PathBuf,
-    /// Where this peer's gateway listens, if it has one.
-    pub gateway: Option<Multiaddr>,
-}
 
 /// Implements [`OperatorApi`].
 pub(crate) struct Operator {

@@ -1,4 +1,4 @@
-//! The `Peer` type: its settings and dependencies, and the types that do its work.
+//! The `Peer` type: it makes the types that do the work, and connects them.
 
 mod browse_api;
 mod calls;
@@ -7,119 +7,26 @@ mod membership_api;
 mod repair_api;
 
 use crate::{
-    ClusterFacts, Confirming, Contact, ContactConfig, GoRepair, Informers, IpfsWatch, Measuring, Membership,
-    MetricsBoard, Pinning, Pruning, Repairs, TrackerPort, Twins,
+    ClusterFacts, Confirming, Contact, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts,
+    Pinning, Pruning, Repairs, Twins,
     adding::Adding,
     audit_log::AuditLog,
     contact,
     health::Health,
     inventory::Inventory,
     membership::Departure,
-    operator::{Operator, OperatorConfig},
+    operator::Operator,
     pinning::CompleteCopies,
     pinset_reader::PinsetReader,
     roster::Roster,
     status::{ClusterStatus, LocalStatus},
 };
 use cluster_core::{
-    Keypair, PeerId, ReplicationFactors,
     facts::Facts,
-    planner::PlannerConfig,
-    ports::{Consensus, ContentSource, Datastore, HeadsExchange, IpfsConnector, Members, Network, Rpc},
-    tracker::InFlight,
-    trust::TrustSet,
+    ports::{HeadsExchange, IpfsConnector},
 };
 use cluster_names::Resolver;
-use std::{
-    path::PathBuf,
-    sync::{Arc, Weak},
-    time::Duration,
-};
-use tokio::sync::watch;
-
-/// Which peers are eligible when pins are allocated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum PlaceOn {
-    /// All peers.
-    #[default]
-    All,
-    /// Trusted peers only.
-    Trusted,
-    /// Untrusted peers only.
-    Untrusted,
-}
-
-/// The identity and settings of one peer.
-#[derive(Debug, Clone)]
-pub struct PeerConfig {
-    /// This peer's ID.
-    pub id: PeerId,
-    /// This peer's display name.
-    pub peername: String,
-    /// The software version that this peer runs.
-    pub version: &'static str,
-    /// Whether this peer is a follower: it refuses writes and reports only its own status.
-    pub follower: bool,
-    /// Replication factors for pins that do not set their own.
-    pub replication: ReplicationFactors,
-    /// When and how fast copies move.
-    pub planner: PlannerConfig,
-    /// Names of the metrics that decide which peers get a pin, the most important first.
-    pub allocate_by: Vec<String>,
-    /// Which peers pins may be allocated to.
-    pub place_on: PlaceOn,
-    /// Time between two pings. A peer that has just joined counts as a member for twice this time, even before its
-    /// first ping.
-    pub ping_interval: Duration,
-    /// How long this peer waits to hear from the others.
-    pub contact: ContactConfig,
-    /// Directory for temporary files, used when data is too large for memory.
-    pub scratch: PathBuf,
-    /// Settings for invitations, the audit log and the like.
-    pub operator: OperatorConfig,
-}
-
-/// The components that a `Peer` depends on.
-pub struct PeerParts {
-    /// Replicates pinset changes across the cluster (Merkle-CRDT or Raft).
-    pub consensus: Arc<dyn Consensus>,
-    /// The list of members, if the consensus keeps one, as Raft does.
-    pub members: Option<Arc<dyn Members>>,
-    /// Whether the pinset can be read yet.
-    pub ready: watch::Receiver<bool>,
-    /// The key of this peer.
-    pub key: Keypair,
-    /// The set of trusted peers.
-    pub trust: Arc<TrustSet>,
-    /// The store with the pinset.
-    pub store: Arc<dyn Datastore>,
-    /// The IPFS daemon.
-    pub ipfs: Arc<dyn IpfsConnector>,
-    /// Supplies verified blocks from the other peers.
-    pub others: Arc<dyn ContentSource>,
-    /// Resolves `/ipns/` paths for an embedded node. Kubo does that itself.
-    pub names: Option<Resolver>,
-    /// The daemon's last known identity.
-    pub watch: IpfsWatch,
-    /// Submits changes of a pin's tracking state to the pinset's writer thread.
-    pub tracker: Arc<dyn TrackerPort>,
-    /// The tracker's in-flight requests to the IPFS daemon.
-    pub in_flight: InFlight,
-    /// Connections to other peers.
-    pub network: Arc<dyn Network>,
-    /// Calls to other peers.
-    pub rpc: Arc<dyn Rpc>,
-    /// The metrics that peers broadcast.
-    pub metrics: MetricsBoard,
-    /// Broadcasts this peer's metrics. It is notified when a stream of blocks or a garbage collection ends, because
-    /// that changes the free space.
-    pub informers: Informers,
-    /// Answers peers that request the heads of the DAG.
-    pub heads: Arc<dyn HeadsExchange>,
-    /// Sequence number of the last batch committed to the store. Readers of the change feed watch it to learn
-    /// of new changes.
-    pub batches: watch::Receiver<u64>,
-}
+use std::sync::{Arc, Weak};
 
 /// One peer. It implements the ports through which clients and other peers call it, and passes each call to one of its
 /// fields. No field knows the `Peer`.

@@ -1,7 +1,7 @@
 //! Reads this peer's copies from Kubo at an even pace, and marks the damaged ones (reference/copies.md#the-scrub).
 
 use crate::{TrackerPort, pages::read_store};
-use cluster_content::Walk;
+use cluster_content::{check_next, walk_of};
 use cluster_core::{
     Pin,
     pinset::{
@@ -82,9 +82,9 @@ impl Scrub {
         per_byte: f64,
         owed: &mut Duration,
     ) -> Result<(), IpfsError> {
-        let (mut walk, key) = (Walk::new(pin.cid, pin.depth), pin.key());
+        let (mut walk, key) = (walk_of(pin.cid, pin.depth), pin.key());
         let result = loop {
-            match round(walk.check_next(&*self.ipfs)).await {
+            match round(check_next(&mut walk, &*self.ipfs)).await {
                 Ok(Some(length)) => {
                     *owed += Duration::from_secs_f64(per_byte * length as f64).min(self.interval)
                 }

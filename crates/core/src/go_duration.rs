@@ -115,6 +115,13 @@ pub fn print(duration: Duration) -> String {
     }
 }
 
+/// Like [`print`], but without the zeros at the end, for people: `30m`, not `30m0s`.
+pub fn print_short(duration: Duration) -> String {
+    let text = print(duration);
+    let zeros = ["h0m0s", "m0s"].into_iter().find(|end| text.ends_with(end)).map_or(0, |end| end.len() - 1);
+    text[..text.len() - zeros].to_owned()
+}
+
 /// Formats `nanos / scale` as a decimal number without trailing zeros.
 fn decimal(nanos: u128, scale: u128) -> String {
     let (whole, fraction) = (nanos / scale, nanos % scale);

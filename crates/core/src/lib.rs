@@ -33,6 +33,7 @@ pub mod time;
 pub mod touch;
 pub mod tracker;
 pub mod trust;
+pub mod upload_notice;
 
 pub use backoff::Backoff;
 pub use cid::Cid;

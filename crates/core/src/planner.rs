@@ -6,6 +6,7 @@
 
 mod balance;
 mod census;
+mod config;
 mod engine;
 mod liveness;
 mod progress;
@@ -15,7 +16,8 @@ mod sweep;
 
 pub use balance::Balance;
 pub use census::Census;
-pub use engine::{Planner, PlannerConfig, Repair};
+pub use config::PlannerConfig;
+pub use engine::{Planner, Repair};
 pub use liveness::{Candidacy, Role, Seen, Situation};
 pub use progress::{Obstacle, Progress, Stuck};
 pub use spaces::{PeerSpace, PeerSpaces};

@@ -14,6 +14,7 @@ pub mod ipfs_connector;
 mod ipfs_error;
 mod ipfs_path;
 pub mod kept_blocks;
+mod long_cid;
 pub mod members;
 pub mod operator_api;
 mod peer_info;
@@ -48,4 +49,4 @@ use std::{future::Future, pin::Pin};
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A boxed stream that may move between threads.
-pub type BoxStream<'a, T> = Pin<Box<dyn futures_core::Stream<Item = T> + Send + 'a>>;
+pub type BoxStream<'a, T> = Pin<Box<dyn futures_util::Stream<Item = T> + Send + 'a>>;

@@ -12,7 +12,8 @@ mod state;
 
 pub use config::{ConfigCommand, ConfigConvert, ConfigOptions};
 pub use error::CommandError;
-pub use ipfs::{IpfsCommand, NodeCommandError};
+pub use error::NodeCommandError;
+pub use ipfs::IpfsCommand;
 pub use prepare::prepare;
 pub use state::StateOptions;
 

@@ -17,11 +17,13 @@ mod tuning;
 
 pub use memory_budget::MemoryBudget;
 
-use crate::folder_lock::FolderLock;
-use crate::gate::Gate;
-use crate::stored_key::KeyForm;
-use crate::sync_failure::{self, SyncFailure};
-use crate::{EngineKind, OpenError, durable_file, engine_marker};
+use crate::{
+    EngineKind, OpenError, durable_file, engine_marker,
+    folder_lock::FolderLock,
+    gate::Gate,
+    stored_key::KeyForm,
+    sync_failure::{self, SyncFailure},
+};
 use cluster_core::ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree, Write};
 use commit_marker::CommitMarker;
 use deletion_markers::DeletionMarkers;
@@ -31,10 +33,14 @@ use fjall_snapshot::{FjallSnapshot, View};
 use layout::Space;
 use parking_lot::{Mutex, MutexGuard};
 use private_formats::{journal, missing_files, table_check, version};
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
 
 /// After a failed write, [`Datastore::recover`] first writes at least this many bytes, to test whether the disk accepts
 /// data again.
@@ -129,7 +135,8 @@ impl FjallStore {
                 Err(error) => return Err(error.into()),
             }
         }
-        let opened = Engine::open(&database, budget, keys, Arc::clone(&lock), complete);
+        let opened = Engine::open(&database, budget, keys, Arc::clone(&lock), complete)
+            .and_then(|opened| large_batch::complete(opened, folder));
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&failure, error))?;
         missing_files::note_open(folder)?;
         if !complete {
@@ -309,7 +316,8 @@ impl Datastore for FjallStore {
         self.gate.probe(PROBE_LEN.max(sync_failure::largest(&journal::list(&database)?)))?;
         self.gate.drop_failed(Opened::is_read)?;
         self.failure.rewrite_files(&journal::list(&database)?)?;
-        let opened = Engine::open(&database, self.budget, self.keys, Arc::clone(&self.lock), true);
+        let opened = Engine::open(&database, self.budget, self.keys, Arc::clone(&self.lock), true)
+            .and_then(|opened| large_batch::complete(opened, &self.folder));
         let (engine, last) = opened.inspect_err(|error| note_disk_error(&self.failure, error))?;
         *writer = synced(last);
         self.gate.reopen(Opened::new(engine, last));

@@ -26,9 +26,9 @@ use cluster_core::{
     PinDepth,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, IpfsConnector, KeptBlocks,
+        content::UploadMessage,
         ipfs_connector::{
-            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
-            RepoStat,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink, RepoStat,
         },
     },
 };
@@ -154,9 +154,9 @@ impl ContentBlocks for Kubo {
         Box::pin(self.read_block(cid))
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
-            let put = self.put(blocks).await;
+            let put = self.put(messages).await;
             if let Some(metrics) = &self.metrics {
                 metrics.blocks_put.inc();
                 metrics.blocks_put_errors.inc_by(u64::from(put.is_err()));

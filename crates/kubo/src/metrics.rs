@@ -40,9 +40,9 @@ pub struct KuboMetrics {
     pub(crate) pin_add: IntCounter,
     /// Pins that failed.
     pub(crate) pin_add_errors: IntCounter,
-    /// Number of uploads (`put_blocks` calls) to the daemon.
+    /// Number of uploads to the daemon.
     pub(crate) blocks_put: IntCounter,
-    /// Number of uploads (`put_blocks` calls) that failed.
+    /// Number of uploads that failed.
     pub(crate) blocks_put_errors: IntCounter,
     /// Blocks that the daemon has stored.
     pub(crate) blocks_added: IntCounter,

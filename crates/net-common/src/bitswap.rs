@@ -27,6 +27,7 @@ mod message;
 mod ordered_map;
 mod out_stream;
 mod read_ahead;
+mod request;
 mod schema;
 mod session;
 mod shared;
@@ -34,12 +35,13 @@ mod strangers;
 mod want_list;
 mod want_writer;
 
-pub use asks::{Answer, Answers, MAX_ASKED};
+pub use asks::{Answer, MAX_ASKED};
 pub use counters::BitswapCounters;
 pub use dialect::{IDS, PROTOCOLS as BITSWAP_PROTOCOLS};
 pub use exchange::Bitswap;
 pub use frame::FrameReader;
 pub use message::WantKind;
+pub use request::Answers;
 pub use schema::fields;
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ mod faults;
 mod ipfs;
 mod machine;
 mod meetings;
+mod model;
 mod network;
 mod promises;
 mod recovery;
@@ -22,7 +23,7 @@ mod using;
 mod verdict;
 mod world;
 
-pub use world::Tally;
+pub use model::Tally;
 
 use crate::simulation::{Simulation, Trace};
 use anyhow::{Context, Result};

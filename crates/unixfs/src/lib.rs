@@ -67,6 +67,7 @@ mod options;
 pub mod read;
 mod symlink;
 mod tree;
+mod walk;
 
 pub use attributes::{Attributes, Mtime};
 pub use block::{Block, Link};
@@ -84,3 +85,4 @@ pub use options::{
 };
 pub use symlink::symlink;
 pub use tree::{FinishedFolder, FolderOutput, Folders, Tree, TreeError};
+pub use walk::Walk;

@@ -1,11 +1,14 @@
-//! Which content a request names, by its host and its path (reference/gateway.md#hosts).
+//! Which content a request names, and under which host (reference/gateway.md#hosts).
 
-use super::{error::GatewayError, headers::in_path, subdomain};
-use cluster_names::{Domain, IpnsName};
+use super::{error::GatewayError, url_path::path_of};
+use cluster_core::{PeerId, parse_cid};
+use cluster_names::IpnsName;
 use cluster_unixfs::LongCid;
 use http::{StatusCode, header, request::Parts};
-use percent_encoding::{CONTROLS, percent_decode_str, utf8_percent_encode};
 use std::fmt;
+
+/// The longest label that DNS allows.
+pub(super) const MAX_LABEL: usize = 63;
 
 /// A root and a path below it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,84 +66,11 @@ impl<'a> Host<'a> {
     }
 }
 
-impl Route {
-    /// Reads a request for one of the gateway's own hosts, or for a host without a DNSLink.
-    pub(super) fn of(head: &Parts, subdomain_hosts: &[String]) -> Result<Self, GatewayError> {
-        let (host, mut names) = (Host::of(head), names_of(head.uri.path()));
-        if let Some(subdomain) = host.as_ref().and_then(|host| subdomain::split(host, subdomain_hosts)) {
-            return subdomain.route(head, names);
-        }
-        let texts: Vec<_> =
-            names.iter().take(5).map(|name| String::from_utf8_lossy(name).into_owned()).collect();
-        let (namespace, text) = match texts.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-            ["routing", "v1", ..] => return Ok(Self::Routing(texts[2..].to_vec())),
-            ["ipfs" | "ipns"] => return of_link(head).ok_or(GatewayError::NoContentPath),
-            [namespace @ ("ipfs" | "ipns"), text, ..] => (namespace, text),
-            _ => return Err(GatewayError::NoContentPath),
-        };
-        let root = Root::read(namespace, text)?;
-        names.drain(..2);
-        if let Some(host) = host.filter(|host| subdomain::is_listed(host.name, subdomain_hosts)) {
-            return subdomain::redirect(head, &root, host.whole, &names);
-        }
-        // A peer ID is case-sensitive and too long for a subdomain, so its CID is the usual form.
-        if matches!(root, Root::Name(IpnsName::Key(_))) && text.starts_with(['1', 'Q']) {
-            return Ok(Self::Redirect(StatusCode::FOUND, format!("{root}{}", rest_of_url(head, &names))));
-        }
-        if names.is_empty() && !head.uri.path().ends_with('/') && head.headers.contains_key("service-worker")
-        {
-            return Err(GatewayError::ServiceWorker);
-        }
-        Ok(Self::Content(Address { origin: Origin::Shared, root, names }.into()))
-    }
-
-    /// Reads a request for a host that has a DNSLink. All paths belong to the site.
-    pub(super) fn of_website(head: &Parts, host: &Host<'_>, domain: Domain) -> Self {
-        let (origin, root) = (Origin::Website(host.whole.to_owned()), Root::Name(IpnsName::Domain(domain)));
-        Self::Content(Address { origin, root, names: names_of(head.uri.path()) }.into())
-    }
-}
-
-/// Answers `/ipfs/?uri=ipfs://…`, which a browser asks for if the gateway handles its `ipfs:` links.
-fn of_link(head: &Parts) -> Option<Route> {
-    let (_, link) = form_urlencoded::parse(head.uri.query()?.as_bytes()).find(|(key, _)| key == "uri")?;
-    let (scheme, rest) = link.split_once("://").filter(|(scheme, _)| matches!(*scheme, "ipfs" | "ipns"))?;
-    let location = format!("/{scheme}/{}", utf8_percent_encode(rest, CONTROLS));
-    Some(Route::Redirect(StatusCode::MOVED_PERMANENTLY, location))
-}
-
-/// Decodes a path, and returns its names without `.` and `..`. So a path has one form, which denylists rely on.
-pub(super) fn names_of(path: &str) -> Vec<Vec<u8>> {
-    let mut names = Vec::new();
-    for name in percent_decode_str(path).collect::<Vec<u8>>().split(|byte| *byte == b'/') {
-        match name {
-            b"" | b"." => {}
-            b".." => drop(names.pop()),
-            _ => names.push(name.to_vec()),
-        }
-    }
-    names
-}
-
-/// Returns `/a/b` for two names, and nothing for none.
-pub(super) fn path_of(names: &[Vec<u8>]) -> String {
-    names.iter().map(|name| format!("/{}", in_path(name))).collect()
-}
-
-/// Returns the path of `names` with the request's final slash and query.
-pub(super) fn rest_of_url(head: &Parts, names: &[Vec<u8>]) -> String {
-    let slash = if head.uri.path().ends_with('/') { "/" } else { "" };
-    let query = head.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-    format!("{}{slash}{query}", path_of(names))
-}
-
 impl Root {
     pub(super) fn read(namespace: &str, text: &str) -> Result<Self, GatewayError> {
         let (root, expected) = match namespace {
             "ipfs" => (text.parse().ok().map(Self::Cid), "a CID"),
-            _ => {
-                (text.parse().ok().or_else(|| subdomain::name_in(text)).map(Self::Name), "a key or a domain")
-            }
+            _ => (text.parse().ok().or_else(|| name_in(text)).map(Self::Name), "a key or a domain"),
         };
         root.ok_or_else(|| GatewayError::Path { path: format!("/{namespace}/{text}"), expected })
     }
@@ -172,4 +102,14 @@ impl Address {
             _ => path_of(&self.names),
         }
     }
+}
+
+/// Reads a domain that is written as one label, or a key in a CID with the wrong codec.
+fn name_in(label: &str) -> Option<IpnsName> {
+    if label.len() > MAX_LABEL * 2 {
+        return None;
+    }
+    let key = parse_cid(label).ok().and_then(|cid| PeerId::from_multihash(*cid.hash()).ok());
+    let domain = || label.split("--").map(|part| part.replace('-', ".")).collect::<Vec<_>>().join("-");
+    key.map(IpnsName::Key).or_else(|| domain().parse().ok())
 }

@@ -11,10 +11,8 @@ use crate::server::reply::Reply;
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_core::ports::ipfs_connector::IpfsError;
-use cluster_unixfs::LongCid;
 use cluster_unixfs::{
-    Block, car, cid_format,
-    links::links,
+    Block, LongCid, Walk, car, cid_format,
     read::{Content, FileReader, FolderReader, Step, inspect},
 };
 use futures_util::{StreamExt, stream};
@@ -46,9 +44,9 @@ pub(super) fn answer(
     let mut reply = unless_cached(&request.head.headers, &etag, || {
         let header =
             car::car_header(&[cid]).map_err(|error| IpfsError::BadContent { cause: error.to_string() })?;
-        let walk = Walk::new(target, options, blocks)?;
-        let pieces = stream::try_unfold(walk, async |mut walk| {
-            Ok::<_, GatewayError>(walk.next_piece().await?.map(|piece| (piece, walk)))
+        let body = CarBody::new(target, options, blocks)?;
+        let pieces = stream::try_unfold(body, async |mut body| {
+            Ok::<_, GatewayError>(body.next_piece().await?.map(|piece| (piece, body)))
         });
         Ok::<_, GatewayError>(Reply::new(Body::from_stream(stream::iter([Ok(header.into())]).chain(pieces))))
     })?;
@@ -63,7 +61,7 @@ pub(super) fn answer(
     Ok(reply)
 }
 
-struct Walk {
+struct CarBody {
     blocks: Blocks,
     /// The blocks of the path and its target, the next one last.
     path: Vec<LongCid>,
@@ -76,8 +74,7 @@ struct Walk {
 
 /// The blocks below the target that are still to be sent.
 enum Remaining {
-    /// These with all that they link to, the next one last.
-    All(Vec<LongCid>),
+    All(Walk),
     File(Box<FileReader>),
     Folder(FolderReader),
 }
@@ -100,17 +97,22 @@ impl Sent {
     }
 }
 
-impl Walk {
+impl CarBody {
     fn new(target: Target, options: CarOptions, blocks: Blocks) -> Result<Self, GatewayError> {
         let Target { cid, block, proof: mut path, .. } = target;
         let content = inspect(&cid, &block).map(|inspected| inspected.content);
         let mut below = match (options.scope, content) {
-            (Scope::All, _) => Remaining::All(links(&cid, &block)?.into_iter().rev().collect()),
             (Scope::Entity, Ok(Content::File(size))) => {
                 Remaining::File(Box::new(FileReader::new(&cid, options.bytes_of(size))))
             }
             (Scope::Entity, Ok(Content::Folder)) => Remaining::Folder(FolderReader::new(&cid)),
-            _ => Remaining::All(Vec::new()),
+            (scope, _) => {
+                // `sent` decides about repeats, in limited memory. The target itself comes with the path.
+                let mut walk = Walk::new(cid, scope == Scope::All).repeating();
+                walk.stop();
+                walk.follow(&cid, &block)?;
+                Remaining::All(walk)
+            }
         };
         if cid_format::inlined(&cid).is_none() {
             path.extend((path.last() != Some(&cid)).then_some(cid));
@@ -147,7 +149,7 @@ impl Walk {
             let on_path = self.path.pop();
             let next = match (on_path, &mut self.below) {
                 (Some(cid), _) => Step::Need(cid),
-                (None, Remaining::All(open)) => open.pop().map_or(Step::End, Step::Need),
+                (None, Remaining::All(walk)) => walk.next().map_or(Step::End, Step::Need),
                 (None, Remaining::File(reader)) => without_item(reader.step()?),
                 (None, Remaining::Folder(reader)) => without_item(reader.step()?),
             };
@@ -163,7 +165,7 @@ impl Walk {
             let data = self.blocks.get(cid).await?;
             match &mut self.below {
                 _ if on_path.is_some() => {}
-                Remaining::All(open) => open.extend(links(&cid, &data)?.into_iter().rev()),
+                Remaining::All(walk) => walk.follow(&cid, &data)?,
                 Remaining::File(reader) => reader.supply(data.clone())?,
                 Remaining::Folder(reader) => reader.supply(data.clone())?,
             }

@@ -2,7 +2,7 @@
 
 use super::{
     Gateway,
-    address::{Address, Origin, Root, names_of, path_of},
+    address::{Address, Origin, Root},
     answer,
     blocks::Blocks,
     error::GatewayError,
@@ -12,6 +12,7 @@ use super::{
     request::{Format, GatewayRequest, invalid},
     routing,
     target::follow,
+    url_path::{names_of, path_of},
 };
 use crate::server::reply::Reply;
 use cluster_names::IpnsName;

@@ -1,6 +1,9 @@
 //! Why the gateway does not send what was asked for.
 
-use super::{headers::set, redirects::RedirectsError, request::RECORD_TYPE};
+use super::{
+    headers::{RECORD_TYPE, set},
+    redirects::RedirectsError,
+};
 use crate::server::{reply::Reply, request_body::BodyError};
 use cluster_core::ports::{content::SourceError, ipfs_connector::IpfsError};
 use cluster_names::{KeepError, NameError, RecordError};

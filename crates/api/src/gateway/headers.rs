@@ -8,6 +8,8 @@ use http::{
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_encode};
 use std::time::Duration;
 
+pub(super) const RECORD_TYPE: &str = "application/vnd.ipfs.ipns-record";
+
 /// All characters but those that never have a meaning in a URL.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 

@@ -1,9 +1,10 @@
 //! What the gateway's own web pages share, and the page about a document.
 
 use super::{
-    address::{Address, Origin, path_of},
+    address::{Address, Origin},
     headers::{encoded, set},
     target::Target,
+    url_path::path_of,
 };
 use crate::server::reply::Reply;
 use axum::body::Body;

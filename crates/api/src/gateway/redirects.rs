@@ -1,6 +1,6 @@
 //! The file `_redirects` of a site: what to answer for a path that does not exist (reference/gateway.md#redirects).
 
-use super::{address::names_of, headers::encoded};
+use super::{headers::encoded, url_path::names_of};
 use http::StatusCode;
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use std::collections::{HashMap, HashSet};

@@ -1,6 +1,6 @@
 //! Reads what a request asks for: the form of the response.
 
-use super::{address::Address, error::GatewayError};
+use super::{address::Address, error::GatewayError, headers::RECORD_TYPE};
 use cluster_unixfs::cid_format::{CBOR, DAG_CBOR, DAG_JSON, JSON};
 use http::{HeaderName, header, request::Parts};
 use std::{collections::HashMap, ops::Range};
@@ -8,7 +8,6 @@ use std::{collections::HashMap, ops::Range};
 pub(super) const RAW_TYPE: &str = "application/vnd.ipld.raw";
 pub(super) const CAR_TYPE: &str = "application/vnd.ipld.car";
 pub(super) const TAR_TYPE: &str = "application/x-tar";
-pub(super) const RECORD_TYPE: &str = "application/vnd.ipfs.ipns-record";
 
 /// The codecs whose blocks are documents: the code, the name in `format=`, and the media type.
 pub(super) const DOCUMENTS: [(u64, &str, &str); 4] = [

@@ -3,8 +3,8 @@
 use super::{
     Gateway,
     error::GatewayError,
-    headers::{cache_for, set, unless_cached},
-    request::{RECORD_TYPE, invalid, text},
+    headers::{RECORD_TYPE, cache_for, set, unless_cached},
+    request::{invalid, text},
 };
 use crate::server::{
     reply::{Reply, empty},

@@ -1,17 +1,14 @@
 //! Gives each root an origin of its own: `<root>.ipfs.<host>` or `<root>.ipns.<host>`.
 
 use super::{
-    address::{Address, Host, Origin, Root, Route, rest_of_url},
+    address::{Address, Host, MAX_LABEL, Origin, Root, Route},
     error::GatewayError,
+    url_path::rest_of_url,
 };
 use cid::multibase::{self, Base};
-use cluster_core::{PeerId, parse_cid};
 use cluster_names::IpnsName;
 use cluster_unixfs::LongCid;
 use http::{StatusCode, request::Parts};
-
-/// The longest label that DNS allows.
-const MAX_LABEL: usize = 63;
 
 /// The parts of a host that names a root.
 pub(super) struct Subdomain<'a> {
@@ -75,14 +72,4 @@ fn label(root: &Root) -> Result<String, GatewayError> {
         Root::Name(name) => ("name", name.to_string().replace('-', "--").replace('.', "-")),
     };
     if label.len() <= MAX_LABEL { Ok(label) } else { Err(GatewayError::Label { what, label }) }
-}
-
-/// Reads a domain that is written as one label, or a key in a CID with the wrong codec.
-pub(super) fn name_in(label: &str) -> Option<IpnsName> {
-    if label.len() > MAX_LABEL * 2 {
-        return None;
-    }
-    let key = parse_cid(label).ok().and_then(|cid| PeerId::from_multihash(*cid.hash()).ok());
-    let domain = || label.split("--").map(|part| part.replace('-', ".")).collect::<Vec<_>>().join("-");
-    key.map(IpnsName::Key).or_else(|| domain().parse().ok())
 }

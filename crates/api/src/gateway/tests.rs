@@ -6,7 +6,7 @@ use cluster_core::{
     PeerId,
     ports::{
         BoxFuture, BoxStream,
-        content::{ContentBlock, SourceError},
+        content::{SourceError, UploadMessage},
         ipfs_connector::IpfsError,
     },
 };
@@ -63,7 +63,7 @@ impl ContentBlocks for Holder {
         Box::pin(async move { Ok(self.blocks.lock().get(&cid).cloned()) })
     }
 
-    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, _: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         panic!("the gateway stores no blocks")
     }
 }
@@ -176,7 +176,7 @@ impl Client {
 
     async fn put(&self, key: &Keypair, record: Vec<u8>) -> u16 {
         let request = Request::put(format!("/routing/v1/ipns/{}", name(key)));
-        self.send(request.header("content-type", request::RECORD_TYPE), record).await.status().as_u16()
+        self.send(request.header("content-type", headers::RECORD_TYPE), record).await.status().as_u16()
     }
 }
 

@@ -1,105 +1,116 @@
-//! The OpenAPI 3.1 description of the REST API. Paths, methods and permissions come from the table in `routes`. The
-//! rest is in `openapi.json`, which has `operations` by their ID in place of `paths`.
+//! The OpenAPI 3.1 description of the REST API. Paths, methods and permissions come from the table in `routes`, and the
+//! schemas from the types of `cluster-api-types`.
 
-use super::{errors, routes};
-use crate::server::{admission::Permission, reply::Reply};
-use http::StatusCode;
-use serde_json::value::{RawValue, to_raw_value};
-use std::collections::BTreeMap;
+mod operation;
+mod operations;
+mod parameters;
 
-const SOURCE: &str = include_str!("openapi.json");
+use crate::server::{admission::Permission, routes::Endpoint};
+use schemars::{Schema, generate::SchemaSettings, transform::RecursiveTransform};
+use serde_json::{Value, json};
 
-/// A JSON object whose values stay as they are written: generators of clients depend on the order of properties.
-type Object = BTreeMap<String, Box<RawValue>>;
+const DESCRIPTION: &str = "The REST API of a cluster peer. It is compatible with that of Go IPFS Cluster, and adds to it. x-scopes \
+    lists the scopes of which a token needs one. An answer with x-line-schema has one JSON object per line. Its trailer \
+    X-Stream-Error reports errors; after one the list may be incomplete.";
 
-pub(crate) async fn get_document() -> Reply {
-    match document() {
-        Ok(document) => Reply::new(document.into()),
-        Err(error) => errors::answer(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
-    }
-}
+const ERRORS: [(u16, &str); 14] = [
+    (400, "The request is not valid."),
+    (401, "Credentials are missing or wrong."),
+    (
+        403,
+        "The token lacks a scope, or a browser sent the request for an origin that cors_allowed_origins does not list.",
+    ),
+    (404, "Not found."),
+    (408, "The body did not arrive in time."),
+    (410, "The changes after the cursor are no longer kept."),
+    (412, "The precondition is not met."),
+    (413, "The body is too large."),
+    (422, "The idempotency key was already used for another request."),
+    (429, "The peer is too busy: try again after Retry-After seconds."),
+    (500, "A rule of the cluster forbids the request, or something failed. The message says what."),
+    (501, "Not supported by this version or this consensus."),
+    (503, "The peer is stopping."),
+    (504, "The answer was not available in time."),
+];
 
-fn document() -> serde_json::Result<String> {
-    let mut document: Object = serde_json::from_str(SOURCE)?;
-    let mut operations: BTreeMap<String, Object> =
-        serde_json::from_str(document.remove("operations").unwrap_or_default().get())?;
-    let mut paths: BTreeMap<String, BTreeMap<String, Object>> = BTreeMap::new();
-    for endpoint in routes::table() {
-        let Some((id, mut operation)) = endpoint.operation.and_then(|id| operations.remove_entry(id)) else {
+/// Describes the endpoints of `table` that name an operation.
+pub(super) fn document<S>(table: &[Endpoint<S>]) -> Value {
+    // Defaults only say how leniently the client crate reads.
+    let without_defaults = RecursiveTransform(|schema: &mut Schema| _ = schema.remove("default"));
+    let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(without_defaults);
+    let mut types =
+        settings.with(|settings| settings.definitions_path = "/components/schemas".into()).into_generator();
+    let mut paths = json!({});
+    for (tag, operation) in operations::all() {
+        let Some(endpoint) = table.iter().find(|endpoint| endpoint.operation == Some(operation.id)) else {
             continue;
         };
-        operation.insert("operationId".to_owned(), to_raw_value(&id)?);
+        let mut described = operation.describe(matches!(endpoint.permission, Permission::Open), &mut types);
+        described["tags"] = json!([tag]);
         match endpoint.permission {
-            Permission::Open => {
-                operation.insert("security".to_owned(), RawValue::from_string("[]".to_owned())?)
-            }
-            Permission::AnyOf(scopes) => {
-                operation.insert("x-scopes".to_owned(), to_raw_value(&scopes.names())?)
-            }
-        };
-        let methods = paths.entry(endpoint.path.replace("{*", "{")).or_default();
-        methods.insert(endpoint.method.as_str().to_ascii_lowercase(), operation);
+            Permission::Open => described["security"] = json!([]),
+            Permission::AnyOf(scopes) => described["x-scopes"] = json!(scopes.names()),
+        }
+        paths[endpoint.path.replace("{*", "{")][endpoint.method.as_str().to_ascii_lowercase()] = described;
     }
-    document.insert("paths".to_owned(), to_raw_value(&paths)?);
-    serde_json::to_string(&document)
+    let error =
+        json!({ "application/json": { "schema": types.subschema_for::<cluster_api_types::Error>() } });
+    let errors =
+        ERRORS.map(|(status, text)| (status.to_string(), json!({ "description": text, "content": error })));
+    json!({
+        "openapi": "3.1.0",
+        "info": {
+            "title": "IPFS Cluster REST API",
+            "version": env!("CARGO_PKG_VERSION"),
+            "description": DESCRIPTION,
+            "license": { "name": "MIT OR Apache-2.0" },
+        },
+        "servers": [{ "url": "http://127.0.0.1:9094" }],
+        "security": [{}, { "basic": [] }, { "bearer": [] }],
+        "paths": paths,
+        "components": {
+            "schemas": types.take_definitions(true),
+            "responses": Value::from_iter(errors),
+            "securitySchemes": {
+                "basic": { "type": "http", "scheme": "basic" },
+                "bearer": { "type": "http", "scheme": "bearer" },
+            },
+        },
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::Value;
-    use std::collections::BTreeSet;
-
-    fn document() -> Value {
-        serde_json::from_str(&super::document().unwrap()).unwrap()
-    }
-
-    fn operations(document: &Value) -> Vec<(String, String, &Value)> {
-        let paths = document["paths"].as_object().unwrap();
-        let of_path = |(path, methods): (&String, _)| {
-            let methods: &serde_json::Map<String, Value> = Value::as_object(methods).unwrap();
-            methods
-                .iter()
-                .map(|(method, operation)| (path.clone(), method.to_uppercase(), operation))
-                .collect::<Vec<_>>()
-        };
-        paths.iter().flat_map(of_path).collect()
-    }
+    use crate::rest::routes::table;
 
     #[test]
     fn each_operation_belongs_to_one_endpoint() {
-        let source: Value = serde_json::from_str(SOURCE).unwrap();
-        let mut described: Vec<_> = source["operations"].as_object().unwrap().keys().collect();
-        let mut served: Vec<_> = routes::table().iter().filter_map(|endpoint| endpoint.operation).collect();
+        let mut described = Vec::from_iter(operations::all().map(|(_, operation)| operation.id));
+        let mut served = Vec::from_iter(table().iter().filter_map(|endpoint| endpoint.operation));
         described.sort_unstable();
         served.sort_unstable();
         assert_eq!(described, served);
-        for (path, method, operation) in operations(&document()) {
-            let is_open = operation["security"] == Value::Array(Vec::new());
-            assert_eq!(operation["responses"]["401"].is_null(), is_open, "{method} {path}");
-        }
+        assert!(served.windows(2).all(|pair| pair[0] != pair[1]));
     }
 
     #[test]
-    fn references_are_valid_and_operation_ids_are_unique() {
-        let document = document();
-        assert_eq!(document["openapi"], "3.1.0");
-        assert_eq!(document["info"]["version"], env!("CARGO_PKG_VERSION"));
-        let text = SOURCE;
-        let references: BTreeSet<&str> =
-            text.split("\"$ref\": \"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
-        assert!(references.len() > 30);
-        for reference in references {
+    fn references_are_valid_and_placeholders_are_described() {
+        let document = document(&table());
+        let text = document.to_string();
+        assert!(text.contains("#/components/schemas/PinInfoShort"));
+        for rest in text.split("\"$ref\":\"#").skip(1) {
+            let reference = rest.split('"').next().unwrap();
             assert!(document.pointer(reference).is_some(), "{reference}");
         }
-        let all = operations(&document);
-        let names: BTreeSet<&str> = all.iter().map(|(_, _, o)| o["operationId"].as_str().unwrap()).collect();
-        assert_eq!(names.len(), all.len());
-        for (path, method, operation) in &all {
-            let named: Vec<_> = operation["parameters"].as_array().into_iter().flatten().collect();
-            let placeholders = path.matches('{').count();
-            let resolved = named.iter().map(|p| document.pointer(&p["$ref"].as_str().unwrap()[1..]).unwrap());
-            assert_eq!(resolved.filter(|p| p["in"] == "path").count(), placeholders, "{method} {path}");
+        for (path, methods) in document["paths"].as_object().unwrap() {
+            for (method, operation) in methods.as_object().unwrap() {
+                let in_path =
+                    operation["parameters"].as_array().unwrap().iter().filter(|it| it["in"] == "path");
+                let names = Vec::from_iter(in_path.map(|parameter| parameter["name"].as_str().unwrap()));
+                let placeholders = path.split(['{', '}']).skip(1).step_by(2);
+                assert_eq!(names, Vec::from_iter(placeholders), "{method} {path}");
+            }
         }
     }
 }

@@ -6,6 +6,7 @@ use super::{
 };
 use crate::server::{
     admission::{Permission, token},
+    reply::Reply,
     request_body::BodyUse::{Streamed, Whole},
     routes::{Endpoint, delete, get, post},
 };
@@ -18,6 +19,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
     let uploads = add::Uploads::default();
     let post_add = move |cluster: Cluster, request: Request| add::post_add(cluster, uploads.clone(), request);
     let post_token = async |request: Request| token::post_token(&request, errors::answer);
+    let get_openapi = async || Reply::new(openapi::document(&table()).to_string().into());
     let mut table = vec![
         get("/id", Permission::READ, peers::get_id).operation("getId"),
         get("/version", Permission::READ, peers::get_version).operation("getVersion"),
@@ -66,7 +68,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         get("/monitor/metrics/{name}", Permission::READ, health::list_metrics).operation("listMetrics"),
         get("/totals", Permission::READ, health::get_totals).operation("getTotals"),
         get("/events", Permission::READ, events::list_events).operation("listEvents"),
-        get("/openapi.json", Permission::READ, openapi::get_document).operation("getOpenApi"),
+        get("/openapi.json", Permission::READ, get_openapi).operation("getOpenApi"),
         post("/token", Permission::LOGIN, post_token).operation("makeToken"),
         get("/session", Permission::LOGIN, operator::get_session).operation("getSession"),
         get("/tokens", Permission::ADMIN, operator::list_tokens).operation("listTokens"),

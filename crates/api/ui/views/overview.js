@@ -60,8 +60,8 @@ function verdict(health) {
 function figures(health) {
   /** @type {[string, number, Tone][]} */
   const all = [
-    ["At their factor", health.at_factor, "good"],
-    ["Below their factor", health.below_factor, "warn"],
+    ["Fully replicated", health.at_factor, "good"],
+    ["Under-replicated", health.below_factor, "warn"],
     ["Below their minimum", health.below_minimum, "bad"],
     ["With a single copy", health.single_copy, "warn"],
     ["With no copy", health.no_copy, "bad"],

@@ -4,7 +4,7 @@ use super::Node;
 use crate::store::{Result, Upload};
 use cluster_core::ports::{
     BoxStream,
-    ipfs_connector::{ContentBlock, IpfsError},
+    content::{ContentBlock, UploadMessage, UploadRoots},
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
@@ -23,19 +23,19 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 const AT_ONCE: usize = 2;
 
 impl Node {
-    pub(super) async fn upload(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<()> {
+    pub(super) async fn store_upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
         let upload = Arc::new(self.store.begin_upload());
-        let (mut blocks, mut last) = (blocks.fuse(), None);
+        let (mut messages, mut roots) = (messages.fuse(), UploadRoots::default());
         let mut storing = FuturesUnordered::new();
-        while !blocks.is_done() {
+        while !messages.is_done() {
             let (mut batch, mut bytes) = (Vec::new(), 0);
             let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
             while bytes < BATCH_BYTES && batch.len() < BATCH_BLOCKS {
                 tokio::select! {
-                    block = blocks.next() => {
-                        let Some(block) = block else { break };
-                        (last, bytes) = (Some(block.cid), bytes + block.data.len());
-                        batch.push(block);
+                    message = messages.next() => {
+                        let Some(message) = message else { break };
+                        bytes += message.size();
+                        batch.extend(roots.note(message));
                     }
                     Some(stored) = storing.next() => stored?,
                     () = &mut time_is_up, if !batch.is_empty() => break,
@@ -49,8 +49,8 @@ impl Node {
             }
         }
         storing.try_collect::<()>().await?;
-        let last = last.ok_or(IpfsError::NoBlocks)?;
-        self.write(move |store| store.end_upload(&upload, &last)).await
+        let roots = roots.finish()?;
+        self.write(move |store| store.end_upload(&upload, &roots)).await
     }
 
     /// Stores a batch, and collects garbage if it needs the space.

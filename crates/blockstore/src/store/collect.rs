@@ -11,9 +11,9 @@
 use super::{
     BlockStore, Cancel, Result,
     counts::MissingBlocks,
-    ledger::{self, Entry, Place, Use},
+    ledger::{self, Entry, Use},
     marks::Marks,
-    rows::{self, Location, UPLOADED},
+    rows::{self, Location, Place, UPLOADED},
     space::Need,
 };
 use cluster_core::ports::{

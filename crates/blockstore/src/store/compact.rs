@@ -3,9 +3,9 @@
 
 use super::{
     BlockStore, Cancel, Result,
-    ledger::{self, Entry, Place},
+    ledger::{self, Entry},
     pack_file, pages,
-    rows::{LOCATIONS, Location, Pack},
+    rows::{LOCATIONS, Location, Pack, Place},
 };
 use bytes::Bytes;
 use cluster_core::ports::datastore::{Batch, Cursor, Durability, MAX_PAGE};

@@ -5,7 +5,7 @@
 
 use super::{
     Result, index_failed, pages,
-    rows::{self, LEDGER, VERSION},
+    rows::{self, LEDGER, Place, VERSION},
 };
 use cluster_core::{
     pinset::{RowReader, RowWriter},
@@ -18,14 +18,6 @@ use std::collections::{BTreeMap, btree_map};
 
 /// How many blocks share a row. Part of the format.
 const PER_ROW: u64 = 64;
-
-/// Names a stored block. A block that is moved gets another place, and no place is used twice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
-    pub(super) pack: u64,
-    /// How many blocks of the pack were entered before this one.
-    pub(super) ordinal: u64,
-}
 
 /// What a block is stored for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! A set of stored blocks.
 
-use super::ledger::Place;
+use super::rows::Place;
 use std::collections::HashMap;
 
 /// A set of stored blocks, as one bit for each place in a pack. Ten million blocks take about 7 MiB.

@@ -2,10 +2,10 @@
 
 use super::{
     Result, all_rows, file_failed, index_failed,
-    ledger::{Entry, Ledger, Place, Use},
+    ledger::{Entry, Ledger, Use},
     marks::Marks,
     meta_number, pack_file,
-    rows::{self, LOCATIONS, Location, META, NEXT_PACK, PACKS, Pack},
+    rows::{self, LOCATIONS, Location, META, NEXT_PACK, PACKS, Pack, Place},
     space::Space,
 };
 use cluster_core::ports::{

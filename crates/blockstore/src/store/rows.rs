@@ -3,7 +3,7 @@
 //! The index is a store of its own, so the names that trees have in the pinset's store mean nothing here. Each tree was
 //! chosen for how the engine treats it: `Elements`, `Pins` and `Tracker` have Bloom filters, and `Blocks` suits long values.
 
-use super::{Result, failed, ledger::Place};
+use super::{Result, failed};
 use cid::{Cid, CidGeneric, multihash::Multihash};
 use cluster_core::{
     PinDepth,
@@ -13,8 +13,7 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPinStatus},
     },
 };
-use cluster_unixfs::LongCid;
-use cluster_unixfs::cid_format::RAW;
+use cluster_unixfs::{LongCid, cid_format::RAW};
 
 /// Multihash → [`Location`].
 pub(super) const LOCATIONS: Tree = Tree::Elements;
@@ -218,4 +217,12 @@ impl NodePin {
             Some(Self { cid: Cid::try_from(key).ok()?, status, health, is_counted: row.byte() == Some(1) })
         })
     }
+}
+
+/// Names a stored block. A block that is moved gets another place, and no place is used twice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    pub(super) pack: u64,
+    /// How many blocks of the pack were entered before this one.
+    pub(super) ordinal: u64,
 }

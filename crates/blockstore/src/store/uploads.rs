@@ -93,9 +93,9 @@ impl BlockStore {
         Upload { number, batches: AtomicU64::default(), is_complete: false.into(), running, aborted }
     }
 
-    /// Makes the upload durable, and notes its last block, which is usually the root of its content.
-    pub(crate) fn end_upload(&self, upload: &Upload, last: &LongCid) -> Result<()> {
-        let root = rows::key_of(last);
+    /// Makes the upload durable, and notes its last root. A pin of that root releases it, if it holds all its blocks.
+    pub(crate) fn end_upload(&self, upload: &Upload, roots: &[LongCid]) -> Result<()> {
+        let root = roots.last().map(rows::key_of).ok_or(IpfsError::NoBlocks)?;
         let mut batch = upload.own_row(&root);
         batch.put(UPLOADS_BY_ROOT, root_key(&root, upload.number), []);
         self.commit(batch, Durability::Flushed)?;
@@ -120,7 +120,7 @@ impl BlockStore {
             let number = rows::number_in(&key)?;
             if !self.uploads.running.lock().contains(&number) {
                 let time = rows::decode(&row, |row| row.int())?;
-                ended.push(KeptStream { id: number.to_string(), ended: UnixMillis(time), last: None });
+                ended.push(KeptStream { id: number.to_string(), ended: UnixMillis(time), roots: Vec::new() });
             }
         }
         Ok(ended)
@@ -137,8 +137,8 @@ impl BlockStore {
         }
     }
 
-    pub(crate) fn release_newest(&self, last: &LongCid) -> Result<()> {
-        self.uploads_of(last)?.into_iter().max().map_or(Ok(()), |upload| self.release(upload))
+    pub(crate) fn release_newest(&self, root: &LongCid) -> Result<()> {
+        self.uploads_of(root)?.into_iter().max().map_or(Ok(()), |upload| self.release(upload))
     }
 
     pub(crate) fn release(&self, upload: u64) -> Result<()> {
@@ -156,7 +156,7 @@ impl BlockStore {
         Ok(())
     }
 
-    /// Returns the ended uploads whose last block is `root`.
+    /// Returns the ended uploads whose last root is `root`.
     pub(super) fn uploads_of(&self, root: &LongCid) -> Result<Vec<u64>> {
         let root = rows::key_of(root);
         let found = all_rows(&*self.index, Cursor::prefix(UPLOADS_BY_ROOT, &root))?;

@@ -6,10 +6,9 @@ use super::{
     rows::{self, Location, NodePin},
 };
 use cluster_core::ports::ipfs_connector::{IpfsError, IpfsPinStatus};
-use cluster_unixfs::LongCid;
 use cluster_unixfs::{
+    LongCid, Walk,
     cid_format::{self, DAG_PB},
-    links::{links, may_link},
 };
 use std::collections::HashMap;
 
@@ -34,14 +33,15 @@ impl BlockStore {
         cancel: &Cancel,
         mut visit: impl FnMut(Visit) -> Result<()>,
     ) -> Result<Marks> {
-        // By codec, because the same bytes have other links in another codec.
+        // Marks take less memory than the CIDs that the walk would keep. The same bytes have other links in another codec.
         let mut followed: HashMap<u64, Marks> = HashMap::new();
-        let (mut open, mut stored) = (vec![cid_format::lengthen(&pin.cid)], Marks::default());
-        while let Some(cid) = open.pop() {
+        let (root, is_recursive) = (cid_format::lengthen(&pin.cid), pin.status == IpfsPinStatus::Recursive);
+        let (mut walk, mut stored) = (Walk::new(root, is_recursive).repeating(), Marks::default());
+        while let Some(cid) = walk.next() {
             cancel.check()?;
-            let may_link = pin.status == IpfsPinStatus::Recursive && may_link(&cid);
+            let may_link = walk.needs_bytes_of(&cid);
             let found = if let Some(inlined) = cid_format::inlined(&cid) {
-                if may_link { links(&cid, inlined) } else { continue }
+                walk.follow(&cid, inlined)
             } else {
                 let key = rows::key_of(&cid);
                 let Some(location) = self.locate_and_keep(&key)? else {
@@ -60,11 +60,10 @@ impl BlockStore {
                     visit(Visit::Missing { cid, may_link })?;
                     continue;
                 };
-                links(&cid, &block)
+                walk.follow(&cid, &block)
             };
-            match found {
-                Ok(links) => open.extend(links.into_iter().rev()),
-                Err(error) => visit(Visit::Invalid(bad_content(error)))?,
+            if let Err(error) = found {
+                visit(Visit::Invalid(bad_content(error)))?;
             }
         }
         Ok(stored)

@@ -8,7 +8,8 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, PinStatusOnPeer, RepoGc},
-        ipfs_connector::{ContentBlock, IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
+        content::UploadMessage,
+        ipfs_connector::{IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
 };
@@ -41,7 +42,7 @@ pub(crate) struct FakePeer {
     pub(crate) stat: RepoStat,
     pub(crate) swarm: Vec<PeerId>,
     pub(crate) logged: Mutex<Vec<Logged>>,
-    pub(crate) stored: Mutex<Vec<ContentBlock>>,
+    pub(crate) stored: Mutex<Vec<UploadMessage>>,
     pub(crate) calls: Mutex<Vec<String>>,
     pub(crate) started: std::sync::Arc<Notify>,
     pub(crate) abandoned: std::sync::Arc<Notify>,
@@ -275,14 +276,14 @@ impl PeerCalls for FakePeer {
     }
 
     /// Consumes all blocks, or only the first if `behaviour` is set to fail or hang.
-    fn put_blocks(
+    fn upload(
         &self,
-        mut blocks: BoxStream<'static, ContentBlock>,
+        mut messages: BoxStream<'static, UploadMessage>,
     ) -> BoxFuture<'_, Result<(), CallError>> {
         let answer = self.answer("blocks".to_owned(), &());
         async move {
-            while let Some(block) = blocks.next().await {
-                self.stored.lock().push(block);
+            while let Some(message) = messages.next().await {
+                self.stored.lock().push(message);
                 if self.behaviour != Behaviour::Answers {
                     break;
                 }

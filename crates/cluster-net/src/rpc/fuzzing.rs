@@ -23,7 +23,8 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
-        ipfs_connector::{ContentBlock, RepoStat},
+        content::UploadMessage,
+        ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
 };
@@ -86,7 +87,7 @@ pub(crate) fn reply(bytes: &[u8]) {
             Method::TrackerConfirm => drop(calls.confirm(vec![key]).await),
             Method::TrackerStatus => drop(calls.status(key).await),
             Method::TrackerRecover => drop(calls.recover(key).await),
-            Method::IpfsBlockStream => drop(calls.put_blocks(stream::empty().boxed()).await),
+            Method::UploadSession => drop(calls.upload(stream::empty().boxed()).await),
             Method::IpfsRepoStat => drop(calls.repo_stat().await),
             Method::IpfsSwarmPeers => drop(calls.ipfs_swarm_peers().await),
             Method::ConsensusLogPin => drop(calls.log(key, None).await),
@@ -105,7 +106,7 @@ pub(crate) fn values(bytes: &[u8]) {
     assert_round_trip::<PeerInfo>(value);
     assert_round_trip::<RepoGc>(value);
     assert_round_trip::<RepoStat>(value);
-    assert_round_trip::<ContentBlock>(value);
+    assert_round_trip::<UploadMessage>(value);
     assert_round_trip::<Vec<PeerId>>(value);
     assert_round_trip::<Vec<u8>>(value);
     assert_round_trip::<()>(value);
@@ -249,9 +250,9 @@ impl PeerCalls for Fails {
         Self::one()
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            blocks.for_each(|_| ready(())).await;
+            messages.for_each(|_| ready(())).await;
             Self::one().await
         })
     }

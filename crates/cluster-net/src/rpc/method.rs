@@ -115,6 +115,8 @@ methods! {
     MonitorMetricNames = "PeerMonitor" "MetricNames" Unary,
     CrdtExchangeHeads = "Crdt" "ExchangeHeads" Unary,
     CrdtReconcile = "Crdt" "Reconcile" Unary,
+    UploadAbandon = "Upload" "Abandon" Unary,
+    UploadSession = "Upload" "Session" Streaming,
 }
 
 impl Method {
@@ -151,7 +153,9 @@ impl Method {
             | Self::ConsensusAddPeer
             | Self::ConsensusRmPeer
             | Self::ConsensusLogPin
-            | Self::ConsensusLogUnpin => Policy::Trusted,
+            | Self::ConsensusLogUnpin
+            | Self::UploadAbandon
+            | Self::UploadSession => Policy::Trusted,
             Self::ClusterAlerts
             | Self::ClusterBandwidthByProtocol
             | Self::ClusterBlockAllocate
@@ -203,6 +207,8 @@ impl Method {
                 | Self::TrackerConfirm
                 | Self::TrackerStatusAllAfter
                 | Self::TrackerStatusOf
+                | Self::UploadAbandon
+                | Self::UploadSession
         )
     }
 
@@ -238,7 +244,7 @@ impl Method {
         match self {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
             Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads => Limits::VALUE,
-            Self::IpfsBlockStream => Limits::BLOCK,
+            Self::IpfsBlockStream | Self::UploadSession => Limits::BLOCK,
             Self::CrdtReconcile | Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,
         }

@@ -1,9 +1,9 @@
 //! Answers calls of other peers (reference/wire-protocol.md#rpc).
 
-mod blocks;
 mod request;
 mod slots;
 mod unary_call;
+mod upload;
 
 use super::{
     call_stream::CallStream,
@@ -114,7 +114,7 @@ impl RpcServer {
             Request::RecoverAll => {
                 send_items(Method::ClusterRecoverAllLocal, self.calls.recover_all(), stream).await
             }
-            Request::Blocks => self.take_blocks(stream).await,
+            Request::Upload(method) => self.take_upload(method, stream).await,
             Request::StatusAll(Some(filter)) => {
                 send_items(Method::TrackerStatusAll, self.calls.status_all(filter), stream).await
             }

@@ -89,6 +89,15 @@ impl fmt::Debug for SourceUrl {
     }
 }
 
+/// The origin of a remote configuration.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sourced {
+    /// The URL.
+    pub url: SourceUrl,
+    /// The fetch error, if the cached copy was used as a fallback.
+    pub unavailable: Option<String>,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

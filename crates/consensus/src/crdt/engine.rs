@@ -21,16 +21,18 @@ mod backfill;
 mod config;
 mod heard_heads;
 mod missing_blocks;
+mod output;
 mod pace;
 mod packer;
 mod rebroadcast;
 mod wants;
 
 pub use config::{Batching, EngineConfig};
+pub use output::EngineOutput;
 
 use super::{
     Block, BlockId, CrdtInput, CrdtOutput, MAX_BLOCK, MAX_OPEN_WALKS, Packing,
-    reconcile::{Answer, Question, Reconciler},
+    reconcile::{Answer, Reconciler},
     rows::{WalkRow, decode_height},
 };
 use announcer::Announcer;
@@ -105,36 +107,6 @@ pub enum EngineInput {
     Tick {
         /// Random jitter, so that peers do not all broadcast their heads at once.
         random: u64,
-    },
-}
-
-/// An action for the CRDT worker to perform.
-#[derive(Debug, Clone, PartialEq)]
-pub enum EngineOutput {
-    /// Send this command to the pinset writer.
-    Stage(CrdtInput),
-    /// Fetch this block. Answer with [`EngineInput::BlockReceived`] or [`EngineInput::FetchFailed`].
-    Fetch {
-        /// The block to fetch.
-        id: BlockId,
-        /// The peer that most likely has the block.
-        from: Option<PeerId>,
-    },
-    /// Broadcast these heads.
-    Announce(Vec<BlockId>),
-    /// Ask a partner. Always answer with [`EngineInput::Answered`].
-    Ask {
-        /// The partner.
-        peer: PeerId,
-        /// The number of the question.
-        number: u64,
-        /// The question.
-        question: Box<Question>,
-    },
-    /// Give the space of pruned rows back, and answer with [`EngineInput::Shrunk`].
-    Shrink {
-        /// Whether to call the store's `tidy`, rather than its `shrink`.
-        is_last: bool,
     },
 }
 

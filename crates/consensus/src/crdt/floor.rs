@@ -2,8 +2,7 @@
 
 use super::{
     BlockId, MAX_OPEN_WALKS,
-    backend::{max_priority, next_walk},
-    rows::{MergedRow, Stamp, WalkRow},
+    rows::{MergedRow, Stamp, WalkRow, max_priority, next_walk},
 };
 use cluster_core::{
     UnixMillis,

@@ -2,9 +2,9 @@
 
 use super::{
     BlockId, Floor, MAX_OPEN_WALKS,
-    backend::max_priority,
     cleanup::Cleanup,
     reconcile::Unfinished,
+    rows::max_priority,
     rows::{WalkRow, decode_height},
 };
 use cluster_core::{

@@ -13,7 +13,9 @@ mod partners;
 mod ranges;
 mod session;
 mod taking;
+mod unfinished;
 
+pub use super::commands::HistoryInput;
 pub(crate) use answering::has_all;
 pub use answering::{Source, status_question};
 pub use messages::{
@@ -21,5 +23,4 @@ pub use messages::{
     Ranges, Said, Status, StatusQuestion,
 };
 pub(super) use partners::Reconciler;
-pub use taking::HistoryInput;
-pub(super) use taking::{Unfinished, has_reconciled};
+pub(super) use unfinished::{Unfinished, has_reconciled};

@@ -4,7 +4,7 @@ use super::BlockId;
 use cluster_core::{
     PinKey, UnixMillis,
     pinset::{RowReader, RowWriter, counters::Counter, mutation::Mutation},
-    ports::datastore::{StoreError, Tree},
+    ports::datastore::{Snapshot, StoreError, Tree},
 };
 
 const VERSION: u8 = 1;
@@ -333,4 +333,26 @@ pub fn encode_height(height: u64) -> Vec<u8> {
 /// Decodes the height from a head's row; `None` when the row is malformed.
 pub fn decode_height(row: &[u8]) -> Option<u64> {
     RowReader::new(row, VERSION)?.int()
+}
+
+/// Maximum number of walks in progress. A *walk* fetches another peer's head and all its missing ancestors. At this
+/// limit, new heads are ignored; peers will announce them again later.
+pub const MAX_OPEN_WALKS: usize = 1024;
+
+pub(super) const MAX_PRIORITY_KEY: &[u8] = b"crdt/max-priority";
+
+pub(super) const NEXT_WALK_KEY: &[u8] = b"crdt/next-walk";
+
+fn decode_int(row: &[u8]) -> Option<u64> {
+    RowReader::new(row, VERSION).and_then(|mut r| r.int())
+}
+
+/// Reads the highest priority (DAG height) of any block seen so far, or 0 if the DAG is empty.
+pub(super) fn max_priority(view: &dyn Snapshot) -> Result<u64, StoreError> {
+    Ok(view.get(Tree::Meta, MAX_PRIORITY_KEY)?.as_deref().and_then(decode_int).unwrap_or(0))
+}
+
+/// Reads the number that the next walk gets.
+pub(super) fn next_walk(view: &dyn Snapshot) -> Result<u64, StoreError> {
+    Ok(view.get(Tree::Meta, NEXT_WALK_KEY)?.as_deref().and_then(decode_int).unwrap_or(1))
 }

@@ -6,17 +6,13 @@
 //! never wrote, by itself or as the last block in a floor. It then publishes their pins again, above that block.
 
 use super::{
-    CrdtBackend, Floor,
+    Floor,
     floor::read_message,
     reconcile::Entry,
-    rows::{ElementRow, MergedRow, Stamp},
+    rows::{ElementRow, MergedRow},
 };
 use cluster_core::{
-    pinset::{
-        Staged,
-        backend::Accepted,
-        mutation::{Before, Mutation},
-    },
+    pinset::Staged,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
 };
 use prost::Message;
@@ -29,10 +25,10 @@ pub const UNDELIVERED_KEY: &[u8] = b"crdt/undelivered";
 pub(crate) struct Undelivered {
     /// They have greater priorities than this.
     #[prost(uint64, tag = "1")]
-    above: u64,
+    pub(super) above: u64,
     /// Their runs. There are several after a restart.
     #[prost(fixed64, repeated, tag = "2")]
-    runs: Vec<u64>,
+    pub(super) runs: Vec<u64>,
     /// The greatest priority of a block in one of these runs that this peer never wrote.
     #[prost(uint64, tag = "3")]
     pub(crate) other_branch: u64,
@@ -84,7 +80,7 @@ impl Undelivered {
         element.block().filter(|_| element.priority > self.above).map_or(Ok(false), |id| is_own(view, &id.0))
     }
 
-    fn stage(&self, staged: &mut Staged) {
+    pub(super) fn stage(&self, staged: &mut Staged) {
         staged.put(Tree::Meta, UNDELIVERED_KEY.to_vec(), self.encode_to_vec());
     }
 }
@@ -93,52 +89,4 @@ impl Undelivered {
 fn is_own(view: &dyn Snapshot, id: &[u8]) -> Result<bool, StoreError> {
     let row = view.prefix(Tree::Merged, id, 1)?.pop().and_then(|(_, row)| MergedRow::decode(&row));
     Ok(row.is_some_and(|row| row.walk == 0 && !row.is_absent))
-}
-
-impl CrdtBackend {
-    pub(super) fn on_written(&mut self, staged: &mut Staged, stamp: Stamp) {
-        self.last_written = stamp.priority;
-        let Some(run) = stamp.run else { return };
-        let first = || Undelivered { above: stamp.priority - 1, ..Undelivered::default() };
-        let undelivered = self.undelivered.get_or_insert_with(first);
-        if !undelivered.runs.contains(&run) {
-            undelivered.runs.push(run);
-            undelivered.stage(staged);
-        }
-    }
-
-    /// Notes a block that has come from another peer.
-    pub(super) fn on_arrived(&mut self, staged: &mut Staged, stamp: Stamp) {
-        if let Some(undelivered) = &mut self.undelivered
-            && stamp.run.is_some_and(|run| undelivered.runs.contains(&run))
-        {
-            undelivered.other_branch = undelivered.other_branch.max(stamp.priority);
-            undelivered.stage(staged);
-        }
-    }
-
-    pub(super) fn on_delivered(&mut self, staged: &mut Staged, priority: u64) {
-        if self.undelivered.take_if(|_| self.last_written <= priority).is_some() {
-            staged.delete(Tree::Meta, UNDELIVERED_KEY.to_vec());
-        } else if let Some(undelivered) = &mut self.undelivered {
-            undelivered.above = undelivered.above.max(priority);
-            undelivered.stage(staged);
-        }
-    }
-
-    /// Writes the pin of `element` anew, if that is its present version.
-    pub(super) fn publish_again(
-        &mut self,
-        mutation: &mut Mutation<'_>,
-        element: &Entry,
-    ) -> Result<(), StoreError> {
-        let row = mutation.staged.get(Tree::Elements, &element.key)?.as_deref().and_then(ElementRow::decode);
-        let key = ElementRow::pin_of(&element.key).filter(|_| row.is_some_and(|row| row.value.is_none()));
-        let Some(key) = key else { return Ok(()) };
-        let Some(pin) = Before::read(mutation.staged, &key)? else { return Ok(()) };
-        self.add_pending(
-            mutation,
-            Accepted { key: &key, value: Some(pin.value()), previous: Some(pin.value()) },
-        )
-    }
 }

@@ -116,6 +116,16 @@ fn a_newcomer_resumes_after_a_cut_and_a_returning_peer_gets_the_difference() {
 }
 
 #[test]
+fn rows_from_a_lost_source_spread_from_a_peer_that_is_reconciling() {
+    let (mut lost, mut holder, mut other) = (replica(1), replica(2), replica(3));
+    change(&mut lost, 0..20_000, 0..0);
+    reconcile(&lost, false, &mut holder, 3);
+    assert!(read_past(&*holder.store.snapshot().unwrap()).unwrap().reconciling.is_some());
+    reconcile(&holder, false, &mut other, usize::MAX);
+    assert!(!other.rows(Tree::Pins).is_empty() && other.rows(Tree::Pins) == holder.rows(Tree::Pins));
+}
+
+#[test]
 fn more_blocks_than_one_answer_can_read_are_compared_part_by_part() {
     let (mut source, mut other) = (replica(1), replica(2));
     let ids = Vec::from_iter((0..101_000u32).map(|number| BlockId::of(&number.to_be_bytes())));

@@ -17,7 +17,7 @@ use futures_util::StreamExt;
 struct Car {
     path: Vec<u8>,
     reader: CarReader,
-    /// The root block, held back until the end because receivers treat the last block of a stream as the root.
+    /// The root block, held back until the end so that a pin of the root finds the other blocks.
     root_block: Option<Block>,
     /// Total size of the blocks so far, in bytes.
     bytes: u64,
@@ -70,8 +70,9 @@ impl Upload {
             _ => 0,
         };
         if let Some(root) = cid_format::shorten(&root) {
-            self.end_piece(root, root_block).await?;
+            self.join_holders(&root).await?;
         }
+        self.send(root_block).await?;
         self.roots.push(root);
         self.report_entry(path, root.to_string(), size, bytes).await
     }

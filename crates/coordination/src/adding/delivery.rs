@@ -5,13 +5,12 @@ use super::{
     window::{Offered, Window},
 };
 use crate::roster::Roster;
-use cluster_content::UploadNotice;
 use cluster_core::{
-    PeerId,
-    ports::{cluster_api::ApiError, ipfs_connector::ContentBlock, rpc::CallError},
+    Cid, PeerId,
+    ports::{cluster_api::ApiError, content::UploadMessage, rpc::CallError},
 };
-use cluster_unixfs::LongCid;
-use futures_util::{StreamExt, future::join_all, stream};
+use cluster_unixfs::cid_format::shorten;
+use futures_util::future::join_all;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
@@ -33,8 +32,8 @@ pub(super) struct Delivery {
     calls: JoinMap<PeerId, Result<(), CallError>>,
     /// The peers that are still accepting blocks.
     receivers: Vec<Receiver>,
-    /// The last block that was sent.
-    last: Option<LongCid>,
+    /// The last root that was sent.
+    root: Option<Cid>,
     /// Minimum number of peers that must receive every block for the upload to succeed.
     wanted: usize,
     began: Instant,
@@ -54,35 +53,37 @@ impl Delivery {
     pub(super) fn start(roster: &Roster, destinations: &Destinations) -> Self {
         let mut calls = JoinMap::new();
         let receivers = destinations.receivers.iter().map(|receiver| {
-            let (window, blocks) = Window::open();
+            let (window, messages) = Window::open();
             let call = roster.calls(*receiver);
-            calls.spawn(*receiver, async move { call.put_blocks(blocks).await });
+            calls.spawn(*receiver, async move { call.upload(messages).await });
             Receiver { peer: *receiver, window, waited: Duration::ZERO }
         });
         let receivers = receivers.collect();
         let wanted = destinations.wanted;
-        Self { calls, receivers, last: None, wanted, began: Instant::now(), cause: String::new() }
+        Self { calls, receivers, root: None, wanted, began: Instant::now(), cause: String::new() }
     }
 
-    /// Sends `block` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
+    /// Sends `message` to every remaining receiver. A receiver that lags too far behind is dropped; it fetches the
     /// missing blocks later, when it pins the content.
     ///
     /// # Errors
     /// When too few peers are left.
-    pub(super) async fn send(&mut self, block: &ContentBlock) -> Result<(), ApiError> {
-        self.last = Some(block.cid);
+    pub(super) async fn send(&mut self, message: &UploadMessage) -> Result<(), ApiError> {
+        if let UploadMessage::Root { cid, .. } = message {
+            self.root = shorten(cid);
+        }
         let mut at = 0;
         while at < self.receivers.len() {
             // A slow peer is normally dropped. Wait for it indefinitely if dropping it would leave too few replicas.
             let is_needed = self.receivers.len() <= self.wanted;
             let receiver = &mut self.receivers[at];
-            let mut offered = receiver.window.offer(block);
+            let mut offered = receiver.window.offer(message);
             if offered == Offered::Full {
                 let began = Instant::now();
                 let spent = receiver.waited;
                 let limit = (PATIENCE + self.began.elapsed() / SHARE).saturating_sub(spent);
                 let limit = if is_needed { Duration::MAX } else { limit };
-                offered = receiver.window.wait(block, limit).await;
+                offered = receiver.window.wait(message, limit).await;
                 receiver.waited += began.elapsed();
             }
             match offered {
@@ -126,11 +127,9 @@ impl Delivery {
         if complete.len() >= self.wanted {
             return Ok(complete.len());
         }
-        if let Some(notice) = self.last.and_then(|last| UploadNotice::Failed(last).block()) {
-            let tell = async |peer: PeerId| {
-                timeout(PATIENCE, roster.calls(peer).put_blocks(stream::iter([notice.clone()]).boxed())).await
-            };
-            // A peer that does not get the notice keeps the blocks for the usual time.
+        if let Some(root) = self.root {
+            let tell = async |peer: PeerId| timeout(PATIENCE, roster.calls(peer).abandon_upload(root)).await;
+            // A peer that is not told keeps the blocks for the usual time.
             join_all(complete.iter().copied().map(tell)).await;
         }
         Err(self.too_few(complete.len()))

@@ -11,19 +11,16 @@ use super::{
 };
 use bytes::Bytes;
 use cid::Cid;
-use cluster_content::UploadNotice;
 use cluster_core::{
     PinKey,
     ports::{
         BoxStream,
         add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddWish, AddedEntry, EntryAttributes},
         cluster_api::ApiError,
-        ipfs_connector::ContentBlock,
+        content::{ContentBlock, UploadMessage},
     },
 };
-use cluster_unixfs::{
-    Attributes, Block, Chunk, LeafFormat, Link, LongCid, Mtime, Options, cid_format, symlink,
-};
+use cluster_unixfs::{Attributes, Block, Link, LongCid, Mtime, cid_format, symlink};
 use futures_util::StreamExt;
 use std::collections::VecDeque;
 use tokio::sync::mpsc;
@@ -201,7 +198,7 @@ impl Upload {
                 continue;
             }
             self.sent = [Some(cid), self.sent[0]];
-            self.deliver(ContentBlock { cid, data }).await?;
+            self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?;
         }
         Ok(())
     }
@@ -217,26 +214,7 @@ impl Upload {
         Ok(())
     }
 
-    /// Ends the blocks of a CAR file: with the notice that names its root, and with the root block if the file has it.
-    pub(super) async fn end_piece(&mut self, root: Cid, block: Option<Block>) -> Result<(), ApiError> {
-        if self.wish.only_hash {
-            return Ok(());
-        }
-        self.join_holders(&root).await?;
-        if self.delivery.is_none() {
-            // Go peers store all blocks with the hash function of the first, so that must not be the notice.
-            self.send(block.clone()).await?;
-        }
-        if self.delivery.is_some() || cid_format::inlined(&root).is_none() {
-            let block = block.map(|Block { cid, data }| ContentBlock { cid, data });
-            for block in UploadNotice::PieceOf(root).block().into_iter().chain(block) {
-                self.deliver(block).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn deliver(&mut self, block: ContentBlock) -> Result<(), ApiError> {
+    async fn deliver(&mut self, message: UploadMessage) -> Result<(), ApiError> {
         if self.delivery.is_none() {
             let destinations = self.destinations()?.clone();
             self.delivery = Some(Delivery::start(&self.adding.roster, &destinations));
@@ -244,8 +222,8 @@ impl Upload {
         let (Some(delivery), Some(destinations)) = (&mut self.delivery, &self.destinations) else {
             return Ok(());
         };
-        self.adding.pinning.metrics.allocate(&destinations.allocations, block.data.len() as u64);
-        delivery.send(&block).await
+        self.adding.pinning.metrics.allocate(&destinations.allocations, message.size() as u64);
+        delivery.send(&message).await
     }
 
     fn destinations(&mut self) -> Result<&Destinations, ApiError> {
@@ -288,17 +266,6 @@ impl Upload {
         self.reports.send(Ok(report)).await.map_err(|_| ApiError::Stopping)
     }
 
-    /// Appends a random block to a stream that has several roots. Receivers treat a stream's last block as its only
-    /// root, and stop protecting the stream from garbage collection once that block is pinned. Ending with a real root
-    /// would therefore expose the blocks of roots that are not pinned yet.
-    async fn hide_last_root(&mut self) -> Result<(), ApiError> {
-        let unique = rand::random::<[u8; 32]>();
-        let block = LeafFormat::new(&Options { raw_leaves: true, ..Options::default() })
-            .leaf(Chunk::copy_from(&unique))
-            .map_err(malformed)?;
-        self.send(block.block()).await
-    }
-
     /// Waits for the receivers to store all blocks, then pins the roots and reports the last entry.
     async fn finish(mut self) -> Result<(), ApiError> {
         let Some(mut last) = self.last.take() else { return Ok(()) };
@@ -311,8 +278,11 @@ impl Upload {
             return Err(ApiError::BadImport(text.to_owned()));
         }
         let destinations = self.destinations()?.clone();
-        if self.delivery.is_some() && self.roots.len() > 1 {
-            self.hide_last_root().await?;
+        let is_partial = self.wish.format == AddFormat::Car;
+        for cid in self.roots.clone() {
+            if self.delivery.is_some() || cid_format::inlined(&cid).is_none() {
+                self.deliver(UploadMessage::Root { cid, is_partial }).await?;
+            }
         }
         // If no blocks were sent, all content is inlined in the CIDs, so every receiver counts as having a copy.
         let mut copies = destinations.receivers.len();

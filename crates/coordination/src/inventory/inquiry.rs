@@ -1,14 +1,10 @@
 //! The questions to a peer's inventory, and their answers.
 
-use crate::{Question, confirming::NO_SUCH_METHOD, operator::UNKNOWN_QUESTION, roster::Roster};
 use cluster_core::{
-    Cid, PeerId, Pin, PinDepth, PinKey,
-    ports::{
-        ipfs_connector::{IpfsPin, IpfsPinStatus},
-        rpc::CallError,
-    },
+    Cid, Pin, PinDepth, PinKey,
+    ports::ipfs_connector::{IpfsPin, IpfsPinStatus},
 };
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
 
 /// A question that only a trusted peer may ask. Work that takes long is answered with `null` until it is done.
 #[derive(Clone, Serialize, Deserialize)]
@@ -37,28 +33,6 @@ pub enum Inquiry {
     Salvage(Root),
     /// Has the peer read its copies, because another cannot fetch them.
     Verify(Vec<Root>),
-}
-
-impl Inquiry {
-    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs an earlier release, or does not trust this peer.
-    pub(crate) async fn put<T: DeserializeOwned>(
-        self,
-        roster: &Roster,
-        peer: PeerId,
-    ) -> Result<Option<T>, CallError> {
-        if roster.is_go_peer(&peer) {
-            return Ok(None);
-        }
-        match Question::Inventory(self).ask(roster.local, &*roster.calls(peer)).await {
-            Err(CallError::Failed { message })
-                if message == UNKNOWN_QUESTION || message.starts_with(NO_SUCH_METHOD) =>
-            {
-                Ok(None)
-            }
-            Err(CallError::Refused { .. }) => Ok(None),
-            answer => answer.map(Some),
-        }
-    }
 }
 
 /// The root of a pin.

@@ -1,7 +1,7 @@
 //! Finds the content on this peer that the pinset does not know of.
 
 use super::{Inventory, Root, Strays, Uploads};
-use crate::{block_release::root_of, confirming::PINS_PER_CALL};
+use crate::{block_release::roots_of, confirming::PINS_PER_CALL};
 use cluster_core::{
     Cid, PinKey,
     pinset::{read, removed},
@@ -28,7 +28,7 @@ impl Inventory {
             Some(kept) => kept.ended().await?,
             None => Vec::new(),
         };
-        let roots = ended.iter().filter_map(|upload| Some((root_of(upload)?, upload.ended)));
+        let roots = ended.iter().flat_map(|upload| roots_of(upload).map(|root| (root, upload.ended)));
         let waiting = self.unknown(roots.collect(), |(root, _)| *root).await?;
         let has_new = is_arriving || waiting.iter().any(|(_, ended)| now().since(*ended) < PIN_FOLLOWS);
         Ok(Uploads { has_new, has_old: !waiting.is_empty() })

@@ -2,18 +2,19 @@
 
 use super::Peer;
 use crate::roster::call_failed;
-use cluster_content::UploadNotice;
 use cluster_core::{
-    PeerId, Pin, PinKey, StatusFilter,
+    Cid, PeerId, Pin, PinKey, StatusFilter,
     facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
         consensus::{Operation, OperationKind},
-        ipfs_connector::{ContentBlock, RepoStat},
+        content::UploadMessage,
+        ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
 };
+use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, stream};
 use std::convert::identity;
 
@@ -115,23 +116,23 @@ impl PeerCalls for Peer {
         Box::pin(async move { self.ipfs.repo_stat().await.map_err(call_failed) })
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
             let (informers, _arriving) =
                 (self.informers.clone(), self.operator.inventory.work.uploads.clone());
-            let blocks = blocks.inspect(move |block| informers.on_stored(block.data.len() as u64));
-            let mut blocks = Box::pin(blocks.peekable());
-            let notice = blocks.as_mut().peek().await.and_then(|first| UploadNotice::of(&first.cid));
-            let stored = match (notice, self.ipfs.kept_blocks()) {
-                (Some(UploadNotice::Failed(last)), Some(kept)) => {
-                    // The caller would take a reply before the end of its stream for a failure.
-                    blocks.count().await;
-                    kept.release_newest(last).await
-                }
-                _ => self.ipfs.put_blocks(blocks).await,
-            };
+            let messages = messages.inspect(move |message| informers.on_stored(message.size() as u64));
+            let stored = self.ipfs.upload(messages.boxed()).await;
             self.informers.on_pin_event();
             stored.map_err(call_failed)
+        })
+    }
+
+    fn abandon_upload(&self, root: Cid) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move {
+            let Some(kept) = self.ipfs.kept_blocks() else { return Ok(()) };
+            kept.release_newest(lengthen(&root)).await.map_err(call_failed)?;
+            self.informers.on_pin_event();
+            Ok(())
         })
     }
 

@@ -2,8 +2,8 @@
 
 use super::Repairs;
 use crate::{
-    confirming::NO_SUCH_METHOD,
     inventory::{Inquiry, Root},
+    question::NO_SUCH_METHOD,
     status::PinCall,
 };
 use cluster_core::{

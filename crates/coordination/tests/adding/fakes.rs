@@ -5,7 +5,6 @@ use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
     facts::Facts,
     pinset::{TrackerInput, TrackerOutcome},
-    ports::rpc::Holdings,
     ports::{
         BoxFuture, BoxStream, Consensus, HeadsExchange, IpfsConnector, KeptBlocks, Network, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -13,13 +12,14 @@ use cluster_core::{
             Applied, AppliedOn, BarrierError, CrdtHealth, Etag, Operation, OperationKind, RaftHealth,
             SubmitError,
         },
+        content::{UploadMessage, UploadRoots},
         datastore::StoreError,
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinRequest, ProgressSink,
             RepoStat,
         },
         kept_blocks::KeptStream,
-        rpc::{CallError, Confirmation},
+        rpc::{CallError, Confirmation, Holdings},
         swarm::{ConnectError, KnownPeer, Traffic},
     },
 };
@@ -52,30 +52,33 @@ pub(crate) struct Receiver {
     pub(crate) blocks: Mutex<Vec<ContentBlock>>,
     /// Number of block streams that completed successfully.
     pub(crate) ended: Mutex<usize>,
+    /// The roots of the last of them.
+    pub(crate) roots: Mutex<Vec<LongCid>>,
     /// The streams whose blocks are protected from garbage collection.
     pub(crate) kept: Mutex<Vec<KeptStream>>,
 }
 
 impl Receiver {
-    async fn take(&self, mut blocks: BoxStream<'static, ContentBlock>) -> Result<(), String> {
-        let behaviour = *self.behaviour.lock().unwrap();
+    async fn take(&self, mut messages: BoxStream<'static, UploadMessage>) -> Result<(), String> {
+        let (behaviour, mut roots) = (*self.behaviour.lock().unwrap(), UploadRoots::default());
         for taken in 0.. {
             match behaviour {
                 Behaviour::HangsAfter(count) if count == taken => std::future::pending().await,
                 Behaviour::FailsAfter(count) if count == taken => return Err("the disk is full".to_owned()),
                 _ => {}
             }
-            let Some(block) = blocks.next().await else { break };
-            self.blocks.lock().unwrap().push(block);
+            let Some(message) = messages.next().await else { break };
+            self.blocks.lock().unwrap().extend(roots.note(message));
         }
         *self.ended.lock().unwrap() += 1;
+        *self.roots.lock().unwrap() = roots.finish().unwrap_or_default();
         Ok(())
     }
 }
 
 impl PeerCalls for Receiver {
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
-        Box::pin(async move { self.take(blocks).await.map_err(|message| CallError::Failed { message }) })
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move { self.take(messages).await.map_err(|message| CallError::Failed { message }) })
     }
 
     fn id(&self) -> BoxFuture<'_, Result<PeerInfo, CallError>> {
@@ -179,9 +182,9 @@ impl cluster_core::ports::ContentBlocks for Receiver {
         Box::pin(async move { Ok(self.blocks.lock().unwrap().iter().any(|block| block.cid == cid)) })
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(
-            async move { self.take(blocks).await.map_err(|message| IpfsError::Record { cause: message }) },
+            async move { self.take(messages).await.map_err(|message| IpfsError::Record { cause: message }) },
         )
     }
 }

@@ -201,9 +201,10 @@ async fn every_top_level_entry_is_pinned_or_none() {
     let roots: Vec<String> = pinned.iter().map(|pin| pin.cid.to_string()).collect();
     assert_eq!(roots, [3, 4, 5].map(|place: usize| entries[place].cid.clone()));
     assert!(pinned.iter().all(|pin| pin.options.name == "mine" && pin.allocations.is_empty()));
-    // The last block must not be a root, or receivers would treat it as the stream's only root.
-    let last = cluster.receivers[0].blocks.lock().unwrap().last().unwrap().cid;
-    assert!(pinned.iter().all(|pin| lengthen(&pin.cid) != last));
+    assert_eq!(
+        *cluster.receivers[0].roots.lock().unwrap(),
+        Vec::from_iter(pinned.iter().map(|pin| lengthen(&pin.cid)))
+    );
 
     *cluster.pins.refused.lock().unwrap() = Some(pinned[2].cid);
     let error = cluster.add(wish(), pieces()).await.unwrap_err();

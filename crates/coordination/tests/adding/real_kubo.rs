@@ -62,8 +62,8 @@ async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
     let kept = ipfs.ended().await.unwrap();
     let [stream] = &kept[..] else { panic!("{kept:?}") };
     assert_eq!(
-        stream.last.map(|last| PinKey::from_cid(&shorten(&last).unwrap())),
-        Some(PinKey::from_cid(&cid))
+        Vec::from_iter(stream.roots.iter().map(|root| PinKey::from_cid(&shorten(root).unwrap()))),
+        [PinKey::from_cid(&cid)]
     );
     assert!(stream.ended > UnixMillis(0) && daemon.pins("recursive").unwrap().len() > 5);
     ipfs.release(stream).await.unwrap();

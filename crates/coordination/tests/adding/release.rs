@@ -36,11 +36,11 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     };
     let ipfs = Arc::new(Receiver::default());
     let release = BlockRelease { store: store.clone(), ipfs: ipfs.clone() };
-    let keep = |id: &str, ended: UnixMillis, last: Option<Cid>| {
+    let keep = |id: &str, ended: UnixMillis, roots: &[Cid]| {
         ipfs.kept.lock().unwrap().push(KeptStream {
             id: id.to_owned(),
             ended,
-            last: last.as_ref().map(lengthen),
+            roots: roots.iter().map(lengthen).collect(),
         });
     };
     let left = async || {
@@ -51,10 +51,10 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     let waiting = pin(1).await;
     let hour = 3_600_000;
     let hour_ago = UnixMillis(waiting.timestamp.unwrap().millis().0 - hour);
-    keep("root waits", now(), Some(waiting.cid));
-    keep("no root", now(), None);
-    keep("hour ago", hour_ago, None);
-    keep("long ago", UnixMillis(hour_ago.0 - hour), None);
+    keep("root waits", now(), &[waiting.cid]);
+    keep("no root", now(), &[]);
+    keep("hour ago", hour_ago, &[]);
+    keep("long ago", UnixMillis(hour_ago.0 - hour), &[]);
     ipfs.blocks.lock().unwrap().push(ContentBlock { cid: lengthen(&waiting.cid), data: Default::default() });
     assert_eq!(left().await, ["root waits", "no root", "hour ago"]);
     // Once the daemon lacks a pending pin's root block, that pin no longer keeps any stream protected.
@@ -62,11 +62,12 @@ async fn blocks_are_kept_until_their_root_is_pinned_or_no_pin_can_come() {
     assert_eq!(left().await, ["root waits", "no root"]);
 
     // A piece of a CAR file stays for as long as its root waits.
-    keep("old piece", UnixMillis(1), Some(waiting.cid));
+    keep("old piece", UnixMillis(1), &[waiting.cid]);
     assert_eq!(left().await, ["root waits", "no root", "old piece"]);
 
+    keep("one of two roots waits", UnixMillis(now().0 - 1), &[cid(2), waiting.cid]);
     let key = waiting.key();
     let revision = tracker_row(&*store.snapshot().unwrap(), &key).unwrap().unwrap().revision;
     pinset.transition(TrackerInput::Pinned { key, revision, size: 0 }).await;
-    assert_eq!(left().await, ["no root"]);
+    assert_eq!(left().await, ["no root", "one of two roots waits"]);
 }

@@ -11,9 +11,10 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, Broadcast, IpfsConnector,
         consensus::{AppliedOn, Operation, OperationKind},
+        content::UploadMessage,
         ipfs_connector::{
-            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
-            ProgressSink, RepoStat,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest, ProgressSink,
+            RepoStat,
         },
         swarm::PeerEvent,
     },
@@ -86,7 +87,7 @@ impl cluster_core::ports::ContentBlocks for Daemon {
         unexpected()
     }
 
-    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, _: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         unexpected()
     }
 }

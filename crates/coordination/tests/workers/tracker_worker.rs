@@ -11,10 +11,11 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, Datastore, IpfsConnector,
         consensus::{AppliedOn, Operation, OperationKind},
+        content::UploadMessage,
         datastore::{Batch, Durability, Row, Snapshot, StoreError, Tree},
         ipfs_connector::{
-            ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
-            ProgressSink, RepoStat,
+            GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest, ProgressSink,
+            RepoStat,
         },
     },
     tracker::{Confirmations, InFlight, Questions, TrackerConfig},
@@ -168,7 +169,7 @@ impl cluster_core::ports::ContentBlocks for Gate {
         unreachable!()
     }
 
-    fn put_blocks(&self, _: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+    fn upload(&self, _: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         unreachable!()
     }
 }

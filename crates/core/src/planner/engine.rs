@@ -2,7 +2,8 @@
 //! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
 
 use super::{
-    Balance, Candidacy, Obstacle, PageRequest, PeerSpaces, PinCopies, Progress, Role, Situation, Source,
+    Balance, Candidacy, Obstacle, PageRequest, PeerSpaces, PinCopies, PlannerConfig, Progress, Role,
+    Situation, Source,
     liveness::{FailureDetector, Liveness, LivenessOfPeers},
     step::{Rule, Step},
     sweep::Sweep,
@@ -24,25 +25,6 @@ const SURVEY_LASTS: Duration = Duration::from_secs(5);
 
 /// For this long, a copy that fails counts against the budget. Its holder goes on trying afterwards.
 const PATIENCE: Duration = Duration::from_mins(10);
-
-/// The planner's settings.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlannerConfig {
-    /// This peer.
-    pub local: PeerId,
-    /// Whether the copies of lost peers are replaced.
-    pub heals: bool,
-    /// A peer that is silent for this long is lost.
-    pub grace_period: Duration,
-    /// How long Go peers and older releases are given to repin their share of a silent peer's pins.
-    pub turn_of_others: Duration,
-    /// How long a ping is valid.
-    pub ping_lifetime: Duration,
-    /// The most copies in flight.
-    pub max_copies: u64,
-    /// The most bytes in flight. A larger pin moves alone.
-    pub max_bytes: u64,
-}
 
 /// A change of a pin's allocations.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,8 +1,11 @@
 //! The interfaces to blocks of content: those that this peer stores, and those that others can send it
 //! (reference/embedded-node.md).
 
+pub use super::long_cid::LongCid;
+
 use super::{BoxFuture, BoxStream, ipfs_error::IpfsError};
 use bytes::Bytes;
+use futures_util::StreamExt;
 use libp2p_identity::PeerId;
 use std::fmt::Display;
 
@@ -11,9 +14,6 @@ pub const MAX_BLOCK: usize = 4 << 20;
 
 /// The embedded node makes pins of up to so many bytes in groups: a file of 1 MiB, with its root.
 pub const SMALL_PIN: u64 = 1025 << 10;
-
-/// The CID of a block, whose digest may have 128 bytes, as in Kubo. That of a pin's root, a [`Cid`](cid::Cid), has at most 64.
-pub type LongCid = cid::CidGeneric<128>;
 
 /// A block of content.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,13 +24,66 @@ pub struct ContentBlock {
     pub data: Bytes,
 }
 
+/// A message of an upload.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum UploadMessage {
+    /// A block to store.
+    Block(ContentBlock),
+    /// A root of the uploaded content. If an upload names none, its last block is the root.
+    Root {
+        /// The CID that is to be pinned.
+        cid: LongCid,
+        /// Whether other uploads may bring more of its blocks, as with CAR files.
+        is_partial: bool,
+    },
+}
+
+impl UploadMessage {
+    /// Returns the number of bytes to store.
+    pub fn size(&self) -> usize {
+        if let Self::Block(block) = self { block.data.len() } else { 0 }
+    }
+}
+
+/// Finds the roots of an upload while its messages pass.
+#[derive(Debug, Default)]
+pub struct UploadRoots {
+    named: Vec<LongCid>,
+    last_block: Option<LongCid>,
+}
+
+impl UploadRoots {
+    /// Notes a message, and returns its block.
+    pub fn note(&mut self, message: UploadMessage) -> Option<ContentBlock> {
+        match message {
+            UploadMessage::Block(block) => {
+                self.last_block = Some(block.cid);
+                Some(block)
+            }
+            UploadMessage::Root { cid, .. } => {
+                self.named.push(cid);
+                None
+            }
+        }
+    }
+
+    /// Returns the roots of an upload that has ended. There is at least one.
+    ///
+    /// # Errors
+    /// If it had no blocks.
+    pub fn finish(self) -> Result<Vec<LongCid>, IpfsError> {
+        let last_block = self.last_block.ok_or(IpfsError::NoBlocks)?;
+        Ok(if self.named.is_empty() { vec![last_block] } else { self.named })
+    }
+}
+
 /// The blocks that this peer's IPFS daemon or embedded node stores.
 ///
 /// # Contract
 /// * A block is known by its multihash alone. The CID's version and codec do not matter.
 /// * A block with an identity CID is always there, and is never stored.
 /// * No call asks any network for a block.
-/// * **Cancel safety.** Dropping the future of `put_blocks` may leave some of the blocks stored.
+/// * **Cancel safety.** Dropping the future of `upload` may leave some of the blocks stored.
 pub trait ContentBlocks: Send + Sync + 'static {
     /// Returns whether a block is stored.
     fn has_block(&self, cid: LongCid) -> BoxFuture<'_, Result<bool, IpfsError>>;
@@ -44,8 +97,13 @@ pub trait ContentBlocks: Send + Sync + 'static {
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
 
     /// Verifies blocks against their CIDs and stores them. When this succeeds, all are on disk. They are protected from
-    /// garbage collection until they are [released](super::KeptBlocks). An empty stream is an error.
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>>;
+    /// garbage collection until they are [released](super::KeptBlocks). An upload without blocks is an error.
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>>;
+
+    /// Uploads blocks of which the last is the root.
+    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), IpfsError>> {
+        self.upload(blocks.map(UploadMessage::Block).boxed())
+    }
 
     /// Removes the blocks that do not match their CIDs, if the store cannot overwrite them. This may read the whole store.
     fn drop_damaged(&self) -> BoxFuture<'_, Result<(), IpfsError>> {

@@ -1,6 +1,6 @@
 //! Errors of calls to the IPFS daemon.
 
-use super::content::LongCid;
+use super::long_cid::LongCid;
 use crate::ErrorKind;
 use std::time::Duration;
 

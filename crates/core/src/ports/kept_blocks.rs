@@ -1,19 +1,18 @@
 //! The interface for managing uploaded blocks that are protected from garbage collection until their content is pinned
 //! (reference/behaviour.md#blocks-on-their-way).
 
-use super::content::LongCid;
-use super::{BoxFuture, ipfs_error::IpfsError};
+use super::{BoxFuture, content::LongCid, ipfs_error::IpfsError};
 use crate::UnixMillis;
 
-/// A finished `put_blocks` upload, whose blocks are protected from garbage collection until it is released.
+/// A finished upload, whose blocks are protected from garbage collection until it is released.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptStream {
     /// The upload's unique ID.
     pub id: String,
     /// When the upload ended.
     pub ended: UnixMillis,
-    /// The last block uploaded, which is usually the content's root. `None` if the upload was interrupted.
-    pub last: Option<LongCid>,
+    /// The roots of its content. An interrupted upload has none.
+    pub roots: Vec<LongCid>,
 }
 
 /// Manages uploaded blocks that are protected from garbage collection while awaiting their pin.
@@ -29,10 +28,10 @@ pub trait KeptBlocks: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(false)))
     }
 
-    /// Releases the newest finished upload whose last block is `last`, if there is one.
-    fn release_newest(&self, last: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
+    /// Releases the newest finished upload whose last root is `root`, if there is one.
+    fn release_newest(&self, root: LongCid) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
-            let ended = self.ended().await?.into_iter().filter(|stream| stream.last == Some(last));
+            let ended = self.ended().await?.into_iter().filter(|stream| stream.roots.last() == Some(&root));
             match ended.max_by_key(|stream| stream.ended) {
                 Some(newest) => self.release(&newest).await,
                 None => Ok(()),

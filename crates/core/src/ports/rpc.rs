@@ -2,11 +2,12 @@
 
 use super::{
     BoxFuture, BoxStream,
-    ipfs_connector::{ContentBlock, GcItem, IpfsPin, RepoStat},
+    content::UploadMessage,
+    ipfs_connector::{GcItem, IpfsPin, RepoStat},
     peer_info::PeerInfo,
     pin_status::LocalPinStatus,
 };
-use crate::{Pin, PinKey, StatusFilter, facts::Facts, planner::Progress};
+use crate::{Cid, Pin, PinKey, StatusFilter, facts::Facts, planner::Progress};
 use libp2p_identity::PeerId;
 use std::{sync::Arc, time::Duration};
 
@@ -161,9 +162,15 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `IPFSConnector.RepoStat`: returns the size of the IPFS daemon's repository.
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, CallError>>;
 
-    /// `IPFSConnector.BlockStream`: stores blocks on the IPFS daemon. There is no deadline as long as the call makes
-    /// progress.
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>>;
+    /// `Upload.Session`, or `IPFSConnector.BlockStream` if the peer lacks that: stores blocks on the IPFS daemon. There is
+    /// no deadline as long as the call makes progress.
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>>;
+
+    /// `Upload.Abandon`: says that no pin will follow the newest upload whose last root is `root`. Go peers and versions
+    /// before 0.4.0 lack it.
+    fn abandon_upload(&self, _root: Cid) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(std::future::ready(Err(CallError::Refused { method: "Upload.Abandon" })))
+    }
 
     /// `Cluster.RepoGCLocal`: runs garbage collection on the peer's IPFS daemon. The RPC has no timeout; only the
     /// peer's request to its daemon can time out.

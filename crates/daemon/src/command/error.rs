@@ -1,11 +1,11 @@
 //! The error type returned by `cluster-service` commands.
 
-use super::NodeCommandError;
 use crate::{
     daemon::DaemonError,
     init::{InitError, PromptError},
 };
 use cluster_config::{ConfigError, ConvertError, IdentityError, LockError, OpenApiError};
+use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_state::{MoveError, OnlineExportError, StateError};
 
 /// Why a command failed. Each message starts with the step that failed.
@@ -84,4 +84,18 @@ pub enum CommandError {
     /// The peer failed to start or to shut down cleanly.
     #[error("{0}")]
     Daemon(#[from] DaemonError),
+}
+
+/// Why a command for the embedded node failed.
+#[derive(Debug, thiserror::Error)]
+pub enum NodeCommandError {
+    /// The peer has no node.
+    #[error("this command is for a peer with an embedded node, but this peer's content is in Kubo")]
+    HasKubo,
+    /// The pinset cannot be read.
+    #[error(transparent)]
+    State(#[from] StateError),
+    /// The node failed.
+    #[error(transparent)]
+    Node(#[from] IpfsError),
 }

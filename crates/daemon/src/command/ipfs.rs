@@ -1,9 +1,8 @@
 //! The `ipfs` commands, which work on a peer's content (reference/embedded-node.md).
 
-use super::{CommandError, prepare};
+use super::{CommandError, NodeCommandError, prepare};
 use cluster_blockstore::pin_adoption;
 use cluster_config::{Config, Environment, IpfsKind, Prepared};
-use cluster_core::ports::ipfs_connector::IpfsError;
 use cluster_state as state;
 use cluster_state::{BesideGo, OpenedState, StateError, content};
 use std::path::{Path, PathBuf};
@@ -17,20 +16,6 @@ pub enum IpfsCommand {
     Backup(PathBuf),
     /// Let the embedded node of a stopped peer take the present pinset for complete.
     TrustPinset,
-}
-
-/// Why a command for the embedded node failed.
-#[derive(Debug, thiserror::Error)]
-pub enum NodeCommandError {
-    /// The peer has no node.
-    #[error("this command is for a peer with an embedded node, but this peer's content is in Kubo")]
-    HasKubo,
-    /// The pinset cannot be read.
-    #[error(transparent)]
-    State(#[from] StateError),
-    /// The node failed.
-    #[error(transparent)]
-    Node(#[from] IpfsError),
 }
 
 pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {

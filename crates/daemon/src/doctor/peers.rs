@@ -116,7 +116,7 @@ impl Report {
     ) {
         let peer = format!("the peer {:?} ({peer})", theirs.peername);
         if apart > CLOCKS_APART {
-            let apart = go_duration::print(Duration::from_secs(apart.as_secs()));
+            let apart = go_duration::print_short(Duration::from_secs(apart.as_secs()));
             self.found(
                 "clock",
                 format!("the clock of {peer} is {apart} off this one"),

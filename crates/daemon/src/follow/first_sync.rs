@@ -76,7 +76,7 @@ impl FirstSync {
     fn report_end(self, seen: &SyncFigures) {
         match self.line {
             Some(line) => {
-                let took = go_duration::print(Duration::from_secs(self.start.elapsed().as_secs()));
+                let took = go_duration::print_short(Duration::from_secs(self.start.elapsed().as_secs()));
                 line.finish(&format!("First sync finished after {took}: {seen}"));
             }
             None => {

@@ -80,7 +80,7 @@ impl fmt::Display for TimeLeft {
         let bound = if self.at_least { "at least" } else { "about" };
         // Show at least 1s: completion has its own message.
         let seconds = (self.left.as_secs_f64().ceil() as u64).max(1);
-        write!(f, "{bound} {} left", go_duration::print(Duration::from_secs(seconds)))
+        write!(f, "{bound} {} left", go_duration::print_short(Duration::from_secs(seconds)))
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
         };
         pace.note(start, seen(0), 1);
         assert_eq!(text(pace.note(after(10, start), seen(50), 1)), "about 10s left");
-        assert_eq!(text(pace.note(after(60, start), seen(50), 1)), "about 1m0s left");
+        assert_eq!(text(pace.note(after(60, start), seen(50), 1)), "about 1m left");
         assert_eq!(text(pace.note(after(75, start), seen(50), 1)), "");
     }
 }

@@ -1,25 +1,27 @@
 //! The open fjall database with its keyspaces.
 
-use super::MemoryBudget;
-use super::commit_marker::CommitMarker;
-use super::failure::{BACKGROUND_FAILURE, translate};
-use super::large_batch;
-use super::latest_rows::LatestRows;
-use super::layout::Space;
-use super::merger::Merger;
-use super::private_formats::{journal, table_check};
-use super::tuning;
-use crate::folder_lock::FolderLock;
-use crate::stored_key::KeyForm;
+use super::{
+    MemoryBudget,
+    commit_marker::CommitMarker,
+    failure::{BACKGROUND_FAILURE, translate},
+    latest_rows::LatestRows,
+    layout::Space,
+    merger::Merger,
+    private_formats::{journal, table_check},
+    tuning,
+};
+use crate::{folder_lock::FolderLock, stored_key::KeyForm};
 use cluster_core::ports::datastore::StoreError;
 use fjall::{Database, Keyspace, PersistMode};
 use lsm_tree::AbstractTree as _;
-use std::ops::Bound;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::{
+    ops::Bound,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread,
+    time::{Duration, Instant},
+};
 
 /// Maximum total size of the journals in bytes, which bounds the replay after a crash. Above it, fjall flushes the
 /// oldest rows to SSTables and deletes their journals. This is the smallest value that fjall accepts.
@@ -102,7 +104,6 @@ impl Engine {
                 ),
             });
         }
-        let last = large_batch::complete(&engine, folder.parent().unwrap_or(folder), last)?;
         Ok((engine, last))
     }
 

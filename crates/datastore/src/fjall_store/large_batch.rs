@@ -52,23 +52,23 @@ pub(super) fn commit(
     written.inspect_err(|_| _ = fs::remove_file(&path))
 }
 
-/// Completes a large batch that a crash or a failed write has interrupted. Returns the last commit.
+/// Completes a large batch that a crash or a failed write has interrupted. Takes and returns a newly opened engine, with its
+/// last commit.
 pub(super) fn complete(
-    engine: &Engine,
+    (engine, last): (Engine, CommitMarker),
     folder: &Path,
-    last: CommitMarker,
-) -> Result<CommitMarker, StoreError> {
+) -> Result<(Engine, CommitMarker), StoreError> {
     durable_file::remove(&folder.join(UNFINISHED_FILE))?;
     let path = folder.join(FILE);
     let content = match fs::read(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(last),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((engine, last)),
         read => read.map_err(|error| StoreError::io("read", &path, error))?,
     };
     match decode(&content) {
-        Some((_, number)) if number <= last.number => durable_file::remove(&path).map(|()| last),
+        Some((_, number)) if number <= last.number => durable_file::remove(&path).map(|()| (engine, last)),
         Some((spaces, number)) if number == last.number + 1 => {
-            write(engine, folder, spaces, number, || Ok(()), || Ok(()))?;
-            Ok(CommitMarker { number, synced: number })
+            write(&engine, folder, spaces, number, || Ok(()), || Ok(()))?;
+            Ok((engine, CommitMarker { number, synced: number }))
         }
         _ => Err(StoreError::Damaged { path, detail: "it is not the store's next batch".to_owned() }),
     }

@@ -14,51 +14,47 @@ use cluster_core::{
     UnixMillis,
     ports::{
         BoxStream,
-        ipfs_connector::{ContentBlock, IpfsError},
+        content::{ContentBlock, UploadMessage, UploadRoots},
+        ipfs_connector::IpfsError,
     },
 };
 use cluster_runtime::now;
-use cluster_unixfs::LongCid;
 use cluster_unixfs::cid_format::shorten;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream::FuturesUnordered};
 use records::Record;
-use std::pin::{Pin, pin};
+use std::{future::ready, pin::pin};
 
 /// Maximum number of batches in flight per upload, so that the daemon can process some while it syncs another to disk.
 const AT_ONCE: usize = 4;
 
 impl Kubo {
     /// Stores a stream of blocks in batches. Each batch is protected from garbage collection before it is sent.
-    pub(super) async fn put(&self, blocks: BoxStream<'static, ContentBlock>) -> Result<(), IpfsError> {
-        let mut blocks = blocks.peekable();
-        if Pin::new(&mut blocks).peek().await.is_none() {
-            return Err(IpfsError::NoBlocks);
-        }
-        let record = self.kept.as_ref().map(Records::begin);
-        let stored = self.put_batches(blocks, record.as_ref()).await;
+    pub(super) async fn put(&self, messages: BoxStream<'static, UploadMessage>) -> Result<(), IpfsError> {
+        let (record, mut roots) = (self.kept.as_ref().map(Records::begin), UploadRoots::default());
+        let blocks = messages.filter_map(|message| ready(roots.note(message))).fuse();
+        let stored = self.put_batches(blocks, record.as_ref()).await.and_then(|()| roots.finish());
         match (&record, &stored) {
-            (Some(record), Ok(last)) => record.end(now(), *last).await?,
+            (Some(record), Ok(roots)) => record.end(now(), roots).await?,
             // The daemon has refused, perhaps for lack of space. As an upload of long ago, this one is released next. If
             // that cannot be noted, it is released after the usual time.
-            (Some(record), Err(IpfsError::Api { .. })) => _ = record.end(UnixMillis(0), None).await,
+            (Some(record), Err(IpfsError::Api { .. })) => _ = record.end(UnixMillis(0), &[]).await,
             _ => {}
         }
-        if let Some(root) = stored?.as_ref().and_then(shorten) {
+        for root in stored?.iter().filter_map(shorten) {
             // Sending only fails if no running pin is subscribed, which is fine.
             _ = self.stored_roots.send(root);
         }
         Ok(())
     }
 
-    /// Returns the CID of the last block.
     async fn put_batches(
         &self,
         mut blocks: impl Stream<Item = ContentBlock> + Unpin,
         record: Option<&Record>,
-    ) -> Result<Option<LongCid>, IpfsError> {
-        let (mut last, mut imports) = (None, FuturesUnordered::new());
+    ) -> Result<(), IpfsError> {
+        let mut imports = FuturesUnordered::new();
         loop {
-            let mut next = pin!(next_batch(&mut blocks, &mut last));
+            let mut next = pin!(next_batch(&mut blocks));
             let batch = loop {
                 tokio::select! {
                     batch = &mut next => break batch,
@@ -72,8 +68,7 @@ impl Kubo {
                 imports.next().await.unwrap_or(Ok(()))?;
             }
         }
-        imports.try_collect::<()>().await?;
-        Ok(last)
+        imports.try_collect::<()>().await
     }
 
     async fn put_batch(&self, batch: Batch, record: Option<&Record>) -> Result<(), IpfsError> {

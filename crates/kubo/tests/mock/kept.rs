@@ -3,8 +3,7 @@
 use super::*;
 use cluster_core::ports::{ContentBlocks, KeptBlocks, ipfs_connector::ContentBlock, kept_blocks::KeptStream};
 use cluster_testkit::mock_kubo::{End, Endpoint, PinnedAs, Script};
-use cluster_unixfs::cid_format::lengthen;
-use cluster_unixfs::cid_format::shorten;
+use cluster_unixfs::cid_format::{lengthen, shorten};
 use futures_util::{StreamExt, stream};
 use sha2::{Digest, Sha256};
 
@@ -29,7 +28,7 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
     // The 20 MiB upload is split into three `dag/import` requests, each protected by a temporary pin.
     assert_eq!((mock.calls(Endpoint::DagImport), mock.pin_count(PinnedAs::Recursive)), (3, 3));
     let [whole] = &kubo.ended().await.unwrap()[..] else { panic!() };
-    assert_eq!(whole.last, Some(sent[19].cid));
+    assert_eq!(whole.roots, [sent[19].cid]);
 
     // Start a second upload that stalls after its first batch of blocks, and cancel it with a timeout.
     let endless = stream::iter(blocks(9, 1 << 20)).chain(stream::pending());

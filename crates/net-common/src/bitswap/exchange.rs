@@ -2,13 +2,13 @@
 
 use super::{
     answer_writer::write_answers,
-    asks::Answers,
     counters::BitswapCounters,
     dialect::Dialect,
     fetches::Started,
     inbound::read_stream,
     ledger::LedgerInput,
     message::{Message, WantKind},
+    request::Answers,
     session::{MAX_STREAMS, Session},
     shared::{Shared, now},
     strangers::{MAX_UNASKED_STREAMS, Strangers},

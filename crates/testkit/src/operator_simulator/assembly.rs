@@ -1,6 +1,9 @@
 //! Puts a peer together and runs its jobs, as `cluster-service` does.
 
-use super::{ipfs::Daemon, machine::Machine, network::Link, world::World};
+use super::{
+    ipfs::{Daemon, PIN_TIMEOUT},
+    model::{Link, Machine, Running, World},
+};
 use anyhow::Result;
 use cluster_consensus::{
     CrdtConsensus, CrdtHistory, CrdtInbox, CrdtParts, CrdtWorker, RaftConsensus,
@@ -31,18 +34,6 @@ use tokio_util::sync::CancellationToken;
 const SECOND: Duration = Duration::from_secs(1);
 const PING: Duration = Duration::from_secs(3);
 const ANNOUNCE: Duration = Duration::from_secs(10);
-pub(super) const PIN_TIMEOUT: Duration = Duration::from_secs(4);
-
-/// The parts of a running peer that the network and the operator reach.
-pub(super) struct Running {
-    pub(super) host: Host,
-    pub(super) peer: Arc<Peer>,
-    pub(super) link: Link,
-    pub(super) trust: Arc<TrustSet>,
-    pub(super) board: MetricsBoard,
-    pub(super) informers: Informers,
-    pub(super) inbox: Option<CrdtInbox>,
-}
 
 struct Commits<O>(FeedSender<TrackerSignal>, FeedSender<O>);
 

@@ -1,6 +1,6 @@
 //! Calls from one peer to another.
 
-use super::network::Link;
+use super::model::Link;
 use bytes::Bytes;
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
@@ -8,7 +8,7 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, ContentSource, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
-        content::{ContentBlock, LongCid, SourceError},
+        content::{LongCid, SourceError, UploadMessage},
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
@@ -134,8 +134,8 @@ impl PeerCalls for Calls {
         self.call(TRUSTED, async move |peer| peer.repo_stat().await)
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> Answer<'_, ()> {
-        self.call(TRUSTED, async move |peer| peer.put_blocks(blocks).await)
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> Answer<'_, ()> {
+        self.call(TRUSTED, async move |peer| peer.upload(messages).await)
     }
 
     fn collect_garbage(&self) -> Answer<'_, RepoGc> {

@@ -2,12 +2,12 @@
 
 use super::{
     faults,
-    machine::{Machine, Stage, new_store},
+    machine::new_store,
     meetings,
+    model::{Machine, Stage, Tally, World},
     network::rewire,
     recovery::{self, Later},
     retiring, using, verdict,
-    world::{Tally, World},
 };
 use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
@@ -32,7 +32,8 @@ type Act = fn(Arc<World>) -> BoxFuture<'static, Option<()>>;
 type Copying = fn(&Arc<World>) -> Option<Later>;
 
 /// Each act with its weight.
-const ACTS: [(usize, Act); 25] = [
+const ACTS: [(usize, Act); 26] = [
+    (2, |world| Box::pin(meetings::snapshot_that_never_met_the_pruner(world))),
     (1, |world| Box::pin(meetings::death_between_two_blocks(world))),
     (5, |world| Box::pin(meetings::eventful_drain(world))),
     (3, |world| Box::pin(meetings::rename_during_a_drain(world))),
@@ -152,7 +153,7 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
 /// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
 async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
     let machine = world.joined_writer()?;
-    let facts = recovery::facts_of(&machine).ok()?;
+    let facts = verdict::facts_of(&machine).ok()?;
     let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
     for other in world.all() {
         let peer = other.id;

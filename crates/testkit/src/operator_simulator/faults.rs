@@ -1,13 +1,11 @@
 //! What goes wrong by itself.
 
 use super::{
-    machine::{Machine, Stage},
+    model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
-    recovery::facts_of,
-    retiring::pick_leaving,
     using::stored_pin,
-    world::World,
+    verdict::facts_of,
 };
 use bytes::Bytes;
 use cluster_unixfs::LongCid;
@@ -134,4 +132,18 @@ pub(super) fn lose_store(world: &World, machine: &Machine) {
         }
     }
     promises.on_lost_store();
+}
+
+/// Picks a member that can go without leaving fewer than two writers, and notes that it is leaving.
+pub(super) fn pick_leaving(world: &World) -> Option<Arc<Machine>> {
+    let staying = Vec::from_iter(
+        world
+            .members()
+            .into_iter()
+            .filter(|machine| machine.stage() == Stage::Member && machine.state.lock().joins.is_none()),
+    );
+    let writers = staying.iter().filter(|machine| !machine.is_follower).count();
+    let machine = world.pick(staying).filter(|machine| machine.is_follower || writers > 2)?;
+    machine.state.lock().stage = Stage::Leaving;
+    Some(machine)
 }

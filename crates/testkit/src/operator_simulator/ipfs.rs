@@ -1,12 +1,13 @@
 //! The IPFS daemon of a machine, block by block. Kubo fetches from other Kubos by itself, and never notices rot. The embedded
 //! node fetches nothing, drops a rotten block when it reads it, and keeps the blocks of a pin that it could not complete.
 
-use super::{assembly::PIN_TIMEOUT, machine::Machine, world::World};
+use super::model::{Content, Machine, World};
 use bytes::Bytes;
 use cluster_core::{
     Cid, Multiaddr, PeerId, PinDepth,
     ports::{
         BoxFuture, BoxStream, ContentBlocks, IpfsConnector, KeptBlocks,
+        content::{UploadMessage, UploadRoots},
         ipfs_connector::{
             ContentBlock, GcItem, IpfsError, IpfsId, IpfsPin, IpfsPinStatus, PinProgress, PinRequest,
             ProgressSink, RepoStat,
@@ -16,24 +17,12 @@ use cluster_core::{
 };
 use cluster_unixfs::{LongCid, cid_format::lengthen, links::links};
 use futures_util::{StreamExt, stream};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 type Reply<'a, T> = BoxFuture<'a, Result<T, IpfsError>>;
 
-/// The disk of a daemon.
-#[derive(Clone, Default)]
-pub(super) struct Content {
-    pub(super) is_node: bool,
-    /// A rotten block is empty.
-    pub(super) blocks: BTreeMap<LongCid, Bytes>,
-    pub(super) pins: BTreeSet<Cid>,
-    unfinished: BTreeSet<Cid>,
-    uploads: Vec<(KeptStream, Vec<LongCid>)>,
-}
+pub(super) const PIN_TIMEOUT: Duration = Duration::from_secs(4);
 
 impl Content {
     pub(super) fn new(is_node: bool) -> Self {
@@ -121,12 +110,12 @@ impl ContentBlocks for Daemon {
         self.with(move |content| content.read(&cid))
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> Reply<'_, ()> {
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> Reply<'_, ()> {
         Box::pin(async move {
-            let blocks: Vec<_> = blocks.collect().await;
-            let (id, last) =
-                (cluster_runtime::random().to_string(), blocks.last().ok_or(IpfsError::NoBlocks)?.cid);
-            let upload = KeptStream { id, ended: cluster_runtime::now(), last: Some(last) };
+            let (id, mut roots) = (cluster_runtime::random().to_string(), UploadRoots::default());
+            let blocks: Vec<_> =
+                messages.filter_map(|message| std::future::ready(roots.note(message))).collect().await;
+            let upload = KeptStream { id, ended: cluster_runtime::now(), roots: roots.finish()? };
             let store = move |content: &mut Content| {
                 content.uploads.push((upload, blocks.iter().map(|block| block.cid).collect()));
                 content.blocks.extend(blocks.into_iter().map(|block| (block.cid, block.data)));

@@ -1,9 +1,8 @@
 //! A machine: its disks, and the process of its peer.
 
 use super::{
-    assembly::{self, Running},
-    ipfs::Content,
-    world::World,
+    assembly,
+    model::{Content, Folder, Machine, Running, Stage, State, World},
 };
 use anyhow::Result;
 use cluster_coordination::Peer;
@@ -14,20 +13,13 @@ use cluster_core::{
     trust::Trust,
 };
 use cluster_datastore::MemoryStore;
-use cluster_runtime::simulation::{self, Host, HostClock, spawn_on};
+use cluster_runtime::simulation::{self, HostClock, spawn_on};
 use parking_lot::Mutex;
 use std::{collections::BTreeSet, fmt, path::Path, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 /// How long the operator waits for a command.
 const COMMAND_LIMIT: Duration = Duration::from_secs(100);
-
-/// What a peer keeps in its folder.
-pub(super) struct Folder {
-    pub(super) store: MemoryStore,
-    pub(super) forgotten: BTreeSet<PeerId>,
-    pub(super) peerstore: BTreeSet<PeerId>,
-}
 
 impl Folder {
     pub(super) fn copy(&self) -> Self {
@@ -38,45 +30,6 @@ impl Folder {
             peerstore: self.peerstore.clone(),
         }
     }
-}
-
-/// Where a machine stands in the operator's books.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stage {
-    Member,
-    /// A drain or a removal runs.
-    Leaving,
-    /// Destroyed, and yet to be removed from the cluster.
-    Gone,
-    /// Removed. Its content is wiped, but its peer may still run.
-    Removed,
-}
-
-pub(super) struct State {
-    pub(super) stage: Stage,
-    pub(super) folder: Folder,
-    /// Only machines on the same side reach each other.
-    pub(super) side: u64,
-    /// The peer of `--bootstrap`.
-    pub(super) joins: Option<PeerId>,
-    /// The run of the Merkle-CRDT, which is in the memory of the process.
-    pub(super) run: u64,
-    /// How often it has stopped or changed sides.
-    pub(super) upsets: u64,
-    pub(super) host: Option<Host>,
-    pub(super) running: Option<Arc<Running>>,
-}
-
-pub(super) struct Machine {
-    pub(super) number: usize,
-    pub(super) key: Keypair,
-    pub(super) id: PeerId,
-    pub(super) is_follower: bool,
-    /// Whom its configuration trusts.
-    pub(super) trust: Trust,
-    pub(super) inviter: Option<PeerId>,
-    pub(super) content: Mutex<Content>,
-    pub(super) state: Mutex<State>,
 }
 
 impl fmt::Display for Machine {

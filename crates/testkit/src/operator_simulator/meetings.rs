@@ -1,13 +1,13 @@
 //! Acts that aim at one machine from several sides at once. Independent acts would rarely meet like this.
 
 use super::{
-    faults::{cut_off, destroy_unasked, rot_on, stop_for},
-    machine::{Machine, Stage},
+    faults::{cut_off, destroy_unasked, pick_leaving, rot_on, stop_for},
+    model::{Machine, Stage, World},
     promises::{Blocks, Due},
-    retiring::{drain_of, haunt, pick_leaving, remove, remove_gone},
+    recovery::snapshot_of,
+    retiring::{drain_of, haunt, invite, remove, remove_gone},
     using::{add_through, collect_on, lift_expiry_of, rename_on, set_expiry_of, stored_pin},
     verdict::until_agreed,
-    world::World,
 };
 use cluster_core::{
     Cid,
@@ -106,4 +106,16 @@ pub(super) async fn death_between_two_blocks(world: Arc<World>) -> Option<()> {
     world.pause(1_000..2_500).await;
     destroy_unasked(&world, &machine);
     Some(())
+}
+
+/// A newcomer is put back to a snapshot from before it met the peer that has just pruned.
+pub(super) async fn snapshot_that_never_met_the_pruner(world: Arc<World>) -> Option<()> {
+    let pruner =
+        world.writer().filter(|pruner| world.setup.has_snapshots && pruner.stage() == Stage::Member)?;
+    stop_for(&world, &pruner, 12_000..15_000);
+    world.pause(500..1000).await;
+    invite(world.clone()).await?;
+    let newcomer =
+        world.members().pop().filter(|newcomer| !newcomer.is_follower && newcomer.running().is_some())?;
+    snapshot_of(&world, newcomer, Some(pruner))?(world).await
 }

@@ -1,40 +1,25 @@
 //! The connections between the machines, and all that travels over them but calls.
 
-use super::{assembly::Running, calls::Calls, machine::Machine, world::World};
+use super::{
+    calls::Calls,
+    model::{Link, Machine, RaftRequest, Running, World},
+};
 use cluster_consensus::{StoredBlocks, raft::RaftNode};
 use cluster_core::{
     Cid, Metric, Multiaddr, PeerId,
     ports::{
-        BoxFuture, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, Rpc,
+        BlockSource, BoxFuture, Broadcast, ContentExchange, ContentSource, Network, PeerCalls, Rpc,
         raft::{RaftCallError, RaftCalls, RaftLane},
-        swarm::{BlockSource, Blocks, ConnectError, FetchError, KnownPeer, PeerEvent, Traffic},
+        swarm::{Blocks, ConnectError, FetchError, KnownPeer, PeerEvent, Traffic},
     },
     trust::ForgottenPeers,
 };
 use cluster_runtime::{simulation::spawn_on, spawn};
-use parking_lot::Mutex;
-use std::{
-    collections::BTreeSet,
-    io,
-    sync::{Arc, OnceLock},
-    task::Poll,
-    time::Duration,
-};
+use std::{collections::BTreeSet, io, sync::Arc, task::Poll, time::Duration};
 use tokio::{
     sync::{mpsc, oneshot},
     time::Instant,
 };
-
-type RaftRequest = (PeerId, Vec<u8>, oneshot::Sender<Vec<u8>>);
-
-/// The swarm of one process.
-#[derive(Clone)]
-pub(super) struct Link {
-    pub(super) world: Arc<World>,
-    pub(super) machine: Arc<Machine>,
-    pub(super) refused: Arc<Mutex<BTreeSet<PeerId>>>,
-    raft: Arc<OnceLock<mpsc::UnboundedSender<RaftRequest>>>,
-}
 
 fn can_connect(one: &Machine, other: &Machine) -> bool {
     let admits = |a: &Machine, b: &Machine| {

@@ -3,19 +3,18 @@
 use super::{
     assembly::writer_config,
     faults::{cut_off, excuse, lose_store},
-    machine::{Machine, Stage, new_store},
+    machine::new_store,
+    model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     retiring::{drain, remove_gone},
     using::{add_through, unpin},
-    verdict::{pins_of, until_agreed},
-    world::World,
+    verdict::{facts_of, pins_of, until_agreed},
 };
 use anyhow::Result;
 use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
 use cluster_core::{
     Cid, Pin,
-    facts::Facts,
     pinset::{Input, Writer, format},
     ports::{ClusterApi, Datastore, consensus::AppliedOn, datastore::Tree, history::PruneOptions},
 };
@@ -52,10 +51,6 @@ fn set_back(world: &World, machine: &Machine, on_their_way: &[Cid]) {
     world.all().iter().filter(|other| other.stage() == Stage::Removed).for_each(|ghost| ghost.stop());
 }
 
-pub(super) fn facts_of(machine: &Machine) -> Result<Facts> {
-    Ok(Facts::load(&*machine.store().snapshot()?)?)
-}
-
 pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
     let machine = world.writer()?;
     world.say(format_args!("{machine} is stopped for a backup"));
@@ -83,8 +78,16 @@ pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
 }
 
 pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
-    let machine =
-        world.writer().filter(|machine| world.setup.has_snapshots && machine.state.lock().joins.is_none())?;
+    snapshot_of(world, world.writer()?, None)
+}
+
+/// A `hidden_pruner` prunes before the machine is put back, and is then cut off.
+pub(super) fn snapshot_of(
+    world: &Arc<World>,
+    machine: Arc<Machine>,
+    hidden_pruner: Option<Arc<Machine>>,
+) -> Option<Later> {
+    (world.setup.has_snapshots && machine.state.lock().joins.is_none()).then_some(())?;
     world.say(format_args!("a snapshot of {machine} is taken"));
     let (folder, run) = {
         let state = machine.state.lock();
@@ -96,14 +99,15 @@ pub(super) fn take_snapshot(world: &Arc<World>) -> Option<Later> {
     let may_come_back = if is_undelivered { pins_of(&machine).ok()? } else { Vec::new() };
     Some(Box::new(move |world| {
         Box::pin(async move {
-            if world.chance(80) {
+            let hides = hidden_pruner.is_some();
+            if hides || world.chance(80) {
                 while remove_gone(world.clone()).await.is_some() {}
                 add_through(&world, &machine).await;
                 until_agreed(&world, 30).await;
-                let pruner = world.writer()?;
+                let pruner = hidden_pruner.or_else(|| world.writer())?;
                 prune_on(&world, &pruner).await;
                 // The others may then learn of the pruning only after the machine has come back.
-                if world.chance(40) {
+                if hides || world.chance(40) {
                     cut_off(&world, &pruner, 3_000..9_000);
                 }
             }

@@ -1,12 +1,11 @@
 //! How the operator brings machines into the cluster, and takes them out.
 
 use super::{
-    faults,
-    machine::{Machine, Stage},
+    faults::{self, pick_leaving},
+    model::{Machine, Stage, World},
     promises::{Blocks, Due},
     using,
     verdict::ask_health_of,
-    world::World,
 };
 use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{
@@ -74,20 +73,6 @@ fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
         }
         faults::destroy_unasked(&world, &machine);
     });
-}
-
-/// Picks a member that can go without leaving fewer than two writers, and notes that it is leaving.
-pub(super) fn pick_leaving(world: &World) -> Option<Arc<Machine>> {
-    let staying = Vec::from_iter(
-        world
-            .members()
-            .into_iter()
-            .filter(|machine| machine.stage() == Stage::Member && machine.state.lock().joins.is_none()),
-    );
-    let writers = staying.iter().filter(|machine| !machine.is_follower).count();
-    let machine = world.pick(staying).filter(|machine| machine.is_follower || writers > 2)?;
-    machine.state.lock().stage = Stage::Leaving;
-    Some(machine)
 }
 
 /// Wipes the content of a machine on the word of a verdict that was asked for at `asked`.

@@ -1,9 +1,8 @@
 //! What users do: add, edit, unpin and restore pins, and make and revoke tokens. An act that does not apply returns `None`.
 
 use super::{
-    machine::Machine,
+    model::{Machine, World},
     promises::{Blocks, Due, PinPromise, TokenPromise},
-    world::World,
 };
 use bytes::Bytes;
 use cluster_core::{

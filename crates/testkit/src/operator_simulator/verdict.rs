@@ -1,11 +1,10 @@
 //! Checks the promises: those about blocks all the time, and the others once all faults have ended.
 
 use super::{
-    machine::{Machine, Stage},
+    model::{Machine, Stage, World},
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     using::stored_pin,
-    world::World,
 };
 use anyhow::{Context, Result, bail, ensure};
 use cluster_core::{
@@ -237,4 +236,8 @@ fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
         ));
     }
     Ok(())
+}
+
+pub(super) fn facts_of(machine: &Machine) -> Result<Facts> {
+    Ok(Facts::load(&*machine.store().snapshot()?)?)
 }

@@ -1,63 +1,12 @@
 //! What all parts of a run share.
 
-use super::{machine::Machine, promises::Promises};
+use super::model::{Machine, Setup, World};
 use crate::{dice::Dice, simulation::Trace};
 use cluster_core::PeerId;
 use cluster_runtime::simulation::{Host, spawn_on};
 use parking_lot::Mutex;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-    ops::{AddAssign, Range},
-    sync::Arc,
-    time::Duration,
-};
+use std::{fmt, ops::Range, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
-
-/// How often each thing has happened.
-#[derive(Debug, Default, Clone)]
-pub struct Tally(BTreeMap<&'static str, u64>);
-
-impl AddAssign for Tally {
-    fn add_assign(&mut self, other: Self) {
-        other.0.into_iter().for_each(|(name, count)| *self.0.entry(name).or_default() += count);
-    }
-}
-
-impl fmt::Display for Tally {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(|(name, count)| format!("{count} {name}"))).join(", "))
-    }
-}
-
-/// What kind of cluster a seed has.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Setup {
-    pub(super) is_raft: bool,
-    pub(super) batches: bool,
-    /// Whether a follower was invited, so that only listed peers are trusted.
-    pub(super) lists_trust: bool,
-    /// Either machines go back to snapshots, or prunings are forced. Both together may lose a pin (reference/history.md).
-    pub(super) has_snapshots: bool,
-    /// The share of machines with an embedded node, in percent.
-    pub(super) nodes: u64,
-}
-
-pub(super) struct World {
-    pub(super) setup: Setup,
-    trace: Trace,
-    began: Instant,
-    dice: Mutex<Dice>,
-    pub(super) machines: Mutex<Vec<Arc<Machine>>>,
-    /// The open connections, by the numbers of the machines, the lower one first.
-    pub(super) links: Mutex<BTreeSet<(usize, usize)>>,
-    pub(super) promises: Mutex<Promises>,
-    pub(super) tally: Mutex<Tally>,
-    /// The first promise that was broken.
-    pub(super) failure: Mutex<Option<String>>,
-    /// Each act that goes on in the background holds a clone.
-    pub(super) busy: Arc<()>,
-}
 
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {

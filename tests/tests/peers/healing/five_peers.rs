@@ -50,6 +50,7 @@ fn a_drain_keeps_every_minimum(fleet: &mut Fleet) {
                 copies.len() == fleet.files.len() && copies.values().all(|copies| *copies >= 2),
                 "{copies:?}"
             );
+            thread::sleep(Duration::from_millis(200));
         }
         assert_eq!(drain.join().unwrap(), "drained: safe to switch off");
     });

@@ -153,9 +153,8 @@ fn tokens_and_audit_span_the_cluster(consensus: &'static str) {
             out.lines().map(|line| line.split_once(" | ").unwrap().1.rsplit_once(" (").unwrap().0.to_owned()),
         )
     };
-    let of_pin = ["pin", "unpin"].map(|action| {
-        format!("token pin-unpin | {action} bafkqaaa | report | replication -1..-1 | via second")
-    });
+    let of_pin = ["pin", "unpin"]
+        .map(|action| format!("token pin-unpin | {action} bafkqaaa | report | on every peer | via second"));
     for filter in [["--cid", "bafkqaaa"], ["--name", "report"], ["--name", "pin-unpin"]] {
         assert_eq!(audit(&filter), of_pin);
     }

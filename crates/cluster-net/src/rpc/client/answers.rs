@@ -14,7 +14,7 @@ use std::fmt::Display;
 /// Reads the replies to one RPC from its stream.
 pub(super) struct Answers {
     pub(super) stream: CallStream,
-    method: Method,
+    pub(super) method: Method,
     /// Whether the current reply's header has been read, so that its value comes next.
     header_read: bool,
     /// Size of all values read so far, in bytes.

@@ -1,5 +1,7 @@
 //! Calls to one other peer.
 
+mod upload;
+
 use super::answers::{Answers, bad_answer};
 use crate::{
     open_streams::OpenStreams,
@@ -13,12 +15,13 @@ use crate::{
     },
 };
 use cluster_core::{
-    PeerId, Pin, PinKey, StatusFilter,
+    Cid, PeerId, Pin, PinKey, StatusFilter,
     facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
-        ipfs_connector::{ContentBlock, RepoStat},
+        content::UploadMessage,
+        ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
 };
@@ -36,9 +39,6 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
 /// Timeout for the garbage collection RPC. It is very long because the IPFS daemon may need hours.
 const GARBAGE_LIMIT: Duration = Duration::from_secs(24 * 60 * 60);
-
-/// How long to wait, after the last block was sent, until all blocks are stored.
-const STORED_LIMIT: Duration = Duration::from_secs(10 * 60);
 
 /// How long to wait for the next item of a streaming call.
 const ITEM_LIMIT: Duration = Duration::from_secs(30);
@@ -117,7 +117,8 @@ impl RemotePeer {
 
     /// Opens a stream and sends a complete call.
     async fn send(&self, call: Call) -> Result<Answers, CallError> {
-        let mut stream = self.begin(&call).await?;
+        let (_, mut stream) = self.open(call.protocols).await?;
+        stream.send(&call.bytes).await.map_err(unreachable)?;
         if call.method.kind() == MethodKind::Streaming {
             // A streaming method waits for further arguments until our side is closed.
             stream.close().await.map_err(unreachable)?;
@@ -125,47 +126,15 @@ impl RemotePeer {
         Ok(Answers::new(stream, call.method, call.span))
     }
 
-    /// Opens a stream and sends a call, and keeps our side open for further arguments.
-    async fn begin(&self, call: &Call) -> Result<CallStream, CallError> {
+    async fn open(
+        &self,
+        protocols: &'static [StreamProtocol],
+    ) -> Result<(StreamProtocol, CallStream), CallError> {
         if self.is_local {
             return Err(unreachable("this peer cannot call itself over the network"));
         }
-        let opened = self.opener.open(self.peer, call.protocols).await;
-        let (_, stream) = opened.map_err(unreachable)?;
-        let mut stream = CallStream::new(stream);
-        stream.send(&call.bytes).await.map_err(unreachable)?;
-        Ok(stream)
-    }
-
-    /// Sends all blocks, then reads the reply. This cannot deadlock if the remote peer fails early, because it still
-    /// drains the remaining blocks.
-    async fn stream_blocks(&self, mut blocks: BoxStream<'static, ContentBlock>) -> Result<(), CallError> {
-        let call = Call::without_argument(Method::IpfsBlockStream);
-        let mut stream = timeout(ANSWER_LIMIT, self.begin(&call))
-            .await
-            .map_err(|_| CallError::Timeout { method: call.method.full_name(), after: ANSWER_LIMIT })??;
-        let mut argument = Encoder::default();
-        let mut sent = Ok(());
-        while sent.is_ok()
-            && let Some(block) = blocks.next().await
-        {
-            argument.clear();
-            block.write(&mut argument);
-            sent = stream.send(argument.bytes()).await;
-        }
-        if sent.is_ok() {
-            sent = stream.close().await;
-        }
-        // Read the reply even if sending failed: before a peer breaks the stream, it may send the reason.
-        let mut answers = Answers::new(stream, call.method, call.span);
-        match timeout(STORED_LIMIT, answers.next::<()>()).await {
-            Ok(Ok(None)) => sent.map_err(unreachable),
-            Ok(Ok(Some(()))) => {
-                Err(bad_answer(call.method, "it holds a value, but this method returns none"))
-            }
-            Ok(Err(error)) => Err(error),
-            Err(_) => Err(CallError::Timeout { method: call.method.full_name(), after: STORED_LIMIT }),
-        }
+        let (protocol, stream) = self.opener.open(self.peer, protocols).await.map_err(unreachable)?;
+        Ok((protocol, CallStream::new(stream)))
     }
 
     /// Makes a call with one reply.
@@ -352,8 +321,12 @@ impl PeerCalls for RemotePeer {
         self.call(Call::with_empty_struct(Method::IpfsRepoStat), ANSWER_LIMIT).boxed()
     }
 
-    fn put_blocks(&self, blocks: BoxStream<'static, ContentBlock>) -> BoxFuture<'_, Result<(), CallError>> {
-        self.stream_blocks(blocks).boxed()
+    fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
+        self.send_upload(messages).boxed()
+    }
+
+    fn abandon_upload(&self, root: Cid) -> BoxFuture<'_, Result<(), CallError>> {
+        self.call(Call::new(Method::UploadAbandon, |to| to.raw(&root.to_bytes())), ANSWER_LIMIT).boxed()
     }
 
     fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>> {

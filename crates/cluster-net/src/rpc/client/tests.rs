@@ -17,6 +17,7 @@ use cluster_core::{
     Pin, PinKey, StatusFilter, TrackerStatus,
     ports::{
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
+        content::UploadMessage,
         ipfs_connector::{ContentBlock, RepoStat},
         rpc::CallError,
     },
@@ -429,8 +430,9 @@ async fn client_and_server_understand_each_other() {
     let mut peer = FakePeer::new();
     peer.statuses = (0..5000).map(status).collect();
     let (statuses, garbage) = (peer.statuses.clone(), peer.garbage.clone());
-    let blocks =
-        [1, 2, 3].map(|byte| ContentBlock { cid: lengthen(&cid_1()), data: vec![byte; 1 << 20].into() });
+    let blocks = [1, 2, 3].map(|byte| {
+        UploadMessage::Block(ContentBlock { cid: lengthen(&cid_1()), data: vec![byte; 1 << 20].into() })
+    });
     let calls = connected(peer, true);
     let key = PinKey::from_cid(&CID_1.parse().unwrap());
     assert_eq!(calls.id().await.unwrap().peername, "peer-a");
@@ -448,7 +450,7 @@ async fn client_and_server_understand_each_other() {
     assert_eq!(calls.log(key.clone(), None).await, Ok(()));
     assert_eq!(calls.ipfs_swarm_peers().await, Ok(vec![peer_a(), peer_b()]));
     assert_eq!(calls.repo_stat().await, Ok(RepoStat { repo_size: 1000, storage_max: 10_000_000_000 }));
-    assert_eq!(calls.put_blocks(stream::iter(blocks.clone()).boxed()).await, Ok(()));
+    assert_eq!(calls.upload(stream::iter(blocks.clone()).boxed()).await, Ok(()));
     assert_eq!(calls.collect_garbage().await, Ok::<RepoGc, _>(garbage));
     assert_eq!(
         calls.exchange_heads(PeerId::random(), (0..=255).collect()).await,
@@ -460,8 +462,33 @@ async fn client_and_server_understand_each_other() {
     assert_eq!(strangers.status(key).await, Err(CallError::Refused { method: "PinTracker.Status" }));
     let refused = strangers.status_all(StatusFilter::ALL).next().await.unwrap();
     assert_eq!(refused, Err(CallError::Refused { method: "PinTracker.StatusAll" }));
-    let refused = strangers.put_blocks(stream::iter(blocks).boxed()).await;
-    assert_eq!(refused, Err(CallError::Refused { method: "IPFSConnector.BlockStream" }));
+    let refused = strangers.upload(stream::iter(blocks).boxed()).await;
+    assert_eq!(refused, Err(CallError::Refused { method: "Upload.Session" }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upload_names_its_roots_as_far_as_the_other_peer_understands() {
+    let cid = lengthen(&cid_1());
+    let block = UploadMessage::Block(ContentBlock { cid, data: vec![7].into() });
+    let [whole, partial] = [false, true].map(|is_partial| UploadMessage::Root { cid, is_partial });
+    // A server that is told that the caller speaks Go's protocol knows no sessions, like version 0.3.0.
+    let received = async |protocol: libp2p::StreamProtocol, sent: &[&UploadMessage]| {
+        let ((calls, mut ends), peer) = (calls_to(peer_a()), Arc::new(FakePeer::new()));
+        let server = RpcServer::new(peer.clone(), Arc::new(|_| true), false);
+        tokio::spawn(async move {
+            while let Some(Opened { far, .. }) = ends.recv().await {
+                server.serve(peer_b(), protocol.clone(), boxed(far)).await;
+            }
+        });
+        calls.upload(stream::iter(Vec::from_iter(sent.iter().copied().cloned())).boxed()).await.unwrap();
+        std::mem::take(&mut *peer.stored.lock())
+    };
+    let all = [block.clone(), whole.clone(), partial.clone()];
+    assert_eq!(received(OUR_PROTOCOL, &all.each_ref()).await, all);
+    assert_eq!(received(GO_PROTOCOL, &[&block, &whole]).await, all[..1]);
+    assert_eq!(received(GO_PROTOCOL, &[&block, &partial]).await, [block.clone(), partial]);
+    let several = received(GO_PROTOCOL, &[&block, &whole, &whole]).await;
+    assert!(matches!(&several[1..], [UploadMessage::Block(last)] if last.cid != cid), "{several:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -472,8 +499,12 @@ async fn the_text_of_a_failure_reaches_the_caller() {
     let failed = CallError::Failed { message: "IPFS is down".to_owned() };
     assert_eq!(calls.repo_stat().await, Err(failed.clone()));
     assert_eq!(calls.recover_all().next().await, Some(Err(failed.clone())));
-    let blocks = vec![ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() }; 8];
-    assert_eq!(calls.put_blocks(stream::iter(blocks).boxed()).await, Err(failed));
+    let blocks =
+        vec![
+            UploadMessage::Block(ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() });
+            8
+        ];
+    assert_eq!(calls.upload(stream::iter(blocks).boxed()).await, Err(failed));
     let mut peer = FakePeer::new();
     peer.behaviour = Behaviour::Fails(CallError::Failed { message: "é".repeat(1 << 16) });
     match connected(peer, true).repo_stat().await {

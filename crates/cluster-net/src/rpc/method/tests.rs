@@ -97,7 +97,9 @@ fn kinds_and_policies_match_the_reference() {
             &Method::TrackerStatusAllAfter,
             &Method::TrackerStatusOf,
             &Method::CrdtExchangeHeads,
-            &Method::CrdtReconcile
+            &Method::CrdtReconcile,
+            &Method::UploadAbandon,
+            &Method::UploadSession
         ]
     );
     assert!(unlisted.iter().all(|method| method.is_own()));

@@ -25,8 +25,8 @@ pub(super) enum Request {
     Peers,
     /// `Cluster.RecoverAllLocal`
     RecoverAll,
-    /// `IPFSConnector.BlockStream`; the blocks are still to be read.
-    Blocks,
+    /// `Upload.Session` or `IPFSConnector.BlockStream`; the messages are still to be read.
+    Upload(Method),
     /// `PinTracker.StatusAll`; `None` if no status can match the filter.
     StatusAll(Option<StatusFilter>),
     /// `PinTracker.StatusAllAfter`
@@ -67,7 +67,7 @@ pub(super) async fn read_request(
         Method::ClusterIdStream => return Ok(Request::Id),
         Method::ClusterPeers => return Ok(Request::Peers),
         Method::ClusterRecoverAllLocal => return Ok(Request::RecoverAll),
-        Method::IpfsBlockStream => return Ok(Request::Blocks),
+        Method::IpfsBlockStream | Method::UploadSession => return Ok(Request::Upload(method)),
         Method::TrackerStatusAll | Method::TrackerStatusAllAfter | Method::TrackerStatusOf => None,
         // Report unimplemented methods as an authorization error, which callers ignore. Any other error would make them
         // report this peer as failed.

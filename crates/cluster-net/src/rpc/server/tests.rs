@@ -17,7 +17,7 @@ use crate::rpc::{
 };
 use cluster_core::{
     Cid, PinKey,
-    ports::{cluster_api::PeerInfo, ipfs_connector::ContentBlock},
+    ports::{cluster_api::PeerInfo, content::UploadMessage, ipfs_connector::ContentBlock},
 };
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{FutureExt, poll};
@@ -150,6 +150,7 @@ async fn blocks_streamed_by_go_reach_the_local_peer() {
     assert!(!stored.is_empty());
     assert_eq!(stored.len(), values.len() - 1);
     for (block, value) in stored.iter().zip(&values[1..]) {
+        let UploadMessage::Block(block) = block else { panic!("{block:?}") };
         assert_eq!(value.field("c"), Some(&Plain::Raw(block.cid.to_bytes())));
         assert_eq!(value.field("d"), Some(&Plain::Raw(block.data.to_vec())));
     }
@@ -162,7 +163,7 @@ async fn blocks_streamed_by_go_reach_the_local_peer() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_stream_of_blocks_is_read_to_its_end_and_gets_the_error() {
-    let block = ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() };
+    let block = UploadMessage::Block(ContentBlock { cid: lengthen(&cid_1()), data: vec![7; 1 << 20].into() });
     let mut many = call("IPFSConnector.BlockStream", "");
     for _ in 0..20 {
         let mut value = Encoder::default();

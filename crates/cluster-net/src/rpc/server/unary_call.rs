@@ -35,6 +35,7 @@ pub(super) enum UnaryCall {
     ExchangeHeads(Vec<u8>),
     Reconcile(Vec<u8>),
     Ask(Vec<u8>),
+    AbandonUpload(Cid),
 }
 
 impl UnaryCall {
@@ -64,6 +65,7 @@ impl UnaryCall {
             Method::CrdtExchangeHeads => |value| Ok(Self::ExchangeHeads(Wire::read(value)?)),
             Method::CrdtReconcile => |value| Ok(Self::Reconcile(Wire::read(value)?)),
             Method::ClusterAsk => |value| Ok(Self::Ask(Wire::read(value)?)),
+            Method::UploadAbandon => |value| Ok(Self::AbandonUpload(cid(value)?)),
             _ => return None,
         })
     }
@@ -91,6 +93,7 @@ impl UnaryCall {
             Self::ExchangeFacts(facts) => calls.exchange_facts(caller, facts).await.map(encoded),
             Self::Reconcile(question) => calls.reconcile(caller, question).await.map(encoded),
             Self::Ask(question) => calls.ask(caller, question).await.map(encoded),
+            Self::AbandonUpload(root) => calls.abandon_upload(root).await.map(encoded),
             Self::CollectGarbage => calls.collect_garbage().await.map(encoded),
             Self::ExchangeHeads(payload) => calls.exchange_heads(caller, payload).await.map(encoded),
         }

@@ -1,12 +1,16 @@
-//! Reads and writes a block of content, which is Go's type `NodeWithMeta`.
+//! Reads and writes the messages of an upload. A block is Go's type `NodeWithMeta`.
 
 use super::Wire;
 use crate::rpc::{
-    decoder::{DecodeError, Raw, decode},
+    decoder::{DecodeError, Number, Raw, decode},
     encoder::Encoder,
 };
-use cluster_core::ports::ipfs_connector::ContentBlock;
+use cluster_core::ports::content::{ContentBlock, UploadMessage};
 use serde::{Deserialize, de::IgnoredAny};
+
+/// The values of the field `root`.
+const WHOLE: i64 = 1;
+const PARTIAL: i64 = 2;
 
 #[derive(Default, Deserialize)]
 #[serde(default, expecting = "a map")]
@@ -15,21 +19,31 @@ struct Fields<'a> {
     d: Raw<'a>,
     c: Raw<'a>,
     s: IgnoredAny,
+    root: Number,
 }
 
-impl Wire for ContentBlock {
+impl Wire for UploadMessage {
     fn write(&self, to: &mut Encoder) {
-        to.structure(|fields| {
-            if !self.data.is_empty() {
-                fields.value("d").raw(&self.data);
+        to.structure(|fields| match self {
+            Self::Block(ContentBlock { cid, data }) => {
+                if !data.is_empty() {
+                    fields.value("d").raw(data);
+                }
+                fields.cid("c", Some(cid));
+                fields.uint("s", data.len() as u64);
             }
-            fields.cid("c", Some(&self.cid));
-            fields.uint("s", self.data.len() as u64);
+            Self::Root { cid, is_partial } => {
+                fields.cid("c", Some(cid));
+                fields.int("root", if *is_partial { PARTIAL } else { WHOLE });
+            }
         });
     }
 
     fn read(value: &[u8]) -> Result<Self, DecodeError> {
-        let Fields { d, c, s: IgnoredAny } = decode(value)?;
-        Ok(Self { cid: c.cid()?, data: d.bytes().to_vec().into() })
+        let Fields { d, c, s: IgnoredAny, root: Number(root) } = decode(value)?;
+        Ok(match root {
+            0 => Self::Block(ContentBlock { cid: c.cid()?, data: d.bytes().to_vec().into() }),
+            _ => Self::Root { cid: c.cid()?, is_partial: root == PARTIAL },
+        })
     }
 }

@@ -278,16 +278,14 @@ impl Reconciler {
                 return Ok(true);
             }
         }
-        if theirs.is_unfinished {
-            return Ok(false);
-        }
         if ours.has.contains(&false) {
             let height = |status: &Status| status.heads.iter().map(|head| head.priority).max().unwrap_or(0);
             let ahead =
                 theirs.rows.saturating_sub(ours.rows).max(height(theirs).saturating_sub(height(&ours)));
-            return Ok(ahead >= self.config.far_behind);
+            return Ok(ahead >= self.config.far_behind && !theirs.is_unfinished);
         }
-        // With the same blocks, elements differ only if one peer has rows from a source that is gone.
+        // With the same blocks, elements differ only if one peer has rows from a source that is gone. That peer
+        // compares too, in vain, and may do so whenever this one asks.
         let has_same_blocks =
             ours.heads == poll.blocks[..poll.heads] && they_have().take(poll.heads).all(|(_, has)| has);
         let is_at_rest = ours.cut.open_walks.is_empty() && theirs.cut.open_walks.is_empty();

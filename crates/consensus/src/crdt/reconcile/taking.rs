@@ -1,10 +1,13 @@
 //! Merges what a reconciliation brings into the pinset, and moves the floor.
 
-use super::messages::{Entry, Part};
+use super::{
+    HistoryInput,
+    messages::{Entry, Part},
+    unfinished::{RECONCILED_KEY, Unfinished},
+};
 use crate::crdt::{
     BlockId, CrdtBackend, Floor, MAX_PRIORITY,
     cleanup::Cleanup,
-    floor::read_message,
     merge::{Added, KeyChange},
     rows::{ElementRow, MergedRow, WalkRow, encode_height},
 };
@@ -12,91 +15,12 @@ use cluster_core::{
     PinKey,
     pinset::{Staged, mutation::Mutation},
     ports::{
-        datastore::{Snapshot, StoreError, Tree},
+        datastore::{StoreError, Tree},
         history::{Progress, UNFINISHED_KEY},
     },
 };
 use prost::Message;
 use std::collections::BTreeMap;
-
-/// Key of the row that a store has once a reconciliation has begun in it, or it has given up missing blocks.
-const RECONCILED_KEY: &[u8] = b"crdt/reconciled";
-
-/// A step of a reconciliation or a pruning, for the pinset's writer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum HistoryInput {
-    /// Begin to reconcile: drop the open walks, and merge no blocks until the end. Ignored while there is a cleanup.
-    Begin {
-        /// The heads of the source.
-        heads: Vec<Entry>,
-        /// Its greatest priority. What this peer writes from now on is newer than all that is to arrive.
-        max_priority: u64,
-        /// Number of its rows.
-        total: u64,
-    },
-    /// Merge rows of the source. Ignored, like `Finish`, if anything since `Begin` may have been lost.
-    Rows {
-        /// What the rows are.
-        part: Part,
-        /// Rows that this peer may lack.
-        arrived: Vec<Entry>,
-        /// Elements of this peer that were removed.
-        removed: Vec<Entry>,
-        /// Those of them that the source may never have seen, because this peer's run has forked.
-        forked: Vec<Entry>,
-        /// How far the reconciliation is then.
-        progress: Progress,
-    },
-    /// End the reconciliation: the pinset has all that the source had at its beginning.
-    Finish {
-        /// The floor of the source.
-        floor: Floor,
-        /// Its heads.
-        heads: Vec<Entry>,
-        /// The heads of this peer that it had.
-        known_heads: Vec<Entry>,
-    },
-    /// End the reconciliation, which stays unfinished.
-    Abort,
-    /// Drop the open walks, whose blocks nobody has. Ignored while there is a cleanup.
-    GiveUp,
-    /// Prune the history. Ignored while there is a cleanup or an unfinished reconciliation.
-    Prune {
-        /// The new floor.
-        floor: Floor,
-        /// The heads from which it was made. If a failed write has lost one, nothing is pruned.
-        heads: Vec<BlockId>,
-    },
-    /// Take the next step of the cleanup.
-    Step,
-}
-
-/// The row that says that the pinset is incomplete. While it exists, the tracker unpins no removed pin.
-#[derive(Clone, PartialEq, Message)]
-pub(in crate::crdt) struct Unfinished {
-    /// The heads of the source.
-    #[prost(bytes = "vec", repeated, tag = "1")]
-    heads: Vec<Vec<u8>>,
-    #[prost(uint64, tag = "2")]
-    done: u64,
-    #[prost(uint64, tag = "3")]
-    total: u64,
-}
-
-impl Unfinished {
-    pub(in crate::crdt) fn read(view: &dyn Snapshot) -> Result<Option<Self>, StoreError> {
-        read_message(view, Tree::Frontier, UNFINISHED_KEY)
-    }
-
-    pub(in crate::crdt) fn progress(&self) -> Progress {
-        Progress { done: self.done, total: self.total }
-    }
-}
-
-/// Returns whether the store may have elements whose blocks it never had.
-pub(in crate::crdt) fn has_reconciled(view: &dyn Snapshot) -> Result<bool, StoreError> {
-    Ok(view.get(Tree::Meta, RECONCILED_KEY)?.is_some())
-}
 
 impl CrdtBackend {
     pub(in crate::crdt) fn take_history(

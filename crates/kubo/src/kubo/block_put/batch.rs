@@ -3,8 +3,7 @@
 use bytes::{Bytes, BytesMut};
 use cid::multihash::Multihash;
 use cluster_core::ports::ipfs_connector::{ContentBlock, IpfsError};
-use cluster_unixfs::LongCid;
-use cluster_unixfs::{Block, HashFunction, car, cid_format};
+use cluster_unixfs::{Block, HashFunction, LongCid, car, cid_format};
 use futures_util::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
 use std::time::Duration;
@@ -39,18 +38,14 @@ pub(super) struct Batch {
     bytes: u64,
 }
 
-/// Collects the next batch, and sets `last` to the last block seen. Returns `None` if there are no more blocks.
-pub(super) async fn next_batch(
-    blocks: &mut (impl Stream<Item = ContentBlock> + Unpin),
-    last: &mut Option<LongCid>,
-) -> Option<Batch> {
+/// Collects the next batch. Returns `None` if there are no more blocks.
+pub(super) async fn next_batch(blocks: &mut (impl Stream<Item = ContentBlock> + Unpin)) -> Option<Batch> {
     let (mut batch, began) = (Batch::default(), Instant::now());
     while (batch.bytes as usize) < BYTES
         && batch.blocks.len() < BLOCKS
         && (batch.blocks.is_empty() || began.elapsed() < MAX_AGE)
         && let Some(ContentBlock { cid, data }) = blocks.next().await
     {
-        *last = Some(cid);
         // An identity CID inlines its content, so there is no block to store.
         if cid_format::inlined(&cid).is_none() {
             batch.push(Block { cid: LongCid::new_v1(RAW, *cid.hash()), data });

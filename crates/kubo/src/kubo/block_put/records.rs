@@ -6,6 +6,7 @@ use cid::Cid;
 use cluster_core::{
     UnixMillis,
     ports::{ipfs_connector::IpfsError, kept_blocks::KeptStream},
+    upload_notice::root_in_notice,
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, sync_parent};
 use cluster_unixfs::LongCid;
@@ -95,13 +96,13 @@ impl Record {
         Ok(())
     }
 
-    /// Appends the end marker to the upload's record file, if the file exists. `last` is the last block uploaded.
-    pub(super) async fn end(&self, time: UnixMillis, last: Option<LongCid>) -> Result<(), IpfsError> {
+    /// Appends the end marker to the upload's record file, if the file exists.
+    pub(super) async fn end(&self, time: UnixMillis, roots: &[LongCid]) -> Result<(), IpfsError> {
         if !self.exists.load(Ordering::Acquire) {
             return Ok(());
         }
-        let last = last.map(|cid| cid.to_string()).unwrap_or_default();
-        self.append(format!("{ENDED}{} {last}\n", time.0), false).await
+        let roots = Vec::from_iter(roots.iter().map(LongCid::to_string)).join(" ");
+        self.append(format!("{ENDED}{} {roots}\n", time.0), false).await
     }
 
     async fn append(&self, line: String, is_new: bool) -> Result<(), IpfsError> {
@@ -133,13 +134,16 @@ fn open(path: &Path, is_new: bool) -> io::Result<File> {
 fn read_end(path: &Path, id: String) -> io::Result<KeptStream> {
     let text = fs::read_to_string(path)?;
     let end = text.lines().last().and_then(|line| line.strip_prefix(ENDED)?.split_once(' '));
-    if let Some((ended, last)) = end
+    if let Some((ended, roots)) = end
         && let Ok(ended) = ended.parse()
     {
-        return Ok(KeptStream { id, ended: UnixMillis(ended), last: last.parse().ok() });
+        // Version 0.3.0 noted the last block, which may be a notice of the root.
+        let roots = roots.split(' ').filter_map(|cid| cid.parse().ok());
+        let roots = roots.map(|cid| root_in_notice(&cid).unwrap_or(cid)).collect();
+        return Ok(KeptStream { id, ended: UnixMillis(ended), roots });
     }
     let written = fs::metadata(path)?.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
-    Ok(KeptStream { id, ended: UnixMillis(written.as_millis() as u64), last: None })
+    Ok(KeptStream { id, ended: UnixMillis(written.as_millis() as u64), roots: Vec::new() })
 }
 
 async fn on_disk<T: Send + 'static>(

@@ -13,9 +13,9 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
     let blocks: Vec<ContentBlock> =
         sizes.iter().enumerate().map(|(number, size)| block(vec![number as u8; *size], 0x70)).collect();
     let inlined = ContentBlock { cid: "bafkqaaa".parse().unwrap(), data: Bytes::new() };
-    let mut stream = stream::iter(blocks.clone().into_iter().chain([inlined.clone()]));
-    let (mut last, mut found) = (None, Vec::new());
-    while let Some(batch) = next_batch(&mut stream, &mut last).await {
+    let mut stream = stream::iter(blocks.clone().into_iter().chain([inlined]));
+    let mut found = Vec::new();
+    while let Some(batch) = next_batch(&mut stream).await {
         let guard = batch.guard().unwrap();
         let mut car = CarReader::new(8 << 20);
         batch.into_car().unwrap().iter().for_each(|piece| car.push(piece));
@@ -30,7 +30,6 @@ async fn batches_hold_every_block_in_order_and_a_guard_that_links_to_them() {
         assert_eq!(links, linked);
         assert!(links.iter().all(|link| link.codec() == RAW));
     }
-    assert_eq!(last, Some(inlined.cid));
     let sent: Vec<_> = blocks.into_iter().map(|block| (*block.cid.hash(), block.data)).collect();
     assert!(found == sent, "a block is missing, or at another place");
 }
@@ -41,5 +40,5 @@ async fn a_slow_upload_is_sent_in_small_batches() {
         tokio::time::sleep(MAX_AGE / 2).await;
         block(vec![number], RAW)
     }));
-    assert_eq!(next_batch(&mut blocks, &mut None).await.unwrap().size(), (2, 2));
+    assert_eq!(next_batch(&mut blocks).await.unwrap().size(), (2, 2));
 }

@@ -1,5 +1,4 @@
-//! Receives blocks that another peer streams to our IPFS daemon (`IPFSConnector.BlockStream`,
-//! reference/wire-protocol.md#ends-of-calls).
+//! Receives the blocks that another peer uploads (reference/wire-protocol.md#uploads).
 
 use super::{RpcServer, write_call_error};
 use crate::rpc::{
@@ -7,10 +6,13 @@ use crate::rpc::{
     encoder::Encoder,
     limits::Limits,
     method::Method,
-    response::{ErrorType, write_failure},
+    response::{ErrorType, write_failure, write_success},
     wire::Wire,
 };
-use cluster_core::ports::{ipfs_connector::ContentBlock, rpc::CallError};
+use cluster_core::{
+    ports::{content::UploadMessage, rpc::CallError},
+    upload_notice::root_in_notice,
+};
 use futures_util::{
     StreamExt,
     future::{Either, select},
@@ -37,30 +39,34 @@ enum End {
 }
 
 impl RpcServer {
-    /// Passes the blocks to the local peer. On success, the stream ends without a reply.
-    pub(super) async fn take_blocks(&self, stream: &mut CallStream) -> io::Result<()> {
-        let mut answer = Encoder::default();
+    /// Passes the messages to the local peer. On success, the stream ends without a further reply.
+    pub(super) async fn take_upload(&self, method: Method, stream: &mut CallStream) -> io::Result<()> {
+        let (id, mut answer) = (method.service_id(), Encoder::default());
+        if method == Method::UploadSession {
+            write_success(&mut answer, &id);
+            ().write(&mut answer);
+            stream.send(answer.bytes()).await?;
+            answer.clear();
+        }
         {
             let (sender, receiver) = mpsc::channel(MAX_WAITING);
-            let blocks = stream::unfold(receiver, async |mut receiver| {
-                receiver.recv().await.map(|block| (block, receiver))
+            let messages = stream::unfold(receiver, async |mut receiver| {
+                receiver.recv().await.map(|message| (message, receiver))
             });
-            let put = self.calls.put_blocks(blocks.boxed());
-            let read = pin!(read_blocks(stream, sender));
+            let put = self.calls.upload(messages.boxed());
+            let read = pin!(read_messages(stream, sender));
             let outcome = match select(put, read).await {
                 Either::Left((outcome, _)) => Ok(outcome),
                 Either::Right((Ok(()), put)) => timeout(BLOCK_LIMIT, put).await.map_err(|_| End::Late),
                 Either::Right((Err(end), _)) => Err(end),
             };
-            let id = Method::IpfsBlockStream.service_id();
             match outcome {
                 Ok(Ok(())) => return Ok(()),
-                Ok(Err(error)) => write_call_error(&mut answer, Method::IpfsBlockStream, &error),
+                Ok(Err(error)) => write_call_error(&mut answer, method, &error),
                 Err(End::Bad(text)) => write_failure(&mut answer, Some(&id), &text, ErrorType::Server),
                 Err(End::Late) => {
-                    let method = Method::IpfsBlockStream.full_name();
-                    let late = CallError::Timeout { method, after: BLOCK_LIMIT };
-                    write_call_error(&mut answer, Method::IpfsBlockStream, &late);
+                    let late = CallError::Timeout { method: method.full_name(), after: BLOCK_LIMIT };
+                    write_call_error(&mut answer, method, &late);
                 }
                 Err(End::Broken(error)) => return Err(error),
             }
@@ -72,8 +78,8 @@ impl RpcServer {
     }
 }
 
-/// Reads blocks until the caller closes its side, or until the local peer accepts no more.
-async fn read_blocks(stream: &mut CallStream, sender: mpsc::Sender<ContentBlock>) -> Result<(), End> {
+/// Reads messages until the caller closes its side, or until the local peer accepts no more.
+async fn read_messages(stream: &mut CallStream, sender: mpsc::Sender<UploadMessage>) -> Result<(), End> {
     loop {
         let read = timeout(BLOCK_LIMIT, stream.read_value(Limits::BLOCK));
         let read = read.await.map_err(|_| End::Broken(io::ErrorKind::TimedOut.into()))?;
@@ -84,8 +90,13 @@ async fn read_blocks(stream: &mut CallStream, sender: mpsc::Sender<ContentBlock>
             Err(ReadError::Broken(error)) => return Err(End::Broken(error)),
             Err(error) => return Err(End::Bad(error.to_string())),
         };
-        let block = ContentBlock::read(value).map_err(|error| End::Bad(error.to_string()))?;
-        match timeout(BLOCK_LIMIT, sender.send(block)).await {
+        let mut message = UploadMessage::read(value).map_err(|error| End::Bad(error.to_string()))?;
+        if let UploadMessage::Block(block) = &message
+            && let Some(cid) = root_in_notice(&block.cid)
+        {
+            message = UploadMessage::Root { cid, is_partial: true };
+        }
+        match timeout(BLOCK_LIMIT, sender.send(message)).await {
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Ok(()),
             Err(_) => return Err(End::Late),

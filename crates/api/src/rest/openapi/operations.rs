@@ -1,0 +1,312 @@
+//! The operations of the REST API. `routes` names them by their IDs.
+#![allow(clippy::wildcard_imports, reason = "this file names every parameter")]
+
+use super::{
+    operation::{Operation, body_of, lines_of, operation},
+    parameters::*,
+};
+use cluster_api_types::{
+    AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
+    ContentHealth, CrdtHealth, Drain, Event, GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric,
+    PeerAddBody, Pin, RaftHealth, RebalancePlan, RemovedPin, Session, Token, TokenInfo, Totals, Version,
+};
+use schemars::SchemaGenerator;
+use serde_json::{Map, Value, json};
+
+const ETAG: (&str, &str) = ("ETag", "Tag of the pin. It changes with every change of the pin.");
+const NEXT_CURSOR: (&str, &str) = ("X-Next-Cursor", "The cursor of the next page. Missing on the last page.");
+
+const PIN_OPTIONS: [Parameter; 15] = [
+    PIN_NAME,
+    MODE,
+    REPLICATION,
+    REPLICATION_MIN,
+    REPLICATION_MAX,
+    SHARD_SIZE,
+    USER_ALLOCATIONS,
+    EXPIRE_AT,
+    EXPIRE_IN,
+    METADATA,
+    PIN_UPDATE,
+    ORIGINS,
+    IF_MATCH,
+    IF_NONE_MATCH,
+    IDEMPOTENCY_KEY,
+];
+const SEARCH: [Parameter; 9] = [
+    EXACT_NAME,
+    NAME_PREFIX,
+    METADATA_FILTER,
+    CREATED_FROM,
+    CREATED_BEFORE,
+    ORDER,
+    LIMIT,
+    PAGE_CURSOR,
+    CONSISTENCY,
+];
+
+/// Lists all operations, each with its tag.
+pub(super) fn all() -> impl Iterator<Item = (&'static str, Operation)> {
+    let tagged = [
+        ("peers", peers()),
+        ("pins", pins()),
+        ("ipfs", ipfs()),
+        ("health", health()),
+        ("copies", copies()),
+        ("access", access()),
+    ];
+    tagged
+        .into_iter()
+        .flat_map(|(tag, operations)| operations.into_iter().map(move |operation| (tag, operation)))
+}
+
+fn bytes() -> Value {
+    json!({ "type": "string", "format": "binary" })
+}
+
+fn peers() -> Vec<Operation> {
+    vec![
+        operation("getId", "Get information about the peer").json::<Id>("The peer."),
+        operation("getVersion", "Get the version").json::<Version>("The version."),
+        operation("listPeers", "List the members").lines::<Id>("The members."),
+        operation("addPeer", "Add a member")
+            .body("The peer.", body_of::<PeerAddBody>("application/json"))
+            .json::<Id>("Information about the new member.")
+            .fails(&[404, 412]),
+        operation("removePeer", "Remove a peer")
+            .takes(&[PEER, FORGET, FORCE])
+            .nothing("Done.")
+            .fails(&[404, 412]),
+        operation("promotePeer", "Make a member a voter")
+            .takes(&[PEER])
+            .nothing("Done.")
+            .fails(&[404, 412, 501]),
+        operation("demotePeer", "Make a member a learner, which does not vote")
+            .takes(&[PEER])
+            .nothing("Done.")
+            .fails(&[404, 412, 501]),
+        operation("makeToken", "Get a bearer token").json::<Token>("The token."),
+        operation("getOpenApi", "Get this document").json::<Map<String, Value>>("This document."),
+    ]
+}
+
+fn pins() -> Vec<Operation> {
+    let files = json!({ "type": "object", "properties": { "file": { "type": "array", "items": bytes() } } });
+    let events = |types: &mut SchemaGenerator| {
+        let mut content = lines_of::<Event>(types);
+        content["text/event-stream"] = json!({ "schema": { "type": "string" } });
+        content
+    };
+    let pin = |id, summary, target| {
+        let pin = operation(id, summary).takes(&[target]).takes(&PIN_OPTIONS);
+        pin.json::<Pin>("The pin. It is stored durably.").header(ETAG).fails(&[404, 412, 422, 501])
+    };
+    let unpin = |id, summary, target| {
+        let unpin = operation(id, summary).takes(&[target, IF_MATCH, IDEMPOTENCY_KEY]);
+        unpin.json::<Pin>("The removed pin.").fails(&[404, 412, 422, 501])
+    };
+    vec![
+        operation("addContent", "Add files and folders, and pin them")
+            .takes(&[
+                ADD_FORMAT,
+                ADD_LOCAL,
+                WRAP_WITH_DIRECTORY,
+                ONLY_HASH,
+                NO_PIN,
+                ADD_PIN,
+                STREAM_CHANNELS,
+                ADD_PROGRESS,
+                LAYOUT,
+                CHUNKER,
+                HASH_FUNCTION,
+                CID_VERSION,
+                RAW_LEAVES,
+                PROFILE,
+                INLINE,
+                INLINE_LIMIT,
+                MAX_FILE_LINKS,
+                MAX_DIRECTORY_LINKS,
+                MAX_HAMT_FANOUT,
+                PRESERVE_MODE,
+                PRESERVE_MTIME,
+                PIN_NAME,
+                REPLICATION,
+                REPLICATION_MIN,
+                REPLICATION_MAX,
+                USER_ALLOCATIONS,
+                EXPIRE_AT,
+                EXPIRE_IN,
+                METADATA,
+                ORIGINS,
+            ])
+            .body(
+                "One part for each file, with its path as the file name. The Content-Type of a folder is \
+     application/x-directory, that of a symbolic link application/symlink.",
+                json!({ "multipart/form-data": { "schema": files } }),
+            )
+            .lines::<AddedOutput>(
+                "The entries as they are added, the root last: one JSON object per line, or one array with \
+     stream-channels=false. After an error, the last line has the keys end, code and message, \
+     and the trailer X-Stream-Error has the message too.",
+            )
+            .fails(&[501]),
+        operation("listAllocations", "List the pinset")
+            .takes(&[TYPE_FILTER, AT_ONCE])
+            .takes(&SEARCH)
+            .lines::<Pin>("The pins; without limit and cursor, all of them.")
+            .header(NEXT_CURSOR)
+            .fails(&[501]),
+        operation("getAllocation", "Get one entry of the pinset")
+            .takes(&[CID, CONSISTENCY])
+            .json::<Pin>("The pin.")
+            .header(ETAG)
+            .fails(&[404, 501]),
+        operation("listStatuses", "List statuses of pins on the peers")
+            .takes(&[LOCAL, STATUS_FILTER, CIDS, VERBOSE])
+            .takes(&SEARCH)
+            .lines::<GlobalPinInfo>("The statuses.")
+            .header(NEXT_CURSOR)
+            .fails(&[501]),
+        operation("change", "Make many changes")
+            .body(
+                "One JSON object per line. Read the answer while you send.",
+                body_of::<BulkChange>("application/x-ndjson"),
+            )
+            .answers(
+                "The outcome of each line, in the order of the lines, as soon as it is known. Changes of \
+     the same CID are made in their order.",
+                lines_of::<BulkOutcome>,
+            ),
+        operation("recoverAll", "Retry all failed pins")
+            .takes(&[LOCAL])
+            .lines::<GlobalPinInfo>("The pins that were queued again."),
+        operation("getStatus", "Get the status of one CID")
+            .takes(&[CID, LOCAL, CONSISTENCY, VERBOSE])
+            .json::<GlobalPinInfo>("The status.")
+            .fails(&[501]),
+        pin("pin", "Pin a CID", CID),
+        pin("pinIpfsPath", "Pin the content at a path under /ipfs", PATH),
+        pin("pinIpnsPath", "Pin the content at a path under /ipns", PATH),
+        pin("pinIpldPath", "Pin the content at a path under /ipld", PATH),
+        unpin("unpin", "Remove a pin", CID),
+        unpin("unpinIpfsPath", "Remove the pin of the content at a path under /ipfs", PATH),
+        unpin("unpinIpnsPath", "Remove the pin of the content at a path under /ipns", PATH),
+        unpin("unpinIpldPath", "Remove the pin of the content at a path under /ipld", PATH),
+        operation("recover", "Retry one CID")
+            .takes(&[CID, LOCAL])
+            .json::<GlobalPinInfo>("The status of the CID.")
+            .fails(&[404]),
+        operation("getTotals", "Count pins without listing them")
+            .takes(&[CONSISTENCY])
+            .json::<Totals>("The numbers.")
+            .fails(&[501]),
+        operation("listEvents", "Stream changes")
+            .takes(&[EVENT_CURSOR, FOLLOW, LAST_EVENT_ID, ACCEPT, CONSISTENCY])
+            .answers("The changes.", events)
+            .fails(&[410, 501]),
+    ]
+}
+
+fn ipfs() -> Vec<Operation> {
+    vec![
+        operation("collectGarbage", "Collect garbage on the IPFS daemons")
+            .takes(&[LOCAL])
+            .json::<GlobalRepoGc>("The removed blocks, by peer."),
+    ]
+}
+
+fn health() -> Vec<Operation> {
+    vec![
+        operation("getHealth", "Check that the peer answers").nothing("The peer answers."),
+        operation("getGraph", "Get the graph of connections").json::<ConnectGraph>("The graph."),
+        operation("getCrdtHealth", "Get the state of the Merkle-CRDT")
+            .json::<CrdtHealth>("The state.")
+            .fails(&[501]),
+        operation("getRaftHealth", "Get the state of Raft").json::<RaftHealth>("The state.").fails(&[501]),
+        operation("listAlerts", "List alerts, newest first").json::<Vec<Alert>>("The alerts."),
+        operation("getBandwidth", "Get traffic by protocol").json::<BandwidthByProtocol>(
+            "Traffic by protocol: one entry for calls between peers, one for the exchange of blocks, \
+     and libp2p for everything else.",
+        ),
+        operation("listMetricNames", "List names of metrics").json::<Vec<String>>("The names."),
+        operation("listMetrics", "List the last metric of each peer")
+            .takes(&[METRIC_NAME])
+            .json::<Vec<Metric>>("The metrics."),
+        operation("getHistory", "See what the history of the pinset costs, and what holds up its pruning")
+            .json::<History>("The history.")
+            .fails(&[412]),
+        operation("pruneHistory", "Prune the history of the pinset on all peers")
+            .takes(&[DRY_RUN, FORCE_PRUNE])
+            .json::<History>("The pruning has begun. The history as it was before.")
+            .fails(&[412]),
+    ]
+}
+
+fn copies() -> Vec<Operation> {
+    vec![
+        operation("getContentHealth", "Count the living copies of all pins")
+            .json::<ContentHealth>("The counts, also if the content is not safe.")
+            .fails(&[412]),
+        operation("getDrain", "See how far the drain of a peer is")
+            .takes(&[PEER])
+            .json::<Drain>("The progress.")
+            .fails(&[404, 412]),
+        operation("drainPeer", "Move all pins away from a peer")
+            .takes(&[PEER])
+            .nothing("Stored for the whole cluster.")
+            .fails(&[404, 412]),
+        operation("undrainPeer", "End the drain of a peer")
+            .takes(&[PEER])
+            .nothing("Stored for the whole cluster.")
+            .fails(&[404, 412]),
+        operation("planRebalance", "See what a rebalance would move")
+            .json::<RebalancePlan>("The plan.")
+            .fails(&[412]),
+        operation("rebalance", "Even out the fill of the peers")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        operation("stopRebalance", "End a rebalance early")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        operation("pauseRepairs", "Let no further copy move")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        operation("resumeRepairs", "Let copies move again")
+            .nothing("Stored for the whole cluster.")
+            .fails(&[412]),
+        operation("listRemoved", "List the pins that can be restored")
+            .takes(&[SINCE])
+            .lines::<RemovedPin>("The pins.")
+            .fails(&[404, 412]),
+        operation("restore", "Restore a removed pin")
+            .takes(&[CID])
+            .json::<Pin>("The pin.")
+            .fails(&[404, 412]),
+        operation("getBlock", "Read a block from the cluster")
+            .takes(&[CID])
+            .answers("The block.", |_| json!({ "application/vnd.ipld.raw": { "schema": bytes() } }))
+            .fails(&[404, 412]),
+    ]
+}
+
+fn access() -> Vec<Operation> {
+    vec![
+        operation("getSession", "See who you are, and what you may do")
+            .json::<Session>("The session.")
+            .fails(&[404, 412]),
+        operation("listTokens", "List the tokens").lines::<TokenInfo>("The tokens.").fails(&[404, 412]),
+        operation("createToken", "Make a token with scopes")
+            .takes(&[TOKEN_NAME, SCOPE, EXPIRES])
+            .json::<Token>("The token.")
+            .fails(&[404, 412]),
+        operation("revokeToken", "Revoke a token").takes(&[TOKEN_NAME]).nothing("Done.").fails(&[404, 412]),
+        operation("invite", "Invite a peer")
+            .takes(&[FOLLOWER])
+            .json::<Invitation>("The invitation.")
+            .fails(&[404, 412]),
+        operation("getAudit", "See who has changed what")
+            .takes(&[AUDIT_CID, AUDIT_NAME, SINCE, UNTIL, AUDIT_LIMIT])
+            .json::<AuditTrail>("The entries.")
+            .fails(&[404, 412]),
+    ]
+}

@@ -1,0 +1,235 @@
+//! The parameters of the REST API's operations.
+
+use Kind::{Flag, Number, OneOf, Pairs, Text, Time};
+use serde_json::{Value, json};
+
+#[derive(Clone, Copy)]
+pub(super) struct Parameter {
+    name: &'static str,
+    place: &'static str,
+    is_required: bool,
+    kind: Kind,
+    description: &'static str,
+}
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Text,
+    Flag,
+    Time,
+    /// With its least and its greatest value.
+    Number(Option<u64>, Option<u64>),
+    OneOf(&'static [&'static str]),
+    /// One parameter `meta-<key>` for each pair.
+    Pairs,
+}
+
+const fn query(name: &'static str, kind: Kind, description: &'static str) -> Parameter {
+    Parameter { name, place: "query", is_required: false, kind, description }
+}
+
+const fn header(name: &'static str, kind: Kind, description: &'static str) -> Parameter {
+    Parameter { place: "header", ..query(name, kind, description) }
+}
+
+const fn path(name: &'static str, kind: Kind, description: &'static str) -> Parameter {
+    Parameter { place: "path", is_required: true, ..query(name, kind, description) }
+}
+
+impl Parameter {
+    pub(super) fn describe(&self) -> Value {
+        let schema = match self.kind {
+            Text => json!({ "type": "string" }),
+            Flag => json!({ "type": "boolean" }),
+            Time => json!({ "type": "string", "format": "date-time" }),
+            Number(least, greatest) => {
+                let limits = [("minimum", least), ("maximum", greatest)];
+                let limits = limits.into_iter().filter_map(|(key, limit)| Some((key, limit?.into())));
+                limits.chain([("type", json!("integer"))]).collect()
+            }
+            OneOf(names) => json!({ "type": "string", "enum": names }),
+            Pairs => json!({
+                "type": "object", "additionalProperties": { "type": "string" }, "propertyNames": { "pattern": "^meta-." },
+            }),
+        };
+        json!({ "name": self.name, "in": self.place, "required": self.is_required, "description": self.description, "schema": schema })
+    }
+}
+
+pub(super) const PEER: Parameter = path("peer", Text, "A peer ID.");
+pub(super) const FORCE: Parameter = query(
+    "force",
+    Text,
+    "With the exact value \"true\", a running peer is removed even if it has copies that pins need. \
+     Otherwise these are first made on other peers, or the request fails with 412.",
+);
+pub(super) const FORGET: Parameter = query(
+    "forget",
+    Text,
+    "With the exact value \"true\", the peer is no longer trusted, and its connections are refused until \
+     it is added again.",
+);
+pub(super) const TYPE_FILTER: Parameter = query(
+    "filter",
+    Text,
+    "Comma-separated list of pin types: pin, meta-pin, clusterdag-pin, shard-pin, all.",
+);
+pub(super) const AT_ONCE: Parameter = query(
+    "at-once",
+    Text,
+    "With the exact value \"true\", the answer is a consistent snapshot of the pinset.",
+);
+pub(super) const EXACT_NAME: Parameter = query("name", Text, "Only pins with exactly this name.");
+pub(super) const NAME_PREFIX: Parameter =
+    query("name-prefix", Text, "Only pins whose name begins with this text.");
+pub(super) const METADATA_FILTER: Parameter = query(
+    "metadata",
+    Pairs,
+    "Only pins with this metadata: one parameter meta-<key>=<value> for each entry.",
+);
+pub(super) const CREATED_FROM: Parameter =
+    query("created-from", Time, "Only pins created at this time or later.");
+pub(super) const CREATED_BEFORE: Parameter =
+    query("created-before", Time, "Only pins created before this time.");
+pub(super) const ORDER: Parameter =
+    query("order", OneOf(&["newest", "oldest"]), "Sort by the time of creation.");
+pub(super) const LIMIT: Parameter = query(
+    "limit",
+    Number(Some(1), Some(1000)),
+    "How many entries a page has at most. It may have fewer, even none, although another page follows.",
+);
+pub(super) const PAGE_CURSOR: Parameter =
+    query("cursor", Text, "Where the page begins: the value of X-Next-Cursor of the previous page.");
+pub(super) const CID: Parameter = path("hash", Text, "A CID.");
+pub(super) const LOCAL: Parameter =
+    query("local", Text, "With the exact value \"true\", only the contacted peer is asked.");
+pub(super) const STATUS_FILTER: Parameter = query(
+    "filter",
+    Text,
+    "Comma-separated list of statuses. error and queued stand for all statuses of that kind.",
+);
+pub(super) const CIDS: Parameter =
+    query("cids", Text, "Comma-separated list of CIDs. All other parameters except local are then ignored.");
+pub(super) const PIN_NAME: Parameter = query("name", Text, "Display name.");
+pub(super) const MODE: Parameter = query("mode", Text, "Unknown values mean recursive.");
+pub(super) const REPLICATION: Parameter =
+    query("replication", Number(None, None), "Sets both replication-min and replication-max.");
+pub(super) const REPLICATION_MIN: Parameter =
+    query("replication-min", Number(None, None), "How many peers must hold the pin. -1 means every peer.");
+pub(super) const REPLICATION_MAX: Parameter =
+    query("replication-max", Number(None, None), "How many peers should hold the pin. -1 means every peer.");
+pub(super) const SHARD_SIZE: Parameter =
+    query("shard-size", Number(Some(0), None), "Size of a shard in bytes.");
+pub(super) const USER_ALLOCATIONS: Parameter = query(
+    "user-allocations",
+    Text,
+    "Comma-separated list of peer IDs that are preferred for the allocation.",
+);
+pub(super) const EXPIRE_AT: Parameter =
+    query("expire-at", Time, "When the pin expires. Takes precedence over expire-in.");
+pub(super) const EXPIRE_IN: Parameter = query("expire-in", Text, "How long the pin lives, such as 24h.");
+pub(super) const METADATA: Parameter =
+    query("metadata", Pairs, "Metadata: one parameter meta-<key>=<value> for each entry.");
+pub(super) const PIN_UPDATE: Parameter =
+    query("pin-update", Text, "An existing pin whose options and allocations are copied.");
+pub(super) const ORIGINS: Parameter = query(
+    "origins",
+    Text,
+    "Comma-separated list of multiaddresses (with /p2p/) of IPFS nodes that have the content.",
+);
+pub(super) const IF_MATCH: Parameter =
+    header("If-Match", Text, "Make the change only if the pin has this ETag.");
+pub(super) const IF_NONE_MATCH: Parameter =
+    header("If-None-Match", Text, "With the value *, make the change only if the CID is not pinned.");
+pub(super) const IDEMPOTENCY_KEY: Parameter = header(
+    "Idempotency-Key",
+    Text,
+    "1 to 255 ASCII characters. A repeated request with the same key takes effect only once.",
+);
+pub(super) const PATH: Parameter = path("path", Text, "A CID or name, and a path below it.");
+pub(super) const METRIC_NAME: Parameter = path("name", Text, "Name of a metric.");
+pub(super) const EVENT_CURSOR: Parameter =
+    query("cursor", Text, "Where to start: the cursor of an event of this peer, oldest, or now.");
+pub(super) const FOLLOW: Parameter =
+    query("follow", Text, "With the exact value \"false\", the stream ends after the latest change.");
+pub(super) const LAST_EVENT_ID: Parameter = header(
+    "Last-Event-ID",
+    Text,
+    "The last cursor that the client received. Takes precedence over the parameter cursor.",
+);
+pub(super) const ACCEPT: Parameter =
+    header("Accept", Text, "With text/event-stream the answer has the form of Server-Sent Events.");
+pub(super) const CONSISTENCY: Parameter = query(
+    "consistency",
+    OneOf(&["local", "strong"]),
+    "local answers with the state of this peer. strong includes every change that was acknowledged \
+     before, and needs Raft.",
+);
+pub(super) const ADD_FORMAT: Parameter =
+    query("format", OneOf(&["unixfs", "car"]), "What the body has: files and folders, or one CAR file.");
+pub(super) const ADD_LOCAL: Parameter =
+    query("local", Flag, "Send the blocks only to the IPFS daemon of this peer.");
+pub(super) const WRAP_WITH_DIRECTORY: Parameter =
+    query("wrap-with-directory", Flag, "Wrap everything in a folder without a name.");
+pub(super) const ONLY_HASH: Parameter =
+    query("only-hash", Flag, "Only compute the CIDs. Nothing is stored or pinned.");
+pub(super) const NO_PIN: Parameter = query("no-pin", Flag, "Add the blocks without pinning them.");
+pub(super) const ADD_PIN: Parameter = query("pin", Flag, "The value false means the same as no-pin=true.");
+pub(super) const STREAM_CHANNELS: Parameter = query(
+    "stream-channels",
+    Flag,
+    "With the value false, the answer is one array after everything is added.",
+);
+pub(super) const ADD_PROGRESS: Parameter =
+    query("progress", Flag, "Also report how much of each file was read.");
+pub(super) const LAYOUT: Parameter =
+    query("layout", OneOf(&["balanced", "trickle"]), "How the blocks of a file are arranged.");
+pub(super) const CHUNKER: Parameter = query(
+    "chunker",
+    Text,
+    "How files are split into blocks: size-<bytes>, rabin, rabin-<average>, rabin-<min>-<average>-<max> \
+     or buzhash.",
+);
+pub(super) const HASH_FUNCTION: Parameter = query("hash", Text, "Name of the hash function.");
+pub(super) const CID_VERSION: Parameter =
+    query("cid-version", Number(Some(0), Some(1)), "Version of the CIDs.");
+pub(super) const RAW_LEAVES: Parameter =
+    query("raw-leaves", Flag, "Whether the leaves of a file are raw blocks.");
+pub(super) const PROFILE: Parameter =
+    query("profile", Text, "A named set of defaults for the parameters about blocks.");
+pub(super) const INLINE: Parameter = query("inline", Flag, "Store small content in the CID itself.");
+pub(super) const INLINE_LIMIT: Parameter =
+    query("inline-limit", Number(Some(0), None), "The size limit for inline, in bytes.");
+pub(super) const MAX_FILE_LINKS: Parameter =
+    query("max-file-links", Number(Some(1), None), "How many links a block of a file has at most.");
+pub(super) const MAX_DIRECTORY_LINKS: Parameter =
+    query("max-directory-links", Number(Some(0), None), "How many links the block of a folder has at most.");
+pub(super) const MAX_HAMT_FANOUT: Parameter = query(
+    "max-hamt-fanout",
+    Number(Some(1), None),
+    "How many links a block of a large (HAMT) folder has at most.",
+);
+pub(super) const PRESERVE_MODE: Parameter =
+    query("preserve-mode", Flag, "Store permissions with the content.");
+pub(super) const PRESERVE_MTIME: Parameter =
+    query("preserve-mtime", Flag, "Store modification times with the content.");
+pub(super) const VERBOSE: Parameter =
+    query("verbose", Flag, "Also return the size of each copy, and when it was last verified.");
+pub(super) const TOKEN_NAME: Parameter = path("name", Text, "The name of the token.");
+pub(super) const SCOPE: Parameter = Parameter {
+    is_required: true,
+    ..query("scope", Text, "Comma-separated scopes: read, pin, unpin, admin.")
+};
+pub(super) const EXPIRES: Parameter = query("expires", Text, "How long the token works, such as 90d.");
+pub(super) const FOLLOWER: Parameter = query("follower", Flag, "Invite somebody who may only follow.");
+pub(super) const AUDIT_CID: Parameter =
+    query("cid", Text, "Only changes of this pin. Without it, the scope admin is needed.");
+pub(super) const AUDIT_NAME: Parameter =
+    query("name", Text, "Only changes by this user or token, or of pins with this name.");
+pub(super) const SINCE: Parameter = query("since", Text, "An age such as 10m, or a time.");
+pub(super) const UNTIL: Parameter = query("until", Text, "An age such as 10m, or a time.");
+pub(super) const AUDIT_LIMIT: Parameter =
+    query("limit", Number(Some(1), Some(1000)), "How many of the newest entries. The default is 100.");
+pub(super) const DRY_RUN: Parameter = query("dry-run", Flag, "Only find out whether it would be refused.");
+pub(super) const FORCE_PRUNE: Parameter =
+    query("force", Flag, "Do not wait for trusted peers that are away or behind.");

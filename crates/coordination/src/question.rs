@@ -1,0 +1,80 @@
+//! The call `Cluster.Ask`, whose question and answer are JSON (reference/wire-protocol.md#questions).
+
+use crate::{
+    inventory::Inquiry,
+    roster::{Roster, call_failed},
+};
+use cluster_core::{
+    PeerId,
+    ports::{PeerCalls, operator_api::AuditQuery, rpc::CallError},
+};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+/// The error for a question that a later release asks.
+pub(crate) const UNKNOWN_QUESTION: &str = "the question is unknown";
+
+/// A question to a peer.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Question {
+    /// Answered with [`PeerSettings`](crate::PeerSettings).
+    Settings,
+    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings).
+    Redeem {
+        /// The pass of the invitation.
+        pass: [u8; 16],
+        /// The newcomer's ID.
+        peer: String,
+    },
+    /// Answered with entries of the audit log, and only to trusted peers.
+    Audit(AuditQuery),
+    /// About what the peer holds. Answered only to trusted peers.
+    Inventory(Inquiry),
+    /// Answered with the IDs that the peer has seen two processes use.
+    Hello {
+        /// The random number of the caller's process.
+        process: u64,
+    },
+}
+
+impl std::fmt::Debug for Question {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Question")
+    }
+}
+
+impl Question {
+    /// Puts the question to a peer. `from` counts only if that is this peer itself.
+    ///
+    /// # Errors
+    /// When the call fails, or the answer is no `T`.
+    pub async fn ask<T: DeserializeOwned>(&self, from: PeerId, peer: &dyn PeerCalls) -> Result<T, CallError> {
+        let answer = peer.ask(from, serde_json::to_vec(self).map_err(call_failed)?).await?;
+        serde_json::from_slice(&answer).map_err(call_failed)
+    }
+}
+
+impl Inquiry {
+    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs an earlier release, or does not trust this peer.
+    pub(crate) async fn put<T: DeserializeOwned>(
+        self,
+        roster: &Roster,
+        peer: PeerId,
+    ) -> Result<Option<T>, CallError> {
+        if roster.is_go_peer(&peer) {
+            return Ok(None);
+        }
+        match Question::Inventory(self).ask(roster.local, &*roster.calls(peer)).await {
+            Err(CallError::Failed { message })
+                if message == UNKNOWN_QUESTION || message.starts_with(NO_SUCH_METHOD) =>
+            {
+                Ok(None)
+            }
+            Err(CallError::Refused { .. }) => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+}
+
+/// How an older release answers a method that it lacks.
+pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
