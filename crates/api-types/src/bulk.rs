@@ -24,6 +24,7 @@ pub struct BulkChange {
     /// Whether to pin or to unpin.
     pub op: BulkAction,
     /// The CID to pin or unpin.
+    #[schemars(with = "String")]
     pub cid: CidText,
     /// Pin options. Not allowed when unpinning.
     #[serde(flatten)]

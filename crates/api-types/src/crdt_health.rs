@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub struct CrdtHealth {
     /// The CIDs of the DAG's current heads, sorted.
+    #[schemars(with = "Vec<String>")]
     pub heads: Vec<CidText>,
     /// The number of blocks on the longest path from a head to the oldest blocks.
     pub height: u64,

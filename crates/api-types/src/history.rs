@@ -29,7 +29,7 @@ pub struct History {
     pub pruning_on: Vec<HistoryPeer>,
 }
 
-/// A peer that a [`History`] names.
+/// A peer that a report on the history names.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]

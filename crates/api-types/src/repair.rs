@@ -79,7 +79,7 @@ pub struct PeerContent {
     pub bytes: u64,
     /// Bytes that it may store; 0 if it does not answer.
     pub capacity: u64,
-    /// Only in a [`RebalancePlan`]: the bytes that it would hold afterwards.
+    /// Only in the plan of a rebalance: the bytes that it would hold afterwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_after: Option<u64>,
 }
@@ -104,6 +104,7 @@ pub struct Drain {
     /// Whether the peer or its IPFS daemon does not answer.
     pub silent: bool,
     /// Up to 1000 pins that only its IPFS daemon has, and that are not in the pinset.
+    #[schemars(with = "Vec<String>")]
     pub unknown_pins: Vec<CidText>,
     /// What holds the drain up. If the peer can be switched off, the blocks that no peer has.
     pub problems: Vec<Problem>,

@@ -118,7 +118,12 @@ impl Contact {
             }
         };
         let mut writers = BTreeMap::from_iter(candidates.into_iter().map(|peer| (peer, false)));
-        writers.retain(|peer, _| *peer != roster.local && roster.is_writer(peer));
+        let is_other_writer = |peer: &PeerId| *peer != roster.local && roster.is_writer(peer);
+        writers.retain(|peer, _| is_other_writer(peer));
+        if self.is_newcomer() {
+            let missed = writers.keys().filter_map(|writer| roster.last_ping(writer).report?.misses);
+            writers.extend(Vec::from_iter(missed.filter(is_other_writer).map(|writer| (writer, false))));
+        }
         for peer in known.iter().filter(|peer| peer.connected).map(|peer| peer.id).chain(heard) {
             writers.entry(peer).and_modify(|is_present| *is_present = true);
         }
@@ -181,10 +186,7 @@ impl Contact {
     /// A newcomer has all that its writers have. But if they are behind, they miss others of whom it has never heard.
     fn has_joined_only_peers_behind(&self, writers: &BTreeMap<PeerId, bool>) -> bool {
         let is_behind = |writer| self.roster.last_ping(writer).report.is_some_and(|report| report.is_behind);
-        self.config.joins
-            && !self.state.was_vouched.load(Relaxed)
-            && !writers.is_empty()
-            && writers.keys().all(is_behind)
+        self.is_newcomer() && !writers.is_empty() && writers.keys().all(is_behind)
     }
 
     async fn ask_leader(&self) -> Result<(), String> {
@@ -233,6 +235,11 @@ impl Contact {
 
     async fn until_in_touch(&self, limit: Duration) -> bool {
         timeout(limit, self.in_touch().wait_for(|is_so| *is_so)).await.is_ok()
+    }
+
+    /// Returns whether this peer may know only some of the writers.
+    fn is_newcomer(&self) -> bool {
+        self.config.joins && !self.state.was_vouched.load(Relaxed)
     }
 
     fn is_joining(&self) -> bool {

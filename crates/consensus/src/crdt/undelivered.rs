@@ -7,7 +7,6 @@
 
 use super::{
     Floor,
-    floor::read_message,
     reconcile::Entry,
     rows::{ElementRow, MergedRow},
 };
@@ -36,7 +35,8 @@ pub(crate) struct Undelivered {
 
 impl Undelivered {
     pub(crate) fn read(view: &dyn Snapshot) -> Result<Option<Self>, StoreError> {
-        read_message(view, Tree::Meta, UNDELIVERED_KEY)
+        // A row that cannot be decoded must not keep the peer from starting.
+        Ok(view.get(Tree::Meta, UNDELIVERED_KEY)?.and_then(|row| Self::decode(&row[..]).ok()))
     }
 
     /// Returns whether a floor that was made from the other branch would cover some of the blocks.

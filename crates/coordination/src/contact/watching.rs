@@ -73,8 +73,15 @@ impl Contact {
                 if self.decide_listening(arrival, &writers, &compared) {
                     join_all(compared.into_iter().map(|writer| self.get_changes(writer, Changes::Sent)))
                         .await;
-                    let is_alone_for_now = writers.is_empty() && self.is_joining();
-                    if is_behind && !is_alone_for_now && history.is_whole().await.unwrap_or(false) {
+                    let is_heard = |writer| {
+                        self.roster.is_foreign(writer) || self.roster.last_ping(writer).report.is_some()
+                    };
+                    let knows_writers = match writers.is_empty() {
+                        true => !self.is_joining(),
+                        // Their pings name those that they miss.
+                        false => !self.is_newcomer() || writers.keys().any(is_heard),
+                    };
+                    if is_behind && knows_writers && history.is_whole().await.unwrap_or(false) {
                         // The changes may name writers that this peer did not know of.
                         self.observe().await;
                         let heard = self.roster.heard();
@@ -114,9 +121,15 @@ impl Contact {
         may_listen
     }
 
+    fn silent_writer(&self) -> Option<PeerId> {
+        let (awaited, connected) = (self.state.touch.lock().awaited(steady_now()), self.roster.connected());
+        awaited.into_iter().find(|writer| !connected.contains(writer))
+    }
+
     fn publish(&self) {
         let is_behind = self.state.touch.lock().is_behind(steady_now()) || !self.pinset.is_readable();
-        self.informers.report(|report| report.is_behind = is_behind);
+        let misses = is_behind.then(|| self.silent_writer()).flatten();
+        self.informers.report(|report| (report.is_behind, report.misses) = (is_behind, misses));
         if *self.state.in_touch.borrow() == is_behind {
             tracing::debug!(target: "cluster", is_behind, "the contact with the other peers has changed");
             *self.state.since.lock() = Instant::now();
