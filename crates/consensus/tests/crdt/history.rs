@@ -7,7 +7,7 @@ use super::{
 use cluster_consensus::crdt::{
     BlockId, CrdtBackend, CrdtEngine, CrdtInput, Cut, EngineConfig, EngineInput, EngineOutput, Floor,
     Packing, read_health, read_past,
-    reconcile::{HistoryInput, Source, status_question},
+    reconcile::{Asked, HistoryInput, Source, status_question},
     rows::{ElementRow, MergedRow},
     upgrade,
 };
@@ -123,6 +123,30 @@ fn rows_from_a_lost_source_spread_from_a_peer_that_is_reconciling() {
     assert!(read_past(&*holder.store.snapshot().unwrap()).unwrap().reconciling.is_some());
     reconcile(&holder, false, &mut other, usize::MAX);
     assert!(!other.rows(Tree::Pins).is_empty() && other.rows(Tree::Pins) == holder.rows(Tree::Pins));
+}
+
+#[test]
+fn a_needless_head_below_the_floor_goes() {
+    let heads =
+        |replica: &Replica| match status_question(&*replica.store.snapshot().unwrap()).unwrap().0.asked {
+            Some(Asked::Status(asked)) => asked.blocks,
+            other => panic!("{other:?}"),
+        };
+    let (mut source, mut other) = (replica(1), replica(2));
+    change(&mut source, 0..1, 0..0);
+    let older = heads(&source);
+    change(&mut source, 1..2, 0..0);
+    prune(&mut source);
+    reconcile(&source, false, &mut other, usize::MAX);
+    let (known_heads, heads) = (heads(&source), [older, heads(&source)].concat());
+    let begin = HistoryInput::Begin { heads: Vec::new(), max_priority: 0, total: 0 };
+    for input in [begin, HistoryInput::Finish { floor: Floor::default(), heads, known_heads }] {
+        other.apply(CrdtInput::History(0, Box::new(input)));
+    }
+    reconcile(&other, false, &mut source, usize::MAX);
+    assert_eq!([&source, &other].map(|replica| replica.rows(Tree::Heads).len()), [1, 2]);
+    reconcile(&source, false, &mut other, usize::MAX);
+    assert_same(&source, &other);
 }
 
 #[test]

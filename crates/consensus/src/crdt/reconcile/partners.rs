@@ -289,7 +289,12 @@ impl Reconciler {
         let has_same_blocks =
             ours.heads == poll.blocks[..poll.heads] && they_have().take(poll.heads).all(|(_, has)| has);
         let is_at_rest = ours.cut.open_walks.is_empty() && theirs.cut.open_walks.is_empty();
-        Ok(has_same_blocks && is_at_rest && ours.digest != theirs.digest)
+        // Nobody can tell whether a pruned block is below another. So peers agree on the fewest heads, lest one announce for ever
+        // a block that nobody can send.
+        let rank =
+            |status: &Status| (status.heads.len(), Vec::from_iter(status.heads.iter().map(Entry::block)));
+        let has_needless_heads = state.floor.exists() && rank(theirs) < rank(&ours);
+        Ok(has_same_blocks && is_at_rest && (ours.digest != theirs.digest || has_needless_heads))
     }
 
     fn ask_again(&mut self, peer: PeerId, now: UnixMillis) {
