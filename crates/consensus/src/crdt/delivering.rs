@@ -3,9 +3,11 @@
 use super::{
     CrdtBackend, UNDELIVERED_KEY, Undelivered,
     reconcile::Entry,
+    repairs::Base,
     rows::{ElementRow, Stamp},
 };
 use cluster_core::{
+    Pin,
     pinset::{
         Staged,
         backend::Accepted,
@@ -45,19 +47,26 @@ impl CrdtBackend {
         }
     }
 
-    /// Writes the pin of `element` anew, if that is its present version.
+    /// Writes the pin of `element` anew, if that is its present version, or the base of it.
     pub(super) fn publish_again(
         &mut self,
         mutation: &mut Mutation<'_>,
         element: &Entry,
     ) -> Result<(), StoreError> {
         let row = mutation.staged.get(Tree::Elements, &element.key)?.as_deref().and_then(ElementRow::decode);
-        let key = ElementRow::pin_of(&element.key).filter(|_| row.is_some_and(|row| row.value.is_none()));
-        let Some(key) = key else { return Ok(()) };
-        let Some(pin) = Before::read(mutation.staged, &key)? else { return Ok(()) };
-        self.add_pending(
-            mutation,
-            Accepted { key: &key, value: Some(pin.value()), previous: Some(pin.value()) },
-        )
+        let Some((key, row)) = ElementRow::pin_of(&element.key).zip(row) else { return Ok(()) };
+        let Some(shown) = Before::read(mutation.staged, &key)? else { return Ok(()) };
+        let previous = Some(shown.value());
+        if Base::of(shown.value()).is_some_and(|base| Some(base.block) == element.block()) {
+            // The repair would be taken back with its base, so it becomes the user's version.
+            let pin = Pin::decode_lossy(&key, shown.value());
+            let value = pin.encode();
+            self.add_pending(mutation, Accepted { key: &key, value: Some(&value), previous })?;
+            mutation.put_pin(&key, &pin, &value, Some(&shown))
+        } else if row.value.is_none() {
+            self.add_pending(mutation, Accepted { key: &key, value: previous, previous })
+        } else {
+            Ok(())
+        }
     }
 }

@@ -35,7 +35,7 @@ struct BaseFields {
 /// The base of a repair. Its stamp tells a base that was removed and pruned from one that has not arrived.
 #[derive(Clone, Copy)]
 pub(super) struct Base {
-    block: BlockId,
+    pub(super) block: BlockId,
     stamp: Stamp,
 }
 

@@ -162,6 +162,20 @@ fn more_blocks_than_one_answer_can_read_are_compared_part_by_part() {
 }
 
 #[test]
+fn a_pin_of_a_forked_run_outlasts_a_pruning_though_it_was_repaired() {
+    let (mut earlier_life, mut restored, mut planner) = (replica(1), replica(1), replica(2));
+    change(&mut earlier_life, 1..2, 0..0);
+    prune(&mut earlier_life);
+    pin(&mut restored, "acknowledged");
+    sync(&restored, &mut planner);
+    repair(&mut planner, 1);
+    sync(&planner, &mut restored);
+    reconcile(&earlier_life, false, &mut restored, usize::MAX);
+    assert_eq!(restored.name(&cid(0)).as_deref(), Some("acknowledged"));
+    assert_eq!(restored.mismatches(), [""; 0]);
+}
+
+#[test]
 fn a_repair_from_before_the_pruning_does_not_bring_back_a_removed_pin() {
     let (mut user, mut away) = (replica(1), replica(2));
     pin(&mut user, "first");
