@@ -70,8 +70,11 @@ impl Scene {
             let mut missing = Vec::new();
             for name in ["ping", "freespace", "tag:group"] {
                 let metrics = client.metrics(name).await.unwrap();
-                // A peer's `ping` metric includes `ipfs_id` only once its IPFS daemon has responded.
-                let whole = |value: &str| name != "ping" || value.contains("ipfs_id");
+                // A peer's `ping` metric includes `ipfs_id` only once its IPFS daemon has responded. The first ones also say
+                // that it is behind.
+                let whole = |value: &str| {
+                    name != "ping" || (value.contains("ipfs_id") && !value.contains("is_behind"))
+                };
                 let reported = metrics.iter().filter(|metric| whole(&metric.value)).count();
                 missing.extend((reported < 2).then_some(name));
             }
@@ -135,8 +138,7 @@ impl Scene {
                 let peer = metric.peer.to_string();
                 // Omit the timestamps, which change with every broadcast of a metric.
                 if ids.contains(&peer.as_str()) {
-                    // The first pings after a start say that the peer is behind.
-                    let (value, weight) = (metric.value.replace(",\"is_behind\":true", ""), metric.weight);
+                    let (value, weight) = (&metric.value, metric.weight);
                     reported.metrics.push(format!("{name} {peer} {value} {weight} {}", metric.valid));
                 }
             }

@@ -293,6 +293,10 @@ impl PeerCalls for FakePeer {
         .boxed()
     }
 
+    fn abandon_upload(&self, root: cluster_core::Cid) -> BoxFuture<'_, Result<(), CallError>> {
+        self.answer(format!("abandon {root}"), &())
+    }
+
     fn collect_garbage(&self) -> BoxFuture<'_, Result<RepoGc, CallError>> {
         self.answer("gc".to_owned(), &self.garbage)
     }

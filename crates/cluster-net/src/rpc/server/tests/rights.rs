@@ -8,7 +8,8 @@ fn good_argument(method: Method) -> Option<&'static str> {
         Method::ClusterIdStream
         | Method::ClusterPeers
         | Method::ClusterRecoverAllLocal
-        | Method::IpfsBlockStream => None,
+        | Method::IpfsBlockStream
+        | Method::UploadSession => None,
         Method::TrackerStatusAll => Some("00"),
         Method::TrackerStatusAllAfter => Some("82a16600a161da0024<C1>"),
         Method::TrackerConfirm | Method::TrackerStatusOf => Some("91da0024<C1>"),
@@ -16,7 +17,10 @@ fn good_argument(method: Method) -> Option<&'static str> {
         | Method::ClusterPeerRemove
         | Method::ConsensusAddPeer
         | Method::ConsensusRmPeer => Some("da0026<B>"),
-        Method::ClusterRecoverLocal | Method::TrackerRecover | Method::TrackerStatus => Some("da0024<C1>"),
+        Method::ClusterRecoverLocal
+        | Method::TrackerRecover
+        | Method::TrackerStatus
+        | Method::UploadAbandon => Some("da0024<C1>"),
         Method::ConsensusLogPin | Method::ConsensusLogUnpin => Some("82a163da0024<C1>a17402"),
         Method::ClusterAsk | Method::CrdtExchangeHeads | Method::CrdtReconcile => Some("a3010203"),
         Method::ClusterExchangeFacts => Some("a101"),
