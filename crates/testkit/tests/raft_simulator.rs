@@ -4,7 +4,7 @@ use cluster_testkit::raft_simulator::SIMULATION;
 
 #[test]
 fn what_clients_learn_is_linearizable() {
-    SIMULATION.check(100);
+    SIMULATION.check(200);
 }
 
 #[test]

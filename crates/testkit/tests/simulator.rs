@@ -7,7 +7,7 @@ use cluster_testkit::{
 
 #[test]
 fn replicas_keep_every_acknowledged_operation_and_converge() {
-    SIMULATION.check(100);
+    SIMULATION.check(300);
 }
 
 #[test]
@@ -32,6 +32,6 @@ fn the_messages_of_a_crowd() {
 
 #[test]
 fn the_planner_makes_pins_whole_without_waste() {
-    planner_simulator::SIMULATION.check(40);
+    planner_simulator::SIMULATION.check(100);
     planner_simulator::SIMULATION.check_replay(&[7]);
 }
