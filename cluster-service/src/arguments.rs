@@ -169,6 +169,12 @@ pub(crate) enum StateVerb {
         /// File to write instead of standard output
         #[arg(long, short, value_name = "path")]
         file: Option<PathBuf>,
+        /// Also write who is trusted, retired or draining to this file. The peer must be stopped
+        #[arg(long, value_name = "path")]
+        tables: Option<PathBuf>,
+        /// Put the hashes of tokens and invitations into the file of --tables too
+        #[arg(long, requires = "tables")]
+        guarded: bool,
     },
     /// Replace the pinset by the pins in a file or on standard input
     Import {
@@ -196,6 +202,9 @@ pub(crate) enum StateVerb {
         /// Peers that are to hold every pin, comma separated
         #[arg(long, visible_alias = "allocs", value_name = "peers", value_delimiter = ',', value_parser = parse_allocation)]
         allocations: Vec<PeerId>,
+        /// Also take in a file from `state export --tables`
+        #[arg(long, value_name = "path")]
+        tables: Option<PathBuf>,
         /// File to read instead of standard input
         #[arg(value_name = "file")]
         file: Option<PathBuf>,
@@ -366,14 +375,17 @@ impl ConfigVerb {
 impl StateVerb {
     pub(crate) fn command(self, base: PathBuf) -> Command {
         let command = match self {
-            Self::Export { file } => StateCommand::Export(StateExport { file }),
-            Self::Import { force, replication_min, replication_max, allocations, file } => {
+            Self::Export { file, tables, guarded } => {
+                StateCommand::Export(StateExport { file, tables, guarded })
+            }
+            Self::Import { force, replication_min, replication_max, allocations, tables, file } => {
                 StateCommand::Import(StateImport {
                     file,
                     force,
                     replication_min,
                     replication_max,
                     allocations,
+                    tables,
                 })
             }
             Self::Cleanup { force } => StateCommand::Cleanup(StateCleanup { force }),

@@ -38,6 +38,7 @@ pub struct ContentPeer {
     pub gateway: u16,
     /// How long [`ContentPeer::until`] waits.
     pub limit: Duration,
+    program: PathBuf,
     secret: String,
     consensus: &'static str,
     folder: tempfile::TempDir,
@@ -61,7 +62,20 @@ impl ContentPeer {
         holder: Holder,
         environment: &[(&str, &str)],
     ) -> Result<Self> {
-        Self::start_in(random_secret()?, consensus, &[], holder, environment)
+        Self::start_program(&Programs::build()?.service, consensus, holder, environment)
+    }
+
+    /// Does the same with another `cluster-service`, which the peers that are added through this one run too.
+    ///
+    /// # Errors
+    /// When a process fails to start.
+    pub fn start_program(
+        program: &Path,
+        consensus: &'static str,
+        holder: Holder,
+        environment: &[(&str, &str)],
+    ) -> Result<Self> {
+        Self::start_in(program.to_owned(), random_secret()?, consensus, &[], holder, environment)
     }
 
     /// Starts another peer of this one's cluster, and waits until this one sees it.
@@ -70,6 +84,7 @@ impl ContentPeer {
     /// When a process fails to start, or the peer does not join.
     pub fn add_peer(&self, holder: Holder, environment: &[(&str, &str)]) -> Result<Self> {
         let other = Self::start_in(
+            self.program.clone(),
             self.secret.clone(),
             self.consensus,
             &[self.peer.swarm_address()],
@@ -85,6 +100,7 @@ impl ContentPeer {
     }
 
     fn start_in(
+        program: PathBuf,
         secret: String,
         consensus: &'static str,
         joined: &[&str],
@@ -105,7 +121,7 @@ impl ContentPeer {
         let (ipfs, api) =
             kubo.as_ref().map_or(("embedded", "/ip4/127.0.0.1/tcp/1"), |kubo| ("kubo", kubo.api()));
         let mut peer = Service::init_with(
-            &Programs::build()?.service,
+            &program,
             &["--ipfs", ipfs, "--consensus", consensus],
             &folder.path().join("peer"),
             api,
@@ -116,7 +132,7 @@ impl ContentPeer {
         if let Some(kubo) = &kubo {
             gateway = kubo.gateway()?.rsplit(':').next().context("Kubo's gateway has no port")?.parse()?;
         }
-        Ok(Self { peer, kubo, gateway, limit: crate::one_peer::LIMIT, secret, consensus, folder })
+        Ok(Self { peer, kubo, gateway, limit: crate::one_peer::LIMIT, program, secret, consensus, folder })
     }
 
     /// Returns a path in the temporary folder.

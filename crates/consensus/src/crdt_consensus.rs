@@ -6,13 +6,13 @@ use crate::{
 };
 use cluster_core::{
     PeerId, PinKey,
-    facts::Facts,
     pinset::Input,
     ports::{
         BoxFuture, Consensus, Datastore, History, PeerSet,
         consensus::{Applied, CrdtHealth, Operation, SubmitError},
         datastore::StoreError,
     },
+    tables::Change,
     trust::TrustSet,
 };
 use cluster_runtime::Pinset;
@@ -66,9 +66,9 @@ impl Consensus for CrdtConsensus {
         Box::pin(self.pinset.submit(operation))
     }
 
-    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+    fn change_tables(&self, change: Change) -> BoxFuture<'_, Result<(), SubmitError>> {
         Box::pin(async move {
-            let group = vec![(Input::Backend(CrdtInput::Facts(facts)), cluster_runtime::now())];
+            let group = vec![(Input::Backend(CrdtInput::Tables(change)), cluster_runtime::now())];
             self.pinset.carry_out(group).await.map_err(|failed| SubmitError::Busy { cause: failed.cause })?;
             let store = self.store.clone();
             let synced = cluster_runtime::blocking(move || store.sync()).await;

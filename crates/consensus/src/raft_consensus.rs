@@ -3,11 +3,11 @@
 use crate::raft::RaftNode;
 use cluster_core::{
     PeerId,
-    facts::Facts,
     ports::{
         BoxFuture, Consensus,
         consensus::{Applied, BarrierError, Operation, RaftHealth, SubmitError},
     },
+    tables::Change,
 };
 use std::{sync::Arc, task::Poll};
 
@@ -48,8 +48,8 @@ impl Consensus for RaftConsensus {
         })
     }
 
-    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
-        Box::pin(self.node.merge_facts(facts))
+    fn change_tables(&self, change: Change) -> BoxFuture<'_, Result<(), SubmitError>> {
+        Box::pin(self.node.change_tables(change))
     }
 
     fn members(&self) -> Vec<PeerId> {

@@ -5,7 +5,7 @@ mod lost_blocks;
 mod watching;
 
 use crate::{
-    ClusterFacts, ContactConfig, Informers,
+    ContactConfig, Informers, Tables,
     inventory::Inquiry,
     pinset_reader::PinsetReader,
     roster::{REMOVED, Roster},
@@ -55,7 +55,7 @@ pub struct Contact {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) network: Arc<dyn Network>,
-    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) tables: Arc<Tables>,
     pub(crate) informers: Informers,
     pub(crate) state: State,
 }
@@ -157,7 +157,7 @@ impl Contact {
     /// Why this peer's pinset may lack some.
     pub(crate) async fn catch_up(&self, changes: Changes) -> Result<(), String> {
         let Some(history) = self.consensus.history() else { return self.ask_leader().await };
-        self.facts.compare().await;
+        self.tables.compare().await;
         if self.roster.is_retired() {
             return Err(REMOVED.to_owned());
         }

@@ -8,7 +8,7 @@ mod removing;
 pub(crate) use departure::{Departure, Leaving, Purpose, Risk};
 
 use crate::{
-    ClusterFacts, Contact, MetricsBoard, Pinning,
+    Contact, MetricsBoard, Pinning, Tables,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
@@ -30,7 +30,7 @@ pub struct Membership {
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) departure: Arc<Departure>,
     pub(crate) contact: Arc<Contact>,
-    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) tables: Arc<Tables>,
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
     pub(crate) trust: Arc<TrustSet>,
@@ -55,7 +55,7 @@ impl Membership {
             self.readmit(peer).await?;
             self.add_to_list(peer).await?;
             // It refuses changes for as long as it takes itself for removed.
-            self.facts.exchange_with(vec![peer]).await;
+            self.tables.exchange_with(vec![peer]).await;
         }
         Ok(self.describe_joiner(peer).await?)
     }

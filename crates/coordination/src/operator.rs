@@ -5,7 +5,7 @@ mod questions;
 mod tokens;
 
 use crate::{
-    ClusterFacts, OperatorConfig, Pinning, Pruning, Twins, inventory::Inventory, pages,
+    OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
     pinset_reader::PinsetReader, roster::Roster,
 };
 use bytes::Bytes;
@@ -33,7 +33,7 @@ pub(crate) struct Operator {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) pruning: Arc<Pruning>,
-    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) tables: Arc<Tables>,
     pub(crate) inventory: Arc<Inventory>,
     pub(crate) twins: Arc<Twins>,
     pub(crate) trust: Arc<TrustSet>,
@@ -44,7 +44,7 @@ pub(crate) struct Operator {
 
 impl OperatorApi for Operator {
     fn caller_of(&self, token: &str) -> Option<Caller> {
-        tokens::caller_of(&self.roster.facts(), token)
+        tokens::caller_of(&self.tables, token)
     }
 
     fn create_token(
@@ -53,15 +53,15 @@ impl OperatorApi for Operator {
         scopes: Scopes,
         lifetime: Option<Duration>,
     ) -> BoxFuture<'_, Result<Zeroizing<String>, ApiError>> {
-        Box::pin(tokens::create(&self.facts, name, scopes, lifetime))
+        Box::pin(tokens::create(&self.tables, name, scopes, lifetime))
     }
 
     fn tokens(&self) -> Vec<(String, Grant)> {
-        self.roster.facts().tokens().map(|(name, grant)| (name.to_owned(), grant)).collect()
+        tokens::list(&self.tables)
     }
 
     fn revoke_token(&self, name: String) -> BoxFuture<'_, Result<(), ApiError>> {
-        Box::pin(tokens::revoke(&self.facts, name))
+        Box::pin(tokens::revoke(&self.tables, name))
     }
 
     fn invite(&self, follower: bool) -> BoxFuture<'_, Result<Invited, ApiError>> {

@@ -49,6 +49,8 @@ pub struct PeerConfig {
     pub ping_interval: Duration,
     /// How long this peer waits to hear from the others.
     pub contact: ContactConfig,
+    /// How long a tombstone of a table stays at least. A peer whose clock is behind by less loses no write to a floor.
+    pub tombstone_age: Duration,
     /// Directory for temporary files, used when data is too large for memory.
     pub scratch: PathBuf,
     /// Settings for invitations, the audit log and the like.

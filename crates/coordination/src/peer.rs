@@ -7,8 +7,8 @@ mod membership_api;
 mod repair_api;
 
 use crate::{
-    ClusterFacts, Confirming, Contact, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts,
-    Pinning, Pruning, Repairs, Twins,
+    Confirming, Contact, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts, Pinning, Pruning,
+    Repairs, Tables, Twins,
     adding::Adding,
     audit_log::AuditLog,
     contact,
@@ -21,10 +21,7 @@ use crate::{
     roster::Roster,
     status::{ClusterStatus, LocalStatus},
 };
-use cluster_core::{
-    facts::Facts,
-    ports::{HeadsExchange, IpfsConnector},
-};
+use cluster_core::ports::{HeadsExchange, IpfsConnector};
 use cluster_names::Resolver;
 use std::sync::{Arc, Weak};
 
@@ -41,8 +38,8 @@ pub struct Peer {
     pub go_repair: GoRepair,
     /// Runs the planner.
     pub repairs: Arc<Repairs>,
-    /// Keeps the facts of the cluster.
-    pub facts: Arc<ClusterFacts>,
+    /// Keeps the tables.
+    pub tables: Arc<Tables>,
     /// Knows whether this peer may be behind.
     pub contact: Arc<Contact>,
     /// Notices two running peers with one identity.
@@ -101,10 +98,10 @@ impl Peer {
         });
         // From the first ping on, so that nobody takes this peer for an older release.
         parts.informers.report(|report| {
-            (report.facts, report.is_behind, report.follower) =
-                (Facts::default().digest(), true, config.follower)
+            (report.tables, report.is_behind, report.follower) =
+                (cluster_core::tables::ALL.len(), true, config.follower)
         });
-        let facts = Arc::new(ClusterFacts {
+        let tables = Arc::new(Tables {
             roster: roster.clone(),
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
@@ -114,8 +111,8 @@ impl Peer {
             network: parts.network.clone(),
             metrics: parts.metrics.clone(),
             key: parts.key,
-            reading: Default::default(),
-            writing: Default::default(),
+            tombstone_age: config.tombstone_age,
+            state: Default::default(),
         });
         let contact = Arc::new(Contact {
             config: config.contact,
@@ -123,7 +120,7 @@ impl Peer {
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
             network: parts.network.clone(),
-            facts: facts.clone(),
+            tables: tables.clone(),
             informers: parts.informers.clone(),
             state: contact::State::new(&config.contact),
         });
@@ -149,8 +146,6 @@ impl Peer {
             roster: roster.clone(),
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
-            trust: parts.trust.clone(),
-            network: parts.network.clone(),
         });
         let operator = Operator {
             pruning: pruning.clone(),
@@ -160,7 +155,7 @@ impl Peer {
             roster: roster.clone(),
             pinset: pinset.clone(),
             pinning: pinning.clone(),
-            facts: facts.clone(),
+            tables: tables.clone(),
             trust: parts.trust.clone(),
             network: parts.network.clone(),
             ipfs: parts.ipfs.clone(),
@@ -172,7 +167,7 @@ impl Peer {
             pinset: pinset.clone(),
             pinning: pinning.clone(),
             status: status.clone(),
-            facts: facts.clone(),
+            tables: tables.clone(),
             departure: departure.clone(),
             contact: contact.clone(),
             twins: twins.clone(),
@@ -190,7 +185,7 @@ impl Peer {
             pinning: pinning.clone(),
             departure,
             contact: contact.clone(),
-            facts: facts.clone(),
+            tables: tables.clone(),
             members: parts.members,
             trust: parts.trust,
             network: parts.network.clone(),
@@ -220,7 +215,7 @@ impl Peer {
             confirming,
             go_repair,
             repairs,
-            facts,
+            tables,
             contact,
             twins,
             measuring,

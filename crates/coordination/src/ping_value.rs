@@ -33,7 +33,12 @@ pub struct PeerReport {
     pub(crate) ipfs_down: bool,
     /// Number of pins that have not fitted on it since its start.
     pub(crate) misfits: u64,
-    /// The digest of its facts of the cluster.
+    /// How many tables it knows; 0 from 0.3.0.
+    pub(crate) tables: usize,
+    /// The digests of its open and its guarded tables.
+    pub(crate) open: u64,
+    pub(crate) guarded: u64,
+    /// The digest of all its rows, by which 0.3.0 compares them.
     pub(crate) facts: u32,
     /// Whether its IPFS daemon is an embedded node with an ID of its own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

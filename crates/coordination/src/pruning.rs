@@ -4,12 +4,11 @@ use crate::{pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
     PeerId,
     ports::{
-        Consensus, History, Network,
+        Consensus, History,
         cluster_api::ApiError,
         history::{HistoryReport, HoldUp, NamedPeer, Past, PeerHistory, PruneError, PruneOptions},
         rpc::CallError,
     },
-    trust::TrustSet,
 };
 use cluster_runtime::{now, round};
 use futures_util::{StreamExt, stream};
@@ -36,8 +35,6 @@ pub struct Pruning {
     pub(crate) roster: Arc<Roster>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
-    pub(crate) trust: Arc<TrustSet>,
-    pub(crate) network: Arc<dyn Network>,
 }
 
 impl Pruning {
@@ -83,11 +80,8 @@ impl Pruning {
         if self.roster.is_follower {
             return Ok(BTreeSet::new());
         }
-        let (facts, holders) = (self.roster.facts(), self.pinset.holders().await?);
-        let known = self.network.known_peers().into_iter().map(|peer| peer.id);
-        let silent = known.chain(holders).chain(self.trust.named()).chain(facts.trusted());
-        let mut peers =
-            BTreeSet::from_iter(silent.filter(|peer| self.roster.is_writer(peer)).chain(self.roster.heard()));
+        let mut peers = self.roster.known_writers(self.pinset.holders().await?);
+        peers.extend(self.roster.heard());
         peers.retain(|peer| *peer != self.roster.local && !self.roster.is_forgotten(peer));
         Ok(peers)
     }

@@ -30,6 +30,8 @@ pub enum Question {
     Audit(AuditQuery),
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(Inquiry),
+    /// About the tables. It and its answer are in Base64.
+    Tables(String),
     /// Answered with the IDs that the peer has seen two processes use.
     Hello {
         /// The random number of the caller's process.
@@ -65,11 +67,7 @@ impl Inquiry {
             return Ok(None);
         }
         match Question::Inventory(self).ask(roster.local, &*roster.calls(peer)).await {
-            Err(CallError::Failed { message })
-                if message == UNKNOWN_QUESTION || message.starts_with(NO_SUCH_METHOD) =>
-            {
-                Ok(None)
-            }
+            Err(error) if is_unknown(&error) => Ok(None),
             Err(CallError::Refused { .. }) => Ok(None),
             answer => answer.map(Some),
         }
@@ -78,3 +76,8 @@ impl Inquiry {
 
 /// How an older release answers a method that it lacks.
 pub(crate) const NO_SUCH_METHOD: &str = "rpc: can't find method";
+
+/// Returns whether the other peer's release is too old for the call.
+pub(crate) fn is_unknown(error: &CallError) -> bool {
+    matches!(error, CallError::Failed { message } if message == UNKNOWN_QUESTION || message.starts_with(NO_SUCH_METHOD))
+}

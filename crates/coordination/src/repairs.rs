@@ -7,8 +7,8 @@ mod planning;
 mod survey;
 
 use crate::{
-    ClusterFacts, Contact, Informers, MetricsBoard, Pinning, Twins, confirming::Confirming,
-    membership::Departure, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
+    Contact, Informers, MetricsBoard, Pinning, Tables, Twins, confirming::Confirming, membership::Departure,
+    pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
 };
 use cluster_core::{
     planner::{PlannerConfig, Progress},
@@ -24,7 +24,7 @@ pub struct Repairs {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) status: Arc<ClusterStatus>,
-    pub(crate) facts: Arc<ClusterFacts>,
+    pub(crate) tables: Arc<Tables>,
     pub(crate) departure: Arc<Departure>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) twins: Arc<Twins>,

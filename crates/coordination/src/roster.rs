@@ -5,16 +5,18 @@ mod removals;
 use crate::{MetricsBoard, PeerConfig, PeerParts, PingValue, PlaceOn};
 use cluster_core::{
     PeerId,
-    facts::{Fact, Facts},
+    access::Grant,
     ports::{
         Consensus, Network, PeerCalls, PeerSet, Rpc, cluster_api::ApiError, consensus::RaftRole,
         rpc::CallError,
     },
+    tables::{Drains, Follows, Retired, Rows, Tokens},
     trust::TrustSet,
 };
 use parking_lot::Mutex;
 use removals::Removals;
 use std::{
+    collections::{BTreeSet, HashMap},
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -35,15 +37,23 @@ pub(crate) struct Roster {
     network: Arc<dyn Network>,
     metrics: MetricsBoard,
     rpc: Arc<dyn Rpc>,
-    /// The facts of the cluster, and the peers that drain or are retired by them.
-    facts: Mutex<(Arc<Facts>, Vec<PeerId>)>,
+    known: Mutex<Known>,
     pub(crate) removals: Removals,
     /// Wakes the planner.
-    pub(crate) facts_changed: Notify,
+    pub(crate) rows_changed: Notify,
     /// By this time, every running peer has been heard.
     has_heard_all: Instant,
     /// Answers this peer's calls to itself. It is weak, because whatever answers them holds the roster.
     own_calls: Weak<dyn PeerCalls>,
+}
+
+/// The rows of the tables, and what requests need of them at once.
+#[derive(Default)]
+struct Known {
+    rows: Arc<Rows>,
+    leaving: Vec<PeerId>,
+    /// By hash: the name of a token, what it allows, and the peer that made it.
+    tokens: HashMap<[u8; 32], (String, Grant, PeerId)>,
 }
 
 impl Roster {
@@ -58,9 +68,9 @@ impl Roster {
             network: parts.network.clone(),
             metrics: parts.metrics.clone(),
             rpc: parts.rpc.clone(),
-            facts: Mutex::default(),
+            known: Mutex::default(),
             removals: Removals::default(),
-            facts_changed: Notify::new(),
+            rows_changed: Notify::new(),
             has_heard_all: Instant::now() + 2 * config.ping_interval,
             own_calls,
         }
@@ -119,12 +129,12 @@ impl Roster {
         self.metrics.ping_value(peer).is_some_and(|ping| ping.report.is_none())
     }
 
-    /// Returns whether `peer` is known to have none of the calls about its history and its facts.
+    /// Returns whether `peer` is known to have none of the calls about its history and its tables.
     pub(crate) fn is_foreign(&self, peer: &PeerId) -> bool {
         self.is_go_peer(peer) || self.runs_earlier_release(peer)
     }
 
-    /// Returns a member of Raft that may not understand repairs, named allocations or facts in the log, and would stop at
+    /// Returns a member of Raft that may not understand repairs, named allocations or rows of tables in the log, and would stop at
     /// them. A member that has been silent since this peer's start is given the benefit of the doubt.
     pub(crate) fn outdated_member(&self) -> Option<PeerId> {
         let may_be_old = |peer: &PeerId| match self.metrics.ping_value(peer) {
@@ -148,23 +158,37 @@ impl Roster {
         !self.is_raft || self.members().iter().all(keeps)
     }
 
-    pub(crate) fn facts(&self) -> Arc<Facts> {
-        self.facts.lock().0.clone()
+    /// Returns how many tables `peer` knew at its last ping, which is 0 for 0.3.0; `None` if it sent no report.
+    pub(crate) fn tables_of(&self, peer: &PeerId) -> Option<usize> {
+        match *peer == self.local {
+            true => Some(cluster_core::tables::ALL.len()),
+            false => self.last_ping(peer).report.map(|report| report.tables),
+        }
     }
 
-    pub(crate) fn set_facts(&self, facts: Facts) {
-        self.trust.follow(&facts);
-        let leaving = facts.leaving();
-        let digest = facts.digest();
-        let (before, _) = std::mem::replace(&mut *self.facts.lock(), (Arc::new(facts), leaving));
-        if before.digest() != digest {
-            self.facts_changed.notify_one();
-        }
+    pub(crate) fn rows(&self) -> Arc<Rows> {
+        self.known.lock().rows.clone()
+    }
+
+    pub(crate) fn set_rows(&self, rows: Rows) {
+        self.trust.follow(&rows);
+        let leaving = rows.keys::<Drains>().chain(rows.keys::<Retired>()).collect();
+        let tokens = rows
+            .versions::<Tokens>()
+            .filter_map(|(name, grant, author)| grant.map(|grant| (grant.hash, (name, grant, author))));
+        let known = Known { leaving, tokens: tokens.collect(), rows: Arc::new(rows) };
+        *self.known.lock() = known;
+        self.rows_changed.notify_one();
+    }
+
+    /// Finds a token by its hash.
+    pub(crate) fn token(&self, hash: &[u8; 32]) -> Option<(String, Grant, PeerId)> {
+        self.known.lock().tokens.get(hash).cloned()
     }
 
     /// Lists the peers that drain or are retired. They get no new pins.
     pub(crate) fn leaving(&self) -> Vec<PeerId> {
-        self.facts.lock().1.clone()
+        self.known.lock().leaving.clone()
     }
 
     /// Lists the peers that may be switched off at any moment: those that are leaving, or are being removed. Nothing new may
@@ -184,7 +208,7 @@ impl Roster {
         peers
     }
 
-    /// Fails if this peer may not change the pinset or the facts.
+    /// Fails if this peer may not change the pinset or the tables.
     pub(crate) fn check_may_write(&self) -> Result<(), ApiError> {
         if self.is_follower {
             return Err(ApiError::FollowerMode);
@@ -196,7 +220,7 @@ impl Roster {
     }
 
     pub(crate) fn is_retired(&self) -> bool {
-        self.is_departing() && self.facts().holds(Fact::Retired(self.local))
+        self.is_departing() && self.rows().has::<Retired>(&self.local)
     }
 
     /// Returns whether `peer` was ever connected or heard, as far as this peer remembers.
@@ -209,9 +233,16 @@ impl Roster {
     pub(crate) fn is_writer(&self, peer: &PeerId) -> bool {
         let follows = || match self.last_ping(peer).report {
             Some(report) => report.follower,
-            None => self.facts().holds(Fact::Follows(*peer)),
+            None => self.rows().has::<Follows>(peer),
         };
         self.is_trusted(peer) && !follows()
+    }
+
+    /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
+    pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
+        let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
+        let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.heard());
+        all.filter(|peer| self.is_writer(peer)).collect()
     }
 
     /// Returns the name and the ID of `peer`, for a message.

@@ -3,6 +3,7 @@
 use crate::{
     Pin, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
+    tables::Row,
 };
 use sha2::{Digest, Sha256};
 use std::{fmt, ops::BitOr, str::FromStr, sync::Arc};
@@ -118,13 +119,13 @@ pub struct Grant {
     pub expires: Option<UnixMillis>,
 }
 
-impl Grant {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+impl Row for Grant {
+    fn encode(&self) -> Vec<u8> {
         let row = RowWriter::new(1).raw(&self.hash).byte(self.scopes.0).int(self.created.0);
         row.int(self.expires.map_or(0, |at| at.0)).finish()
     }
 
-    pub(crate) fn decode(row: &[u8]) -> Option<Self> {
+    fn decode(row: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(row, 1)?;
         let (hash, scopes) = (row.fixed(32)?.try_into().ok()?, Scopes(row.byte()?));
         let (created, expires) = (UnixMillis(row.int()?), row.int()?);

@@ -1,18 +1,30 @@
 //! Fuzz targets for the parsers of data from other peers. Any panic is a bug.
 
-use crate::{Pin, PinKey, facts::Facts};
+use crate::{
+    Pin, PinKey,
+    tables::{
+        Change,
+        comparing::{Answer, Question},
+    },
+};
 
 /// A fuzz target's name and entry point.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All fuzz targets in this crate.
-pub const TARGETS: [Target; 2] = [("pin", pin), ("facts", facts)];
+pub const TARGETS: [Target; 2] = [("pin", pin), ("tables", tables)];
 
-/// Fuzzes the decoder for the facts of the cluster, which any peer may send.
-pub fn facts(bytes: &[u8]) {
-    if let Some(facts) = Facts::decode(bytes) {
-        facts.leaving();
-        assert_eq!(Facts::decode(&facts.encode()), Some(facts));
+/// Fuzzes the decoders for the messages about tables, which any peer may send.
+pub fn tables(bytes: &[u8]) {
+    if let Some(question) = Question::decode(bytes) {
+        assert!(question.rows.includes(&question.rows.vouchers(|_| true, |_| true)));
+        assert_eq!(Question::decode(&question.encode()), Some(question));
+    }
+    if let Some(answer) = Answer::decode(bytes) {
+        assert_eq!(Answer::decode(&answer.encode()), Some(answer));
+    }
+    if let Some(change) = Change::decode(bytes) {
+        assert_eq!(Change::decode(&change.encode()), Some(change));
     }
 }
 

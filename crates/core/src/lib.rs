@@ -11,7 +11,6 @@ pub mod closest;
 pub mod direct_host;
 pub mod error_chain;
 pub mod error_kind;
-pub mod facts;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
@@ -28,6 +27,7 @@ pub mod planner;
 pub mod ports;
 pub mod secret;
 pub mod status;
+pub mod tables;
 pub mod text;
 pub mod time;
 pub mod touch;

@@ -1,7 +1,7 @@
 //! The planner moves copies: it heals, drains, rebalances, and finds room for pins that do not fit
 //! (reference/copies.md#the-planner). Each time it *widens* a pin's allocations, *waits* for the new copy, and *narrows* them.
 //!
-//! It stores nothing. What is to be done follows from the pinset, the facts of the cluster and the pings, so another
+//! It stores nothing. What is to be done follows from the pinset, the tables and the pings, so another
 //! peer can take over at any time.
 
 mod balance;

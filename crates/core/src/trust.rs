@@ -1,7 +1,7 @@
 //! Tracks which peers are trusted (reference/wire-protocol.md#trust) and which are *forgotten*: removed with `peers rm
 //! --forget`, and refused until they are added again.
 
-use crate::facts::{Fact, Facts};
+use crate::tables::{OnlyListedTrusted, Retired, Rows};
 use libp2p_identity::PeerId;
 use parking_lot::RwLock;
 use std::{collections::BTreeSet, io};
@@ -24,16 +24,16 @@ pub trait ForgottenPeers: Send + Sync + 'static {
     fn save(&self, peers: &BTreeSet<PeerId>) -> io::Result<()>;
 }
 
-/// The currently trusted peers: those in the configuration and in the facts of the cluster, minus
+/// The currently trusted peers: those in the configuration and in the tables, minus
 /// those removed with `peers rm --forget`.
 pub struct TrustSet {
     local: PeerId,
     trust: Trust,
-    /// `trust`, as the facts of the cluster change it.
-    with_facts: RwLock<Trust>,
-    /// The other peers that the facts call retired.
+    /// `trust`, as the tables change it.
+    with_tables: RwLock<Trust>,
+    /// The other peers that the tables call retired.
     retired: RwLock<BTreeSet<PeerId>>,
-    /// The peers in `list`, which outlasts the loss of the facts, and is all that a follower can write.
+    /// The peers in `list`, which outlasts the loss of the tables, and is all that a follower can write.
     forgotten: RwLock<BTreeSet<PeerId>>,
     list: Option<Box<dyn ForgottenPeers>>,
 }
@@ -54,7 +54,7 @@ impl TrustSet {
     ) -> Self {
         Self {
             local,
-            with_facts: RwLock::new(trust.clone()),
+            with_tables: RwLock::new(trust.clone()),
             trust,
             retired: RwLock::default(),
             forgotten: RwLock::new(forgotten),
@@ -66,7 +66,7 @@ impl TrustSet {
     pub fn fixed(local: PeerId, trust: Trust) -> Self {
         Self {
             local,
-            with_facts: RwLock::new(trust.clone()),
+            with_tables: RwLock::new(trust.clone()),
             trust,
             retired: RwLock::default(),
             forgotten: RwLock::default(),
@@ -80,28 +80,27 @@ impl TrustSet {
         *peer == self.local || (self.is_listed(peer) && !self.forgotten.read().contains(peer))
     }
 
-    /// Returns whether the configuration and the facts make `peer` trusted, whatever the list of forgotten peers says.
+    /// Returns whether the configuration and the tables make `peer` trusted, whatever the list of forgotten peers says.
     pub fn is_listed(&self, peer: &PeerId) -> bool {
-        let is_listed = match &*self.with_facts.read() {
+        let is_listed = match &*self.with_tables.read() {
             Trust::Everyone => true,
             Trust::Only(peers) => peers.contains(peer),
         };
         is_listed && !self.is_retired(peer)
     }
 
-    /// Takes into account whom `facts` say to trust.
-    pub fn follow(&self, facts: &Facts) {
-        let retired = facts.retirements().filter(|(peer, is_retired)| *is_retired && *peer != self.local);
-        *self.retired.write() = retired.map(|(peer, _)| peer).collect();
-        *self.with_facts.write() = match self.trust {
-            Trust::Everyone if !facts.holds(Fact::OnlyListedTrusted) => Trust::Everyone,
-            _ => Trust::Only(facts.trusted().chain(self.named()).chain([self.local]).collect()),
+    /// Takes into account whom the tables say to trust.
+    pub fn follow(&self, rows: &Rows) {
+        *self.retired.write() = rows.keys::<Retired>().filter(|peer| *peer != self.local).collect();
+        *self.with_tables.write() = match self.trust {
+            Trust::Everyone if !rows.has::<OnlyListedTrusted>(&()) => Trust::Everyone,
+            _ => Trust::Only(rows.trusted().chain(self.named()).chain([self.local]).collect()),
         };
     }
 
     /// Returns whom this peer trusts now.
     pub fn effective(&self) -> Trust {
-        let mut trust = self.with_facts.read().clone();
+        let mut trust = self.with_tables.read().clone();
         if let Trust::Only(peers) = &mut trust {
             peers.retain(|peer| !self.is_forgotten(peer));
         }
@@ -113,7 +112,7 @@ impl TrustSet {
         self.is_retired(peer) || self.forgotten.read().contains(peer)
     }
 
-    /// Returns whether the facts of the cluster say so, and not only this peer's own list.
+    /// Returns whether the tables say so, and not only this peer's own list.
     pub fn is_retired(&self, peer: &PeerId) -> bool {
         self.retired.read().contains(peer)
     }
@@ -179,7 +178,8 @@ mod tests {
         let [local, named] = [PeerId::random(), PeerId::random()];
         for trust in [Trust::Only([named].into()), Trust::Everyone] {
             let set = TrustSet::fixed(local, trust);
-            set.follow(&Facts::default().change(Fact::Retired(named), true, local, crate::UnixMillis(1)));
+            let retirement = crate::tables::Version { val: vec![1], marker: (1, local) };
+            set.follow(&Rows::from_iter([(format!("retired/{named}"), retirement)]));
             assert!(!set.is_trusted(&named) && set.forgotten() == [named]);
         }
     }

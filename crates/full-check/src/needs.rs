@@ -22,7 +22,7 @@ const fn tool(name: &'static str, remedy: &'static str, probe: &'static str) -> 
     Need { name, remedy, is_in_gate: true, probe }
 }
 
-static NEEDS: [Need; 17] = [
+static NEEDS: [Need; 18] = [
     given(
         "go-cluster",
         "CLUSTER_GO_BIN, a folder with the programs of Go IPFS Cluster 1.1.6",
@@ -32,6 +32,11 @@ static NEEDS: [Need; 17] = [
         "earlier-release",
         "CLUSTER_BEFORE_BIN, a folder with cluster-service 0.2.0",
         r#"test -x "$CLUSTER_BEFORE_BIN/cluster-service""#,
+    ),
+    given(
+        "last-release",
+        "CLUSTER_LAST_BIN, a folder with cluster-service 0.3.0",
+        r#"test -x "$CLUSTER_LAST_BIN/cluster-service""#,
     ),
     given(
         "gateway-suite",

@@ -76,6 +76,10 @@ pub struct RaftRecovery {
 pub struct StateExport {
     /// File to write; `None` is standard output.
     pub file: Option<PathBuf>,
+    /// File for the open rows of the tables.
+    pub tables: Option<PathBuf>,
+    /// Whether it gets the guarded rows too.
+    pub guarded: bool,
 }
 
 /// The arguments of `state import`.
@@ -91,6 +95,8 @@ pub struct StateImport {
     pub replication_max: i32,
     /// Overrides the allocations of every pin, unless empty.
     pub allocations: Vec<PeerId>,
+    /// File with rows to merge into the tables.
+    pub tables: Option<PathBuf>,
 }
 
 /// The argument is not a valid peer ID.

@@ -7,16 +7,16 @@ use crate::{
     BesideGo, StateError,
     fill::fill,
     go_store, old_states,
-    opened::{OpenedState, facts_of, make_ready},
+    opened::{OpenedState, make_ready, tables_of},
     progress::Progress,
 };
 use cluster_config::{Config, ConsensusKind, Environment, Prepared};
 use cluster_consensus::raft::unapplied_changes;
 use cluster_core::{
     Pin,
-    facts::{Fact, Facts},
     pinset::{counters::Counters, read},
-    ports::datastore::{Cursor, Snapshot, Tree},
+    ports::datastore::{Cursor, Datastore, Snapshot, Tree},
+    tables::{Change, OnlyListedTrusted, Write, stored},
 };
 use cluster_datastore::{BuildPurpose, EngineKind};
 
@@ -52,7 +52,10 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
         let progress = Progress::of_pins_to_store("converting", total);
         fill(prepared, wanted, &store, &opened.path, pins(&*view).inspect(|_| progress.advance(1)))?
     };
-    convert_facts(prepared, facts_of(Some(&*opened.store)), wanted).store(&*store)?;
+    tables_of(Some(&*opened.store)).store(&*store)?;
+    if wanted == ConsensusKind::Raft {
+        trust_all_members(prepared, &*store)?;
+    }
     drop(store);
     opened.store.close()?;
     let place = old_states::make_room(prepared)?;
@@ -65,20 +68,18 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
 }
 
 /// Raft has no followers: whoever has the secret can join, and is then trusted.
-fn convert_facts(prepared: &Prepared, mut facts: Facts, wanted: ConsensusKind) -> Facts {
-    if wanted == ConsensusKind::Raft && facts.holds(Fact::OnlyListedTrusted) {
-        facts.merge(facts.change(
-            Fact::OnlyListedTrusted,
-            false,
-            prepared.identity.id(),
-            cluster_runtime::now(),
-        ));
+fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
+    let view = store.snapshot()?;
+    if stored::all_rows(&*view)?.has::<OnlyListedTrusted>(&()) {
+        let writes = vec![Write::delete::<OnlyListedTrusted>(&())];
+        Change::from(stored::stamp(&*view, writes, prepared.identity.id(), cluster_runtime::now())?)
+            .store(store)?;
         eprintln!(
             "this cluster has had followers. With Raft, whoever has the cluster secret can change the pinset: give the \
              members a new cluster.secret"
         );
     }
-    facts
+    Ok(())
 }
 
 /// Reads all pins, page by page.

@@ -12,12 +12,21 @@ use cluster_core::{
     pinset::{counters::Counters, read},
     ports::datastore::{Cursor, Datastore, Tree},
 };
-use std::path::Path;
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 /// Number of rows to read from the store per page.
 const PAGE: usize = 4096;
 
 pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), StateError> {
+    if let (Some(pins), Some(tables)) = (&options.file, &options.tables)
+        && place_of(pins) == place_of(tables)
+    {
+        let source = io::Error::other("the pins and the tables need two files");
+        return Err(StateError::File { action: "write", path: tables.clone(), source });
+    }
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
     let ahead = unapplied_changes(&*opened.store)?;
     if ahead > 0 {
@@ -29,9 +38,19 @@ pub(crate) fn run(prepared: &Prepared, options: &StateExport) -> Result<(), Stat
     }
     let file = options.file.as_deref();
     let count = output::write(file, |out| write_pins(&*opened.store, out, file))?;
+    if let Some(file) = &options.tables {
+        crate::table_file::write(&*opened.store, file, options.guarded)?;
+    }
     opened.store.close()?;
     tracing::info!(target: "service", pins = count, "state exported");
     Ok(())
+}
+
+/// Resolves the links in the path of a file that need not exist yet.
+fn place_of(file: &Path) -> PathBuf {
+    let in_folder =
+        || Some(std::path::absolute(file).ok()?.parent()?.canonicalize().ok()?.join(file.file_name()?));
+    file.canonicalize().ok().or_else(in_folder).unwrap_or_else(|| file.to_owned())
 }
 
 /// Writes all pins, and returns how many there are.

@@ -8,7 +8,7 @@ use crate::{
     StateError, StateImport, cleanup, export,
     fill::{fill, sort_failed},
     go_store,
-    opened::{OldState, facts_of, make_ready},
+    opened::{OldState, make_ready, tables_of},
     output, pin_reader,
     progress::Progress,
 };
@@ -16,6 +16,7 @@ use cluster_config::Prepared;
 use cluster_core::{
     Pin,
     ports::datastore::{Cursor, Datastore, Tree},
+    tables::Change,
 };
 use cluster_datastore::BuildPurpose;
 use cluster_runtime::Sorter;
@@ -51,6 +52,7 @@ fn import(
     input: impl Read,
     progress: Progress,
 ) -> Result<(), StateError> {
+    let rows = options.tables.as_deref().map(crate::table_file::read).transpose()?;
     let old = OldState::open(prepared)?;
     let source = options.file.as_deref().unwrap_or(Path::new("standard input")).display().to_string();
     let building = old.generations.build(BuildPurpose::Import { source })?;
@@ -68,7 +70,8 @@ fn import(
         row.map(|(key, value)| Pin::decode_lossy(&key, &value)).map_err(sort_failed)
     });
     let count = fill(prepared, prepared.config.consensus.kind(), &store, &old.path, pins)?;
-    facts_of(old.store.as_deref()).store(&*store)?;
+    tables_of(old.store.as_deref()).store(&*store)?;
+    Change::from(rows.unwrap_or_default()).store(&*store)?;
     drop((store, progress));
     if let Some(store) = &old.store {
         keep_pins(&**store, &prepared.base)?;

@@ -28,6 +28,7 @@ mod pin_reader;
 mod progress;
 mod raft_recovery;
 mod restore;
+mod table_file;
 
 pub use backup_error::BackupError;
 pub use cleanup::run as put_aside;

@@ -4,12 +4,12 @@ use crate::{BesideGo, StateError, go_store};
 use cluster_config::{Config, ConsensusKind, Prepared};
 use cluster_core::{
     PeerId,
-    facts::Facts,
     pinset::{Backend, Writer, WriterConfig, events, format, mutation::LaneRule},
     ports::{
         consensus::AppliedOn,
         datastore::{Datastore, StoreError, Tree},
     },
+    tables::Change,
 };
 use cluster_datastore::{Generations, StoreOptions};
 use std::{
@@ -115,10 +115,10 @@ impl OldState {
     }
 }
 
-/// Reads the facts of a store that is being replaced, if it still can be read. The new store gets them, so that no revoked
+/// Reads the tables of a store that is being replaced, if it still can be read. The new store gets them, so that no revoked
 /// token or removed peer comes back, and nobody is trusted who was not.
-pub(crate) fn facts_of(store: Option<&dyn Datastore>) -> Facts {
-    store.and_then(|store| Facts::load(&*store.snapshot().ok()?).ok()).unwrap_or_default()
+pub(crate) fn tables_of(store: Option<&dyn Datastore>) -> Change {
+    store.and_then(|store| Change::of_store(&*store.snapshot().ok()?).ok()).unwrap_or_default()
 }
 
 /// For each consensus, the store trees that only it writes to. Used to detect which consensus a store belongs to.

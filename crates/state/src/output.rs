@@ -43,14 +43,16 @@ pub(crate) fn write<T>(
             let mut out = BufWriter::with_capacity(BUFFER, io::stdout().lock());
             fill(&mut out, Path::new("standard output"), write)
         }
-        Some(file) => write_file(file, write),
+        // Pins are not secret, so others may read the file.
+        Some(file) => write_file(file, READABLE, write),
     }
 }
 
 /// Writes to a temporary file and then renames it to `file`, so that a failed command leaves any existing file intact.
 /// Pipes and other special files are written directly.
-fn write_file<T>(
+pub(crate) fn write_file<T>(
     file: &Path,
+    mode: u32,
     write: impl FnOnce(&mut Output<'_>) -> Result<T, StateError>,
 ) -> Result<T, StateError> {
     let path: PathBuf = file.to_owned();
@@ -62,9 +64,8 @@ fn write_file<T>(
     }
     // Resolve symlinks, so that the rename replaces the target rather than the link.
     let file = &fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
-    // Pins are not secret, so others may read the file.
-    let mut new = NewFile::beside(file, READABLE).map_err(failed)?;
-    if let Some(metadata) = before {
+    let mut new = NewFile::beside(file, mode).map_err(failed)?;
+    if let Some(metadata) = before.filter(|_| mode == READABLE) {
         new.file().set_permissions(metadata.permissions()).map_err(failed)?;
     }
     let written = fill(&mut BufWriter::with_capacity(BUFFER, new.file()), &path, write)?;

@@ -1,7 +1,7 @@
 //! `state restore`: restores a backup, including the CRDT heads and blocks, so that the peer keeps its history.
 //!
 //! The rows are written to a new store, which replaces the current one only once it has all rows. Of the current store,
-//! only the facts of the cluster are kept, if they can be read.
+//! only the tables are kept, if they can be read.
 //!
 //! A Raft member must not roll back, because the cluster relies on the log entries it has acknowledged since the
 //! backup. With Raft, the pins are therefore restored into a new single-member cluster, as in an import.
@@ -10,7 +10,7 @@ use crate::{
     BackupError, StateError, StateRestore,
     backup_files::Backup,
     cleanup,
-    opened::{facts_of, make_ready, options},
+    opened::{make_ready, options, tables_of},
 };
 use cluster_config::Prepared;
 use cluster_consensus::raft;
@@ -40,7 +40,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let path = prepared.base.join(&prepared.config.datastore.folder);
     let generations = Generations::open(&path, options(&prepared.config))?;
     let current = generations.current().ok();
-    let facts = facts_of(current.as_deref());
+    let tables = tables_of(current.as_deref());
     // It may well be damaged, which is why it is replaced.
     drop(current.map(|store| store.close()));
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
@@ -63,7 +63,7 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     store.commit(batch, Durability::Lazy)?;
     make_ready(&*store, &path, &peer)?;
     format::forget_releases(&*store)?;
-    facts.store(&*store)?;
+    tables.store(&*store)?;
     if was_member {
         raft::create_cluster(&*store, peer)?;
         tracing::warn!(

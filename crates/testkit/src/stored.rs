@@ -152,7 +152,7 @@ impl StoredState {
     /// Like [`Self::differences`], but compares only the rows that Raft replicates: the pins, and the stored results of
     /// requests with an idempotency key.
     pub fn differences_of_agreed(&self, other: &Self) -> Vec<String> {
-        self.differences_in(&[Tree::Pins, Tree::Requests], other)
+        self.differences_in(&[Tree::Pins, Tree::Requests, Tree::Tables], other)
     }
 
     fn differences_in(&self, trees: &[Tree], other: &Self) -> Vec<String> {

@@ -61,6 +61,7 @@ mod safety;
 mod service_commands;
 
 mod source;
+mod tables;
 mod ten_peers;
 mod three_peers;
 mod traces;

@@ -66,6 +66,7 @@ async fn upgrade(format: &str, consensus: &str) {
     assert_eq!(ipfs.calls(Endpoint::PinAdd), 4, "the new pin, and the three that were queued");
     assert_eq!(names(&peer, "/allocations?name-prefix=queued"), ["queued-10", "queued-8", "queued-9"]);
     assert_eq!(names(&peer, "/allocations?meta-n=3"), ["pinned-3"]);
+    assert_eq!(names(&peer, "/tokens"), Vec::from_iter((format == "format-8").then_some("living")));
     peer.stop().unwrap();
     peer.run(&["state", "check"]).unwrap();
 
@@ -115,4 +116,14 @@ async fn format_7_with_the_merkle_crdt() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn format_7_with_raft() {
     upgrade("format-7", "raft").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_8_with_the_merkle_crdt() {
+    upgrade("format-8", "crdt").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn format_8_with_raft() {
+    upgrade("format-8", "raft").await;
 }

@@ -3,7 +3,6 @@
 use super::fixtures::{TIME, address_1, address_2, peer_a, peer_b};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis, UnixSeconds,
-    facts::Facts,
     planner::{Obstacle, Progress, Stuck},
     ports::{
         BoxFuture, BoxStream, PeerCalls,
@@ -12,6 +11,7 @@ use cluster_core::{
         ipfs_connector::{IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
+    tables::Rows,
 };
 use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
@@ -244,7 +244,7 @@ impl PeerCalls for FakePeer {
         self.answer("holdings".to_owned(), &holdings())
     }
 
-    fn exchange_facts(&self, _: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+    fn exchange_facts(&self, _: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         self.answer("exchange_facts".to_owned(), &facts)
     }
 

@@ -19,7 +19,6 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
-    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls, Rpc,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -27,6 +26,7 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
+    tables::Rows,
 };
 use futures_util::{StreamExt, future::ready, stream};
 use libp2p::StreamProtocol;
@@ -220,7 +220,7 @@ impl PeerCalls for Fails {
         Self::one()
     }
 
-    fn exchange_facts(&self, _: PeerId, _: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+    fn exchange_facts(&self, _: PeerId, _: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         Self::one()
     }
 

@@ -13,7 +13,7 @@ use super::{
     decoder::{DecodeError, List, Raw, decode},
     encoder::Encoder,
 };
-use cluster_core::{PeerId, PinKey, facts::Facts};
+use cluster_core::{PeerId, PinKey, tables::Rows};
 
 /// A type that can be encoded as an RPC argument or reply.
 pub(super) trait Wire: Sized {
@@ -47,7 +47,7 @@ impl Wire for Vec<u8> {
     }
 }
 
-impl Wire for Facts {
+impl Wire for Rows {
     fn write(&self, to: &mut Encoder) {
         to.raw(&self.encode());
     }

@@ -90,7 +90,7 @@ impl Backend for CrdtBackend {
                 self.pack_now = true;
                 Ok(())
             }
-            CrdtInput::Facts(facts) => facts.stage(mutation.staged),
+            CrdtInput::Tables(change) => change.stage(mutation.staged),
             CrdtInput::Republish(pin_history) => {
                 for id in pin_history.blocks {
                     if mutation.staged.has(Tree::Merged, &id.0)? {

@@ -4,7 +4,7 @@ use super::{
     BlockId, Floor, PinHistory,
     reconcile::{Entry, Part},
 };
-use cluster_core::{facts::Facts, ports::history::Progress};
+use cluster_core::{ports::history::Progress, tables::Change};
 
 /// Determines when accepted pin and unpin operations are *packed*, that is, written to the DAG as a delta.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,8 +47,8 @@ pub enum CrdtInput {
     /// repairs the pinsets of Go peers: a Go peer fetches a block it skipped only when a new block links to it, and
     /// rechecks a pin it failed to remove only when the removal is repeated.
     Republish(PinHistory),
-    /// Merge these into the facts of the cluster, which are not part of the DAG.
-    Facts(Facts),
+    /// Change the tables, which are not part of the DAG.
+    Tables(Change),
     /// Set the packing mode. Switching to [`Packing::Immediate`] also packs any pending operations.
     SetPacking(Packing),
     /// The initial fetch of the DAG has stalled. Pack the pending operations without waiting for it to finish.

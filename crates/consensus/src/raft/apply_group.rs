@@ -5,7 +5,7 @@ use super::{
     cluster_id::ClusterId,
     codec::{self, StoredMembership, position},
     position::LogPosition,
-    proposal::{Proposal, ProposalError, facts_in},
+    proposal::{Proposal, ProposalError, tables_in},
     rows::AppliedRow,
     type_config::{Entry, ProposalBytes},
 };
@@ -75,8 +75,8 @@ impl ApplyGroup {
                 // of the first.
                 self.applied.cluster.get_or_insert(id);
             }
-            EntryPayload::Normal(ProposalBytes(bytes)) if let Some(facts) = facts_in(bytes) => {
-                self.push(Input::Backend(RaftInput::Facts(facts)));
+            EntryPayload::Normal(ProposalBytes(bytes)) if let Some(change) = tables_in(bytes) => {
+                self.push(Input::Backend(RaftInput::Tables(change)));
             }
             EntryPayload::Normal(ProposalBytes(bytes)) => {
                 self.bytes += bytes.len();

@@ -6,7 +6,6 @@ use super::{
     snapshot::{Chunk, make_equal},
 };
 use cluster_core::{
-    facts::Facts,
     pinset::{
         Backend, Staged,
         backend::Accepted,
@@ -15,6 +14,7 @@ use cluster_core::{
         requests,
     },
     ports::datastore::{StoreError, Tree},
+    tables::Change,
 };
 use std::{io, path::PathBuf};
 
@@ -26,8 +26,8 @@ pub enum RaftInput {
     /// Prune the results stored for deduplicating requests: delete the oldest if there are too many, or if they have
     /// expired according to [`AppliedRow::clock`].
     ForgetRequests,
-    /// Merge these into the facts of the cluster.
-    Facts(Facts),
+    /// Change the tables.
+    Tables(Change),
     /// Record the last applied log entry, counting the entries in this batch.
     Applied(AppliedRow),
     /// Begin to install a snapshot whose chunks have all arrived. From now on the pinset is partly old and partly new,
@@ -91,7 +91,7 @@ impl Backend for RaftBackend {
                 let gone = requests::trim(mutation.staged, total, mutation.now)?;
                 mutation.counters.sub(Counter::Requests, gone);
             }
-            RaftInput::Facts(facts) => facts.stage(mutation.staged)?,
+            RaftInput::Tables(change) => change.stage(mutation.staged)?,
             RaftInput::Applied(applied) => self.set_applied(mutation.staged, applied),
             RaftInput::Probe => {
                 let applied = self.applied.clone();

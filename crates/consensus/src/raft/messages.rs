@@ -21,6 +21,9 @@ use openraft::raft::{
 
 const VERSION: u8 = 2;
 
+/// Why a request fails that is malformed, or from a later release. Members of different releases rely on these words.
+pub(super) const UNREADABLE: &str = "the request cannot be read";
+
 /// Maximum number of entries in one request.
 const MAX_ENTRIES: u64 = 100_000;
 

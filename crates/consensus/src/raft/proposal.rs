@@ -2,9 +2,9 @@
 
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, ReplicationFactors, UnixMillis, UnixSeconds,
-    facts::Facts,
     pinset::{Ordered, RowReader, RowWriter},
     ports::consensus::{Etag, Operation, OperationKind, Precondition, RequestId},
+    tables::{Change, Rows},
 };
 use std::time::Duration;
 
@@ -16,17 +16,27 @@ const VERSION: u8 = 3;
 /// The version of a proposal that is no repair and names no allocations. Older releases can apply it.
 const PLAIN: u8 = 2;
 
-/// The first byte of an entry that holds facts of the cluster in place of a proposal.
-const FACTS: u8 = 0x80;
+/// The first byte of an entry that holds rows of tables in place of a proposal. 0.3.0 can apply it.
+const ROWS: u8 = 0x80;
 
-/// Encodes the entry that merges `facts` into those of the cluster.
-pub(super) fn facts_entry(facts: &Facts) -> Vec<u8> {
-    [vec![FACTS], facts.encode()].concat()
+/// The first byte of an entry that also raises floors of tables.
+const FLOORS: u8 = 0x81;
+
+/// Encodes the entry that changes the tables.
+pub(super) fn tables_entry(change: &Change) -> Vec<u8> {
+    match change.floors.is_empty() {
+        true => [vec![ROWS], change.rows.encode()].concat(),
+        false => [vec![FLOORS], change.encode()].concat(),
+    }
 }
 
-/// Returns the facts in an entry; `None` if it is another kind of entry.
-pub(super) fn facts_in(entry: &[u8]) -> Option<Facts> {
-    Facts::decode(entry.strip_prefix(&[FACTS]).filter(|facts| facts.len() <= MAX_PROPOSAL)?)
+/// Returns the change of the tables in an entry; `None` if it is another kind of entry.
+pub(super) fn tables_in(entry: &[u8]) -> Option<Change> {
+    match entry.split_first().filter(|(_, rest)| rest.len() <= MAX_PROPOSAL)? {
+        (&ROWS, rows) => Rows::decode(rows).map(Change::from),
+        (&FLOORS, change) => Change::decode(change),
+        _ => None,
+    }
 }
 
 /// Maximum size of a proposal in bytes: enough for the largest valid pin plus the list of peers that could hold it.

@@ -6,7 +6,7 @@ use super::{
     cluster_id::ClusterId,
     codec::{position, stored_membership},
     position::LogPosition,
-    proposal::{Proposal, facts_in},
+    proposal::{Proposal, tables_in},
     rows::AppliedRow,
     type_config::{Entry, ProposalBytes, TypeConfig, Vote},
 };
@@ -98,7 +98,7 @@ fn of_entry(entry: &Entry) -> Result<(), Unsound> {
         EntryPayload::Blank => Ok(()),
         EntryPayload::Normal(ProposalBytes(bytes)) => {
             let is_readable = ClusterId::of_founding(bytes).is_some()
-                || facts_in(bytes).is_some()
+                || tables_in(bytes).is_some()
                 || Proposal::decode(bytes).is_ok();
             if is_readable { Ok(()) } else { Err("this version cannot read one of its entries") }
         }

@@ -159,8 +159,11 @@ async fn a_backend_that_forgets_is_caught() {
         fn submit(&self, operation: Operation) -> BoxFuture<'_, Result<Applied, SubmitError>> {
             self.0.submit(operation)
         }
-        fn merge_facts(&self, facts: cluster_core::facts::Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
-            self.0.merge_facts(facts)
+        fn change_tables(
+            &self,
+            change: cluster_core::tables::Change,
+        ) -> BoxFuture<'_, Result<(), SubmitError>> {
+            self.0.change_tables(change)
         }
         fn members(&self) -> Vec<PeerId> {
             self.0.members()

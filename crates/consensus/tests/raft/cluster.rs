@@ -102,7 +102,7 @@ impl Member {
 
     fn replicated(&self) -> Vec<Row> {
         let mut rows = Vec::new();
-        for tree in [Tree::Pins, Tree::Requests] {
+        for tree in [Tree::Pins, Tree::Requests, Tree::Tables] {
             let mut cursor = Cursor::all(tree);
             while !cursor.is_done() {
                 rows.extend(cursor.next_page(&self.store, 1024).unwrap());

@@ -17,7 +17,7 @@ const PAUSE_WHILE_BEHIND: Duration = Duration::from_millis(200);
 /// After the first connection, the other writers get this long to tell of a removal before anybody's heads count.
 const HEAD_START: Duration = Duration::from_secs(2);
 
-/// Since when this peer has had a connection, and with whom it has compared its facts since.
+/// Since when this peer has had a connection, and with whom it has compared its tables since.
 type Arrival = Option<(Instant, BTreeSet<PeerId>)>;
 
 impl Contact {
@@ -69,7 +69,7 @@ impl Contact {
                 come.retain(|writer| is_behind || self.network.is_rust_peer(writer).is_some());
                 come.sort_by_cached_key(|_| random());
                 come.truncate(ASKED_AT_ONCE);
-                let compared = self.facts.exchange_with(come).await;
+                let compared = self.tables.exchange_with(come).await;
                 if self.decide_listening(arrival, &writers, &compared) {
                     join_all(compared.into_iter().map(|writer| self.get_changes(writer, Changes::Sent)))
                         .await;

@@ -150,9 +150,9 @@ impl Departure {
                 Err(CallError::Failed { .. }) => {}
                 Err(error) => return Err(error.into()),
             }
-            let has_facts = !self.contact.facts.exchange_with(vec![peer]).await.is_empty();
+            let has_rows = !self.contact.tables.exchange_with(vec![peer]).await.is_empty();
             let has_changes = self.contact.get_changes(peer, Changes::All).await?;
-            require(has_facts && has_changes, "the peer has changes that have not arrived here yet")?;
+            require(has_rows && has_changes, "the peer has changes that have not arrived here yet")?;
         }
         self.contact.catch_up(Changes::All).await.map_err(Stop::Doubt)?;
         require(self.pinning.hand_over().await, "no peer that stays has stored the latest changes")

@@ -5,12 +5,12 @@ use super::{Leaving, Membership, Purpose, Risk};
 use crate::{contact::Changes, inventory::Inquiry, roster::Roster};
 use cluster_core::{
     PeerId,
-    facts::Fact,
     ports::{
         cluster_api::{ApiError, Removal},
         consensus::MembershipError,
         members::MemberChange,
     },
+    tables::{Drains, VoteSuspended},
 };
 use futures_util::future::join_all;
 use std::{sync::Arc, time::Duration};
@@ -101,8 +101,8 @@ impl Membership {
                 self.pinning.take_pins_from(peer).await?;
             }
             // It may join again one day.
-            self.facts.clear(Fact::VoteSuspended(peer)).await?;
-            self.facts.clear(Fact::Drains(peer)).await?;
+            self.tables.clear::<VoteSuspended>(peer).await?;
+            self.tables.clear::<Drains>(peer).await?;
             members.change(MemberChange::Remove(peer)).await?;
         }
         // A peer that removes itself is about to stop, and need not forget itself.

@@ -3,9 +3,9 @@
 use super::Operator;
 use cluster_core::{
     Multiaddr, PeerId, access,
-    facts::{Fact, Facts, Write},
     invitation::Invitation,
     ports::{cluster_api::ApiError, operator_api::Invited},
+    tables::{Invitations, OnlyListedTrusted, Rows, Write},
     trust::Trust,
 };
 use cluster_runtime::now;
@@ -39,8 +39,12 @@ impl Operator {
         match &pass {
             Some(_) if self.roster.is_raft => {}
             Some(pass) => {
-                let write = Write::pass(access::hash(&pass[..]), now().plus(PASS_LIFETIME));
-                self.facts.write(|_| Ok(vec![write])).await?;
+                let write = Write::put::<Invitations>(&key_of(&pass[..]), &now().plus(PASS_LIFETIME));
+                let with_ended = |known: &Rows| {
+                    let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
+                    Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
+                };
+                self.tables.write(with_ended).await?;
             }
             None => notes.extend(self.stop_trusting_strangers().await?),
         }
@@ -56,10 +60,10 @@ impl Operator {
             let known = self.network.known_peers().into_iter().map(|known| known.id);
             let trusted = known.chain(self.roster.heard()).filter(|peer| self.trust.is_trusted(peer));
             let writes = trusted
-                .map(|peer| self.facts.vouch(peer))
-                .chain([Write::fact(Fact::OnlyListedTrusted, true)])
+                .map(|peer| self.tables.vouch(peer))
+                .chain([Write::set::<OnlyListedTrusted>(&(), true)])
                 .collect();
-            self.facts.write(|_| Ok(writes)).await?;
+            self.tables.write(|_| Ok(writes)).await?;
             notes.push(
                 "Until now, the cluster trusted every peer that has the secret. From now on it trusts the peers that it \
                  knows, and those that join with the word of `peers invite`."
@@ -82,7 +86,7 @@ impl Operator {
         if self.roster.is_raft {
             return Ok(());
         }
-        let check = |known: &Facts| match known.pass_ends(access::hash(pass)) {
+        let check = |known: &Rows| match known.get::<Invitations>(&key_of(pass)) {
             Some(end) if now() < end => Ok(()),
             _ => {
                 let cause = "it is more than 24 hours old; ask for a new one".to_owned();
@@ -90,8 +94,8 @@ impl Operator {
             }
         };
         // Strangers may ask, so they get no further than this cheap check.
-        check(&self.roster.facts())?;
-        self.facts.write(|known| check(known).map(|()| vec![self.facts.vouch(peer)])).await
+        check(&self.roster.rows())?;
+        self.tables.write(|known| check(known).map(|()| vec![self.tables.vouch(peer)])).await
     }
 
     fn own_addresses(&self) -> Vec<Multiaddr> {
@@ -104,6 +108,10 @@ impl Operator {
         addresses.truncate(MAX_ADDRESSES);
         addresses
     }
+}
+
+fn key_of(pass: &[u8]) -> String {
+    data_encoding::HEXLOWER.encode(&access::hash(pass)[..16])
 }
 
 fn is_loopback(address: &Multiaddr) -> bool {

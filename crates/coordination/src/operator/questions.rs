@@ -26,6 +26,9 @@ impl Operator {
                 self.redeem(&pass, peer.parse().map_err(call_failed)?).await.map_err(call_failed)?;
                 serde_json::to_vec(&self.settings())
             }
+            Question::Tables(question) => {
+                serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question)).await?)
+            }
             Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
             Question::Audit(_) | Question::Inventory(_) if !self.roster.is_trusted(&from) => {
                 return Err(CallError::Refused { method: "Cluster.Ask" });

@@ -4,7 +4,6 @@ use super::Peer;
 use crate::roster::call_failed;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
-    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -13,6 +12,7 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
+    tables::Rows,
 };
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, stream};
@@ -84,8 +84,8 @@ impl PeerCalls for Peer {
         })
     }
 
-    fn exchange_facts(&self, from: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
-        Box::pin(async move { self.facts.take_in(&from, facts).await.map_err(call_failed) })
+    fn exchange_facts(&self, from: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
+        Box::pin(async move { self.tables.answer_0_3(&from, facts).await.map_err(call_failed) })
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

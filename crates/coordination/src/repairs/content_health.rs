@@ -7,9 +7,7 @@ use crate::{
     gather::{Source, merge},
 };
 use cluster_core::{
-    PeerId, PinKey, StatusFilter, TrackerStatus,
-    facts::Fact,
-    go_duration,
+    PeerId, PinKey, StatusFilter, TrackerStatus, go_duration,
     pinset::{
         counters::{Counter, Counters},
         holder_sets::HolderSet,
@@ -20,6 +18,7 @@ use cluster_core::{
         repair_api::{ContentHealth, PeerContent, Problem},
         rpc::CallError,
     },
+    tables::{Drains, Retired},
 };
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
@@ -296,13 +295,13 @@ impl Repairs {
     }
 
     pub(super) fn describe(&self, peer: PeerId, counters: &Counters, answers: &Answers) -> PeerContent {
-        let (answer, facts) = (answers.get(&peer), self.roster.facts());
+        let (answer, rows) = (answers.get(&peer), self.roster.rows());
         PeerContent {
             peer,
             peername: self.roster.last_ping(&peer).peername,
             is_up: answer.is_some(),
-            is_draining: facts.holds(Fact::Drains(peer)),
-            is_retired: facts.holds(Fact::Retired(peer)) || !self.roster.is_admitted(&peer),
+            is_draining: rows.has::<Drains>(&peer),
+            is_retired: rows.has::<Retired>(&peer) || !self.roster.is_admitted(&peer),
             pins: assigned(counters, &peer),
             bytes: answer
                 .map_or(0, |answer| answer.holdings.as_ref().map_or(answer.repo.repo_size, |has| has.bytes)),

@@ -7,13 +7,13 @@ use crate::{
 };
 use cluster_core::{
     PeerId,
-    facts::Fact,
     pinset::counters::Counter,
     ports::{
         cluster_api::ApiError,
         members::MemberChange,
         repair_api::{Drain, Problem},
     },
+    tables::{Drains, VoteSuspended},
 };
 
 /// How many of the pins that are not in the pinset are named.
@@ -25,16 +25,16 @@ fn pins(count: u64) -> String {
 
 impl Repairs {
     pub(super) async fn begin_drain(&self, peer: PeerId) -> Result<(), ApiError> {
-        if !self.roster.facts().holds(Fact::Drains(peer)) {
+        if !self.roster.rows().has::<Drains>(&peer) {
             self.check_drain(peer).await?;
         }
-        self.facts.set(Fact::Drains(peer), true).await?;
+        self.tables.set::<Drains>(peer, true).await?;
         let Some(members) = &self.members else { return Ok(()) };
         // Raft must keep its majority when the draining peers are switched off.
         for leaving in self.roster.leaving() {
             let (voters, staying) = (self.roster.voters(), self.staying_voters());
             if voters.contains(&leaving) && staying > 0 && 2 * staying <= voters.len() {
-                self.facts.set(Fact::VoteSuspended(leaving), true).await?;
+                self.tables.set::<VoteSuspended>(leaving, true).await?;
                 members.change(MemberChange::Demote(leaving)).await?;
             }
         }
@@ -42,12 +42,12 @@ impl Repairs {
     }
 
     pub(super) async fn end_drain(&self, peer: PeerId) -> Result<(), ApiError> {
-        self.facts.set(Fact::Drains(peer), false).await?;
+        self.tables.set::<Drains>(peer, false).await?;
         if let Some(members) =
-            self.members.as_ref().filter(|_| self.roster.facts().holds(Fact::VoteSuspended(peer)))
+            self.members.as_ref().filter(|_| self.roster.rows().has::<VoteSuspended>(&peer))
         {
             members.change(MemberChange::Promote(peer)).await?;
-            self.facts.clear(Fact::VoteSuspended(peer)).await?;
+            self.tables.clear::<VoteSuspended>(peer).await?;
         }
         Ok(())
     }
@@ -110,7 +110,7 @@ impl Repairs {
         let answers = self.ask(&situation, |other| *other == peer || Some(*other) == planner).await;
         let (progress, answer) = (self.progress_in(&situation, &answers), answers.get(&peer));
         let holdings = answer.and_then(|answer| answer.holdings.as_ref());
-        let is_draining = self.roster.facts().holds(Fact::Drains(peer));
+        let is_draining = self.roster.rows().has::<Drains>(&peer);
 
         // The peer's own pinset counts too: this one may lack changes.
         let by_itself =
@@ -147,7 +147,7 @@ impl Repairs {
             && pins_left == 0
             && risk.doubt.is_none()
             && problems.is_empty()
-            && self.roster.facts().holds(Fact::Drains(peer));
+            && self.roster.rows().has::<Drains>(&peer);
         problems.extend(if is_safe { risk.damaged } else { self.problems_of_planner(&situation, &progress) });
         let share = |bytes: u64, of: u64| {
             (u128::from(bytes) * u128::from(pins_left.min(of)) / u128::from(of.max(1))) as u64

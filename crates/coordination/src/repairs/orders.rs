@@ -3,13 +3,13 @@
 use super::{Repairs, survey::Answers};
 use cluster_core::{
     PeerId, PinKey,
-    facts::Fact,
     pinset::counters::Counters,
     planner::{Balance, PageRequest, Situation, Source},
     ports::{
         cluster_api::ApiError,
         repair_api::{Order, RebalancePlan},
     },
+    tables::{Drains, Paused, Rebalancing},
 };
 use std::{
     collections::HashSet,
@@ -34,25 +34,24 @@ impl Repairs {
     pub(crate) async fn order(&self, order: Order) -> Result<(), ApiError> {
         self.require_overview("direct the planner")?;
         let situation = self.situation(&self.counters().await?);
-        let (fact, is_so) = match order {
-            Order::Drain(peer) => return self.begin_drain(self.require_known(&situation, peer)?).await,
-            Order::Undrain(peer) => return self.end_drain(self.require_known(&situation, peer)?).await,
+        match order {
+            Order::Drain(peer) => self.begin_drain(self.require_known(&situation, peer)?).await,
+            Order::Undrain(peer) => self.end_drain(self.require_known(&situation, peer)?).await,
             Order::Rebalance => {
                 self.begin_balance(&situation, &self.ask(&situation, |_| true).await)?;
-                (Fact::Rebalancing, true)
+                self.tables.set::<Rebalancing>((), true).await
             }
-            Order::StopRebalance => (Fact::Rebalancing, false),
-            Order::Pause => (Fact::Paused, true),
-            Order::Resume => (Fact::Paused, false),
-        };
-        self.facts.set(fact, is_so).await
+            Order::StopRebalance => self.tables.set::<Rebalancing>((), false).await,
+            Order::Pause => self.tables.set::<Paused>((), true).await,
+            Order::Resume => self.tables.set::<Paused>((), false).await,
+        }
     }
 
     pub(super) fn require_known(&self, situation: &Situation, peer: PeerId) -> Result<PeerId, ApiError> {
         let is_known = situation.peers.contains_key(&peer)
             || self.roster.members().contains(&peer)
             || (!self.roster.is_raft && self.roster.knows(&peer))
-            || self.roster.facts().holds(Fact::Drains(peer));
+            || self.roster.rows().has::<Drains>(&peer);
         if is_known { Ok(peer) } else { Err(ApiError::UnknownPeer(peer.into())) }
     }
 

@@ -4,13 +4,13 @@ use super::Repairs;
 use crate::confirming::PINS_PER_CALL;
 use cluster_core::{
     Backoff, Pin, PinKey,
-    facts::Fact,
     pinset::counters::Counters,
     planner::{PinCopies, Planner, Progress, Repair, Role, Situation},
     ports::{
         cluster_api::ApiError,
         consensus::{Etag, SubmitError},
     },
+    tables::Rebalancing,
     tracker::{Confirmations, Questions},
 };
 use cluster_runtime::{round, steady_now};
@@ -59,7 +59,7 @@ impl Repairs {
             };
             worker.publish_progress();
             // A drain or a rebalance should begin at once.
-            _ = tokio::time::timeout(pause, worker.repairs.roster.facts_changed.notified()).await;
+            _ = tokio::time::timeout(pause, worker.repairs.roster.rows_changed.notified()).await;
         }
     }
 }
@@ -91,7 +91,7 @@ impl Worker {
             }
         }
         if self.planner.is_balanced() {
-            repairs.facts.clear(Fact::Rebalancing).await?;
+            repairs.tables.clear::<Rebalancing>(()).await?;
             tracing::info!(target: "planner", "the rebalance has ended");
         }
         Ok(has_progress)

@@ -8,7 +8,6 @@ use crate::{
 };
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
-    facts::Fact,
     pinset::{
         counters::{Counter, Counters},
         holder_sets::HolderSet,
@@ -20,6 +19,7 @@ use cluster_core::{
         ipfs_connector::{RepoStat, says_damaged, says_no_room, says_not_fetched},
         rpc::{CallError, Holdings},
     },
+    tables::{Paused, Rebalancing},
 };
 use futures_util::{StreamExt, TryStreamExt, future::join_all, stream};
 use std::{
@@ -52,7 +52,7 @@ impl Repairs {
     }
 
     pub(super) fn situation(&self, counters: &Counters) -> Situation {
-        let (roster, heard, facts) = (&self.roster, self.roster.heard(), self.roster.facts());
+        let (roster, heard, rows) = (&self.roster, self.roster.heard(), self.roster.rows());
         let (leaving, is_listed) = (roster.leaving(), roster.listed());
         let holders = counters.iter().filter_map(|(counter, _)| match counter {
             Counter::Peer(peer) => Some(peer),
@@ -85,8 +85,8 @@ impl Repairs {
                 .map(see)
                 .collect(),
             irregular: counters.get(Counter::Irregular),
-            is_paused: facts.holds(Fact::Paused),
-            is_rebalancing: facts.holds(Fact::Rebalancing),
+            is_paused: rows.has::<Paused>(&()),
+            is_rebalancing: rows.has::<Rebalancing>(&()),
             wall: cluster_runtime::now(),
         }
     }

@@ -3,7 +3,6 @@
 use cluster_coordination::TrackerPort;
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
-    facts::Facts,
     pinset::{TrackerInput, TrackerOutcome},
     ports::{
         BoxFuture, BoxStream, Consensus, HeadsExchange, IpfsConnector, KeptBlocks, Network, PeerCalls, Rpc,
@@ -22,6 +21,7 @@ use cluster_core::{
         rpc::{CallError, Confirmation, Holdings},
         swarm::{ConnectError, KnownPeer, Traffic},
     },
+    tables::Rows,
 };
 use cluster_unixfs::LongCid;
 use futures_util::StreamExt;
@@ -125,7 +125,7 @@ impl PeerCalls for Receiver {
         unexpected()
     }
 
-    fn exchange_facts(&self, _: PeerId, _: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+    fn exchange_facts(&self, _: PeerId, _: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         unexpected()
     }
 
@@ -276,7 +276,7 @@ impl Consensus for Pins {
         Box::pin(async { Ok(applied) })
     }
 
-    fn merge_facts(&self, _: Facts) -> BoxFuture<'_, Result<(), SubmitError>> {
+    fn change_tables(&self, _: cluster_core::tables::Change) -> BoxFuture<'_, Result<(), SubmitError>> {
         unexpected()
     }
 

@@ -85,6 +85,7 @@ impl Cluster {
             place_on: PlaceOn::All,
             ping_interval: Duration::from_secs(15),
             contact: Default::default(),
+            tombstone_age: std::time::Duration::ZERO,
             scratch: std::env::temp_dir(),
             operator: cluster_coordination::OperatorConfig {
                 audit_folder: env!("CARGO_TARGET_TMPDIR").into(),

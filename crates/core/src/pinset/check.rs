@@ -15,7 +15,6 @@ use super::{
 };
 use crate::{
     PeerId, Pin, PinKey,
-    facts::{self, Facts},
     ports::datastore::{Cursor, Datastore, Snapshot, StoreError, Tree},
 };
 use std::{collections::BTreeSet, fmt};
@@ -93,6 +92,7 @@ pub fn check(store: &dyn Datastore, local: &PeerId) -> Result<CheckReport, Store
     checker.logs()?;
     checker.published()?;
     checker.totals()?;
+    crate::tables::check(&*snapshot, &mut checker.report)?;
     Ok(checker.report)
 }
 
@@ -292,7 +292,6 @@ impl Checker<'_> {
                     let id = key.get(9..).unwrap_or_default();
                     c.expect(Tree::Requests, &[b"r".as_slice(), id].concat())?;
                 }
-                _ if key == facts::KEY && Facts::decode(row).is_some() => {}
                 _ => c.report.add(Tree::Requests, key, "the row is of an unknown kind"),
             }
             Ok(())

@@ -27,7 +27,8 @@ use std::{ops::Bound, path::Path};
 /// * 7: counts by holder set and of bytes, the index of irregular pins, the facts of the cluster, and tracker rows with
 ///   the result of a scrub.
 /// * 8: digests of key ranges. The Merkle-CRDT's rows may have stamps, and its history may be pruned.
-pub const FORMAT: u32 = 8;
+/// * 9: the tables, in place of the one row with the facts of the cluster.
+pub const FORMAT: u32 = 9;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
 pub const UNREAD_BLOCKS_KEY: &[u8] = b"migration/blocks";
@@ -53,6 +54,7 @@ const MIGRATIONS: &[MigrationStep] = &[
     keep_surplus_copies,
     count_holders,
     digest_ranges,
+    split_facts,
 ];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -254,4 +256,16 @@ fn digest_ranges(
         Some((key, _)) => Some([&[*number], key.as_slice()].concat()),
         None => (tree == Tree::Elements).then(|| vec![Tree::Tombstones.number()]),
     })
+}
+
+/// Format 8 → 9: each fact of the cluster becomes a row of a table.
+fn split_facts(
+    store: &dyn Datastore,
+    _: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut staged = Staged::new(store.snapshot()?);
+    crate::tables::stored::split_facts(&mut staged)?;
+    *batch = staged.take();
+    Ok(None)
 }

@@ -7,7 +7,7 @@ pub use raft_health::{RaftHealth, RaftMember, RaftRole, RaftState};
 pub use strong::{BarrierError, MembershipError};
 
 use super::{BoxFuture, History, history::Progress};
-use crate::{ErrorKind, Pin, PinKey, facts::Facts, ports::datastore::StoreError};
+use crate::{ErrorKind, Pin, PinKey, ports::datastore::StoreError, tables::Change};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use std::{future::ready, time::Duration};
@@ -345,9 +345,9 @@ pub trait Consensus: Send + Sync + 'static {
     /// peers.
     fn is_trusted(&self, peer: &PeerId) -> bool;
 
-    /// Merges `facts` into the stored facts of the cluster, and waits until they are durable and this peer's reads see
-    /// them. Raft brings them to the other peers. With the Merkle-CRDT, the caller does.
-    fn merge_facts(&self, facts: Facts) -> BoxFuture<'_, Result<(), SubmitError>>;
+    /// Changes the tables, and waits until that is durable and this peer's reads see it. Raft brings the change to the other
+    /// peers. With the Merkle-CRDT, the caller does.
+    fn change_tables(&self, change: Change) -> BoxFuture<'_, Result<(), SubmitError>>;
 
     /// Republishes the given pins for a Go peer that missed their addition or removal. Creates a block that repeats the
     /// removals and links to the blocks that added the pins, prompting Go peers to fetch any blocks they skipped.

@@ -7,7 +7,7 @@ use super::{
     peer_info::PeerInfo,
     pin_status::LocalPinStatus,
 };
-use crate::{Cid, Pin, PinKey, StatusFilter, facts::Facts, planner::Progress};
+use crate::{Cid, Pin, PinKey, StatusFilter, planner::Progress, tables::Rows};
 use libp2p_identity::PeerId;
 use std::{sync::Arc, time::Duration};
 
@@ -142,9 +142,9 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// and older releases do not support this.
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>>;
 
-    /// `Cluster.ExchangeFacts`: sends the facts of the caller `from`, and returns those of the peer once it is up to
-    /// date. Go peers and older releases do not support this.
-    fn exchange_facts(&self, from: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>>;
+    /// `Cluster.ExchangeFacts`: how a peer of 0.3.0 compares its tables. Sends all rows of the caller `from`, and returns all
+    /// of the peer.
+    fn exchange_facts(&self, from: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>>;
 
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;

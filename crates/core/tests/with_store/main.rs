@@ -6,4 +6,5 @@ mod newly_queued;
 mod pinset;
 mod search;
 mod staging;
+mod tables;
 mod tracker;

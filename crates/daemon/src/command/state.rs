@@ -29,7 +29,9 @@ pub(super) fn run(options: StateOptions, environment: &Environment) -> Result<()
     let StateOptions { base, command } = options;
     let prepared = match prepare(&base, environment) {
         Err(CommandError::Lock(lock @ LockError { cause: LockCause::Held, .. })) => {
-            let StateCommand::Export(export) = &command else { return Err(lock.into()) };
+            let StateCommand::Export(export @ state::StateExport { tables: None, .. }) = &command else {
+                return Err(lock.into());
+            };
             return match state::export_from_running(&Config::load(&base, environment)?, export) {
                 Err(StateError::Online(why)) => Err(CommandError::LockedExport { lock, why }),
                 exported => exported.map_err(|error| CommandError::State { doing: command.doing(), error }),

@@ -22,9 +22,9 @@ use cluster_content::{ContentPeers, Sources};
 use cluster_coordination::{Informers, IpfsWatch, MetricsBoard, Peer, PeerParts};
 use cluster_core::{
     PeerId,
-    facts::Facts,
     pinset::TrackerSignal,
     ports::{ContentSource, IpfsConnector},
+    tables::stored,
     tracker::InFlight,
     trust::TrustSet,
 };
@@ -106,8 +106,8 @@ impl Assembly {
         let denylists = DenylistFolder::open(prepared.base.join(&config.cluster.denylist_folder))?;
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
-        let facts = opened.store.snapshot().and_then(|view| Facts::load(&*view));
-        trust.follow(&facts.map_err(cluster_state::StateError::from)?);
+        let rows = opened.store.snapshot().and_then(|view| stored::all_rows(&*view));
+        trust.follow(&rows.map_err(cluster_state::StateError::from)?);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();
             move |peer| trust.is_trusted(peer)

@@ -92,6 +92,7 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
             _ => PlaceOn::All,
         },
         ping_interval: cluster.monitor_ping_interval,
+        tombstone_age: cluster.catch_up_timeout,
         contact: ContactConfig {
             patience: cluster.catch_up_timeout,
             announce_interval: prepared

@@ -40,6 +40,8 @@ impl Space {
             | Tree::Requests
             | Tree::Fingerprint
             | Tree::Ranges
+            | Tree::Tables
+            | Tree::TableIndex
             | Tree::Heads
             | Tree::Merged
             | Tree::Frontier

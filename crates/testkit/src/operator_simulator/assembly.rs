@@ -18,11 +18,11 @@ use cluster_coordination::{
 };
 use cluster_core::{
     Backoff, Multiaddr, PeerId, ReplicationFactors,
-    facts::Facts,
     metric::DiskMetric,
     pinset::{TrackerSignal, Writer, WriterConfig, mutation::LaneRule},
     planner::PlannerConfig,
     ports::{BoxFuture, Consensus, Datastore, HeadsExchange, IpfsConnector, Members, consensus::AppliedOn},
+    tables::stored,
     tracker::{InFlight, TrackerConfig},
     trust::TrustSet,
 };
@@ -184,6 +184,7 @@ fn settings(machine: &Machine, joins: bool) -> PeerConfig {
         allocate_by: vec!["freespace".to_owned()],
         place_on: PlaceOn::All,
         ping_interval: PING,
+        tombstone_age: Duration::from_secs(8),
         contact: ContactConfig { patience: Duration::from_mins(10), announce_interval: ANNOUNCE, joins },
         scratch: std::env::temp_dir(),
         // No folder can be made there, so there is no audit log.
@@ -199,7 +200,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         (state.folder.forgotten.clone(), state.joins)
     };
     let trust = Arc::new(TrustSet::new(machine.id, machine.trust.clone(), forgotten, Box::new(link.clone())));
-    trust.follow(&Facts::load(&*store.snapshot()?)?);
+    trust.follow(&stored::all_rows(&*store.snapshot()?)?);
     link.refused.lock().extend(trust.forgotten());
     let (board, informers, (signals, tracked)) = (MetricsBoard::new(machine.id), Informers::new(0), feed());
     let Agreement { consensus, members, tracker, inbox, batches, ready, start } =
@@ -273,7 +274,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(LostPins::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());
     spawn(Scrub { store: store.clone(), ipfs: ipfs.clone(), tracker, interval: 90 * SECOND }.run());
     spawn(BlockRelease { store: store.clone(), ipfs }.run());
-    spawn(peer.facts.clone().keep_up());
+    spawn(peer.tables.clone().keep_up());
     spawn(peer.contact.clone().watch());
     if !machine.is_follower {
         spawn(

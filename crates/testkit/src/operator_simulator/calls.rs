@@ -4,7 +4,6 @@ use super::model::Link;
 use bytes::Bytes;
 use cluster_core::{
     PeerId, Pin, PinKey, StatusFilter,
-    facts::Facts,
     ports::{
         BoxFuture, BoxStream, ContentSource, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -12,6 +11,7 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
+    tables::Rows,
 };
 use cluster_runtime::simulation::spawn_on;
 use futures_util::{FutureExt, StreamExt, stream};
@@ -110,7 +110,7 @@ impl PeerCalls for Calls {
         self.call(TRUSTED, async move |peer| peer.holdings().await)
     }
 
-    fn exchange_facts(&self, from: PeerId, facts: Facts) -> Answer<'_, Facts> {
+    fn exchange_facts(&self, from: PeerId, facts: Rows) -> Answer<'_, Rows> {
         self.call(OPEN, async move |peer| peer.exchange_facts(from, facts).await)
     }
 

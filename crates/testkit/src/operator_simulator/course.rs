@@ -13,8 +13,8 @@ use crate::simulation::Trace;
 use anyhow::{Context, Result, bail};
 use cluster_core::{
     Keypair,
-    facts::Fact,
     ports::{BoxFuture, ClusterApi, RepairApi, repair_api::Order},
+    tables::{Drains, Retired},
     trust::Trust,
 };
 use cluster_runtime::spawn;
@@ -153,7 +153,7 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
 /// Ends the drains, and removes the machines that are gone. An order that was only in a store that is lost is given again.
 async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
     let machine = world.joined_writer()?;
-    let facts = verdict::facts_of(&machine).ok()?;
+    let rows = verdict::tables_of(&machine).ok()?.rows;
     let eldest = world.members().into_iter().find(|member| !member.is_follower)?.running()?;
     for other in world.all() {
         let peer = other.id;
@@ -168,14 +168,14 @@ async fn finish_what_was_begun(world: &Arc<World>) -> Option<()> {
             other.state.lock().joins = Some(machine.id);
             other.start(world, None);
         }
-        if other.is_member() && facts.holds(Fact::Drains(peer)) {
+        if other.is_member() && rows.has::<Drains>(&peer) {
             machine.command(async move |api| api.order(Order::Undrain(peer)).await).await;
         }
         let is_forgotten = world
             .members()
             .iter()
             .any(|member| member.running().is_some_and(|running| running.trust.is_forgotten(&peer)));
-        if other.stage() == Stage::Removed && !(is_forgotten && facts.holds(Fact::Retired(peer))) {
+        if other.stage() == Stage::Removed && !(is_forgotten && rows.has::<Retired>(&peer)) {
             other.stop();
             other.state.lock().stage = Stage::Gone;
         }

@@ -5,7 +5,7 @@ use super::{
     network::rewire,
     promises::{Blocks, Due, PinPromise},
     using::stored_pin,
-    verdict::facts_of,
+    verdict::tables_of,
 };
 use bytes::Bytes;
 use cluster_unixfs::LongCid;
@@ -127,7 +127,7 @@ pub(super) fn lose_store(world: &World, machine: &Machine) {
                 promises.change(&cid, PinPromise::give_up);
             }
         }
-        if others.iter().all(|other| facts_of(other).ok() != facts_of(machine).ok()) {
+        if others.iter().all(|other| tables_of(other).ok() != tables_of(machine).ok()) {
             promises.tokens.iter_mut().for_each(|token| token.due = Due::Either);
         }
     }

@@ -9,7 +9,7 @@ use super::{
     promises::{Blocks, Due, PinPromise},
     retiring::{drain, remove_gone},
     using::{add_through, unpin},
-    verdict::{facts_of, pins_of, until_agreed},
+    verdict::{pins_of, tables_of, until_agreed},
 };
 use anyhow::Result;
 use cluster_consensus::crdt::{CrdtBackend, Packing, UNDELIVERED_KEY};
@@ -60,13 +60,13 @@ pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
     machine.start(world, None);
     Some(Box::new(move |world| {
         Box::pin(async move {
-            // Without its facts a peer may trust nobody who is left. So the operator waits until all is back to normal.
+            // Without its tables a peer may trust nobody who is left. So the operator waits until all is back to normal.
             let is_damaged = world.chance(50) && until_agreed(&world, 40).await;
             (machine.stage() == Stage::Member).then_some(())?;
             world.note("restored backups", format_args!("{machine}, damaged: {is_damaged}"));
             set_back(&world, &machine, &on_their_way);
             format::forget_releases(&backup).ok()?;
-            facts_of(&machine).ok().filter(|_| !is_damaged).unwrap_or_default().store(&backup).ok()?;
+            tables_of(&machine).ok().filter(|_| !is_damaged).unwrap_or_default().store(&backup).ok()?;
             machine.state.lock().folder.store = backup;
             machine.start(&world, None);
             if is_damaged {
@@ -137,7 +137,7 @@ fn import_into(machine: &Machine, pins: &[Pin]) -> Result<()> {
         writer.stage(Input::Import(Box::new(pin.clone())), now());
     }
     writer.commit_except(&[], now())?;
-    facts_of(machine)?.store(&store)?;
+    tables_of(machine)?.store(&store)?;
     store.sync()?;
     machine.state.lock().folder.store = store;
     Ok(())

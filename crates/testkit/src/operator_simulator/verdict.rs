@@ -9,12 +9,12 @@ use super::{
 use anyhow::{Context, Result, bail, ensure};
 use cluster_core::{
     Cid, Pin, PinKey,
-    facts::Facts,
     pinset::{TrackedState, check, read},
     ports::{
         ClusterApi, Datastore, RepairApi,
         datastore::{MAX_PAGE, Tree},
     },
+    tables::Change,
 };
 use cluster_runtime::now;
 use std::{sync::Arc, time::Duration};
@@ -31,15 +31,22 @@ pub(super) fn pins_of(machine: &Machine) -> Result<Vec<Pin>> {
 
 /// Returns in what a member differs from the first, or what it has on its way; `None` if all agree.
 fn difference(world: &World) -> Result<Option<String>> {
-    let mut first = None;
+    let (mut first, mut of_writers) = (None, None);
     for machine in world.members() {
         let view = machine.store().snapshot()?;
         let [pins, heads, pending, missing] = [Tree::Pins, Tree::Heads, Tree::Pending, Tree::Frontier]
             .map(|tree| view.prefix(tree, &[], MAX_PAGE));
-        let own = (pins?, Vec::from_iter(heads?.into_iter().map(|(head, _)| head)), Facts::load(&*view)?);
+        let tables = Change::of_store(&*view)?;
+        let open = tables.rows.clone().open();
+        let own = (pins?, Vec::from_iter(heads?.into_iter().map(|(head, _)| head)), open);
         let first = first.get_or_insert_with(|| own.clone());
+        ensure!(!machine.is_follower || tables.rows == own.2, "the follower {machine} has guarded rows");
         let differences = [
-            (own.2 != first.2, "other facts"),
+            (own.2 != first.2, "other open rows"),
+            (
+                !machine.is_follower && *of_writers.get_or_insert_with(|| tables.clone()) != tables,
+                "other guarded rows",
+            ),
             (own.0 != first.0, "other pins"),
             (own.1 != first.1, "other heads"),
             (!pending?.is_empty(), "unsent changes"),
@@ -171,6 +178,13 @@ pub(super) async fn judge(world: &World) -> Result<()> {
         bail!("the members differ: {difference}");
     }
     let members = world.members();
+    let floors = members
+        .iter()
+        .filter_map(|member| tables_of(member).ok())
+        .flat_map(|tables| tables.floors.into_values());
+    if floors.flat_map(|floor| floor.0.into_values()).any(|time| time > 0) {
+        world.note("ends with dropped tombstones", "");
+    }
     let mut incomplete = 0;
     let excused = world.promises.lock().excused.clone();
     for (cid, pin) in &world.promises.lock().pins {
@@ -189,7 +203,10 @@ pub(super) async fn judge(world: &World) -> Result<()> {
         let running = machine.running().with_context(|| format!("a member does not run: {machine}"))?;
         for (name, token) in world.promises.lock().tokens.iter().enumerate() {
             match (token.due, running.peer.operator()?.caller_of(&token.word)) {
-                (Due::Present, None) => bail!("a token is lost: {name} on {machine}"),
+                (_, Some(_)) if machine.is_follower => {
+                    bail!("a token works on a follower: {name} on {machine}")
+                }
+                (Due::Present, None) if !machine.is_follower => bail!("a token is lost: {name} on {machine}"),
                 (Due::Absent, Some(_)) => bail!("a revoked token works: {name} on {machine}"),
                 _ => {}
             }
@@ -238,6 +255,6 @@ fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn facts_of(machine: &Machine) -> Result<Facts> {
-    Ok(Facts::load(&*machine.store().snapshot()?)?)
+pub(super) fn tables_of(machine: &Machine) -> Result<Change> {
+    Ok(Change::of_store(&*machine.store().snapshot()?)?)
 }

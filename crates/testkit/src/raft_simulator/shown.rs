@@ -63,7 +63,7 @@ pub(super) fn look(store: &dyn Datastore, keys: &[PinKey]) -> Result<Seen> {
 
 fn digest(view: &dyn Snapshot) -> Result<[u8; 32]> {
     let mut digest = Sha256::new();
-    for tree in [Tree::Pins, Tree::Requests] {
+    for tree in [Tree::Pins, Tree::Requests, Tree::Tables] {
         let mut from = None::<Vec<u8>>;
         loop {
             let start = from.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
@@ -82,7 +82,7 @@ fn digest(view: &dyn Snapshot) -> Result<[u8; 32]> {
 /// Returns the store rows that Raft replicates, which must be identical on all members.
 pub(super) fn replicated(store: &dyn Datastore) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
-    for tree in [Tree::Pins, Tree::Requests] {
+    for tree in [Tree::Pins, Tree::Requests, Tree::Tables] {
         let mut cursor = Cursor::all(tree);
         while !cursor.is_done() {
             rows.extend(cursor.next_page(store, 1024)?);

@@ -16,7 +16,6 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
-    facts::Facts,
     ports::{
         BoxFuture, BoxStream, PeerCalls,
         cluster_api::{LocalPinStatus, PeerInfo, RepoGc},
@@ -24,6 +23,7 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
+    tables::Rows,
 };
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use libp2p::StreamProtocol;
@@ -292,7 +292,7 @@ impl PeerCalls for RemotePeer {
         self.call(Call::with_empty_struct(Method::ClusterHoldings), ANSWER_LIMIT).boxed()
     }
 
-    fn exchange_facts(&self, _: PeerId, facts: Facts) -> BoxFuture<'_, Result<Facts, CallError>> {
+    fn exchange_facts(&self, _: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         self.call(Call::new(Method::ClusterExchangeFacts, |to| facts.write(to)), ANSWER_LIMIT).boxed()
     }
 

@@ -8,8 +8,8 @@ use crate::rpc::{
 };
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, PinKind,
-    facts::Facts,
     ports::{PeerCalls, rpc::CallError},
+    tables::Rows,
 };
 
 /// Reads the argument of a method.
@@ -30,7 +30,7 @@ pub(super) enum UnaryCall {
     SwarmPeers,
     RepoStat,
     Holdings,
-    ExchangeFacts(Facts),
+    ExchangeFacts(Rows),
     CollectGarbage,
     ExchangeHeads(Vec<u8>),
     Reconcile(Vec<u8>),

@@ -5,8 +5,9 @@ use super::{
         clocks::MAX_AHEAD,
         cluster_id::{ClusterId, complaint},
         codec::{log_id, position, stored_membership},
+        messages::UNREADABLE,
         position::LogPosition,
-        proposal::{Proposal, ProposalError, facts_in},
+        proposal::{Proposal, ProposalError, tables_in},
         rows::{AppliedRow, CLUSTER, cluster_row},
         runs::Speaker,
         snapshot::{Chunks, HeldSpool, SnapshotBody},
@@ -30,7 +31,7 @@ type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
 /// leader's time. Stored request results expire relative to the latest timestamp in the log, so one wrong clock could
 /// otherwise expire them all.
 fn check_proposal(bytes: Vec<u8>, now: UnixMillis) -> Result<Vec<u8>, ProposalError> {
-    if facts_in(&bytes).is_some() {
+    if tables_in(&bytes).is_some() {
         return Ok(bytes);
     }
     let proposal = Proposal::decode(&bytes)?;
@@ -53,7 +54,7 @@ impl RaftNode {
     }
 
     async fn answer_to(&self, from: PeerId, request: &[u8]) -> Answer {
-        let unreadable = || Answer::Failed("the request cannot be read".to_owned());
+        let unreadable = || Answer::Failed(UNREADABLE.to_owned());
         let Some((request, trailer)) = Trailer::split(request) else { return unreadable() };
         match self.caller.runs.hear(from, trailer.run, Instant::now()) {
             Speaker::Peer => {}

@@ -4,19 +4,19 @@
 use super::{
     super::{
         chance,
-        proposal::{Proposal, ProposalError, facts_entry},
+        proposal::{Proposal, ProposalError, tables_entry},
         waiters::Waiter,
     },
     Answer, Instance, ProposalBytes, RaftNode, Request, SHORT_PAUSE,
 };
 use cluster_core::{
     PeerId, UnixMillis,
-    facts::Facts,
     pinset::Ordered,
     ports::{
         consensus::{Applied, Operation, Rejection, SubmitError},
         raft::RaftCallError,
     },
+    tables::Change,
 };
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
@@ -96,19 +96,20 @@ impl RaftNode {
         }
     }
 
-    /// Puts `facts` into the log, and waits until this peer has applied them. Doing so twice does no harm.
-    pub(crate) async fn merge_facts(&self, facts: Facts) -> Result<(), SubmitError> {
+    /// Puts `change` into the log, and waits until this peer has applied it. Doing so twice does no harm.
+    pub(crate) async fn change_tables(&self, change: Change) -> Result<(), SubmitError> {
         let until = Instant::now() + self.config.submit_wait;
         while Instant::now() < until {
             let leader_until = until.min(Instant::now() + self.config.leader_wait);
             let Some((instance, leader)) = self.wait_for_leader(leader_until).await else {
                 return Err(SubmitError::Busy { cause: self.no_leader() });
             };
-            self.attempt(&instance, leader, ProposalBytes(facts_entry(&facts).into()), until).await;
+            self.attempt(&instance, leader, ProposalBytes(tables_entry(&change).into()), until).await;
             if self.read_barrier(self.barrier_wait()).await.is_ok() {
-                let store = self.store.clone();
-                let stored = cluster_runtime::blocking(move || Facts::load(&*store.snapshot()?)).await;
-                if matches!(stored, Ok(Ok(stored)) if stored.includes(&facts)) {
+                let (store, change) = (self.store.clone(), change.clone());
+                let is_stored =
+                    cluster_runtime::blocking(move || change.is_stored(&*store.snapshot()?)).await;
+                if matches!(is_stored, Ok(Ok(true))) {
                     return Ok(());
                 }
             }

@@ -2,9 +2,9 @@
 
 use cluster_core::{
     PinKey,
-    facts::{self, Facts},
     pinset::{RowReader, RowWriter, stored_pin},
     ports::datastore::{Row, Tree},
+    tables::{Rows, stored},
 };
 use sha2::{Digest as _, Sha256};
 
@@ -12,6 +12,9 @@ const VERSION: u8 = 1;
 
 /// Hard limit on a chunk's size in bytes. The target size is much smaller, but a large last row can overshoot it.
 pub const MAX_CHUNK: usize = 2 * 1024 * 1024;
+
+/// The end of the last chunk of [`Section::Requests`] if the snapshot goes on. No key is greater.
+pub(super) const TABLES_FOLLOW: &[u8] = &[0xff];
 
 /// Length of a chunk's trailing checksum, in bytes.
 const CHECKSUM: usize = 16;
@@ -24,25 +27,23 @@ pub type Sum = [u8; CHECKSUM];
 pub enum Section {
     /// The pinset.
     Pins,
-    /// The results of client requests that carried a request ID, kept so that members can detect retries, and the facts of
-    /// the cluster.
+    /// The results of client requests that carried a request ID, kept so that members can detect retries. Snapshots from and
+    /// for 0.3.0 have all tables in one more row, and end here.
     Requests,
+    /// The tables and their floors. A snapshot without any leaves this section out.
+    Tables,
 }
 
 impl Section {
     /// All sections, in the order in which they appear in a snapshot.
-    pub const ALL: [Self; 2] = [Self::Pins, Self::Requests];
-
-    /// Returns the next section; `None` after the last.
-    pub fn following(self) -> Option<Self> {
-        Self::ALL.into_iter().find(|other| *other > self)
-    }
+    pub const ALL: [Self; 3] = [Self::Pins, Self::Requests, Self::Tables];
 
     /// Returns the tree of the store that holds the rows of this section.
     pub fn tree(self) -> Tree {
         match self {
             Self::Pins => Tree::Pins,
             Self::Requests => Tree::Requests,
+            Self::Tables => Tree::Tables,
         }
     }
 }
@@ -63,9 +64,12 @@ impl Place {
     /// Returns the start of the next chunk, given that this chunk ends at `upto`. Returns `None` at the end of the
     /// snapshot.
     fn following(&self, upto: Option<&[u8]>) -> Option<Self> {
-        match upto {
-            Some(upto) => Some(Self { section: self.section, after: upto.to_vec() }),
-            None => self.section.following().map(|section| Self { section, after: Vec::new() }),
+        let start = |section| Some(Self { section, after: Vec::new() });
+        match (self.section, upto) {
+            (Section::Pins, None) => start(Section::Requests),
+            (Section::Requests, Some(TABLES_FOLLOW)) => start(Section::Tables),
+            (section, Some(upto)) => Some(Self { section, after: upto.to_vec() }),
+            (_, None) => None,
         }
     }
 }
@@ -181,13 +185,14 @@ impl Chunk {
     /// Returns whether the rows are sorted, lie within the chunk's key range, and are valid for its [`Section`].
     fn is_sound(&self) -> bool {
         let mut before: &[u8] = &self.place.after;
-        for (key, row) in &self.rows {
+        for whole @ (key, row) in &self.rows {
             let is_row = match self.place.section {
                 Section::Pins => PinKey::from_bytes(key).is_ok() && row.first() == Some(&stored_pin::VERSION),
                 Section::Requests => {
                     matches!(key.first(), Some(b'r' | b't'))
-                        || (key == facts::KEY && Facts::decode(row).is_some())
+                        || (key == stored::FACTS_OF_0_3 && Rows::decode(row).is_some())
                 }
+                Section::Tables => stored::is_sound(whole),
             };
             if !is_row || key.as_slice() <= before {
                 return false;

@@ -9,6 +9,7 @@ use cluster_core::{
         stored_pin,
     },
     ports::datastore::{Row, StoreError},
+    tables::{Change, Rows, stored},
 };
 use std::collections::BTreeMap;
 
@@ -60,6 +61,11 @@ fn add(
                 // too.
                 mutation.put_pin(&key, &stored_pin::pin(&key, row), stored_pin::value(row), None)?;
             }
+            Section::Tables => stored::overwrite(mutation.staged, key.to_vec(), Some(row))?,
+            // 0.3.0 drops no row, so merging makes the tables equal.
+            Section::Requests if key == stored::FACTS_OF_0_3 => {
+                Change::from(Rows::decode(row).unwrap_or_default()).stage(mutation.staged)?;
+            }
             Section::Requests => {
                 mutation.counters.add(Counter::Requests, outcomes(key));
                 mutation.staged.put(section.tree(), key.to_vec(), row.to_vec());
@@ -88,6 +94,7 @@ fn replace(
                 None => mutation.remove_pin(&key, &before),
             }
         }
+        Section::Tables => stored::overwrite(mutation.staged, key, new),
         Section::Requests => {
             match new {
                 Some(new) => mutation.staged.put(section.tree(), key, new.to_vec()),

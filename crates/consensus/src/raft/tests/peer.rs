@@ -96,7 +96,7 @@ impl Peer {
 
 /// Returns the rows that must be the same on every peer.
 pub(super) fn replicated(store: &dyn Datastore) -> Vec<Vec<Row>> {
-    [Tree::Pins, Tree::Requests].map(|tree| rows(store, tree)).to_vec()
+    [Tree::Pins, Tree::Requests, Tree::Tables].map(|tree| rows(store, tree)).to_vec()
 }
 
 pub(super) fn rows(store: &dyn Datastore, tree: Tree) -> Vec<Row> {

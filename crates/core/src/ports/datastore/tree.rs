@@ -29,8 +29,7 @@ pub enum Tree {
     ByNextAttempt = 9,
     /// Running totals, such as the number of pins.
     Counters = 10,
-    /// Deduplicates retried requests: idempotency key → the request's hash and outcome. One more row holds the facts of
-    /// the cluster.
+    /// Deduplicates retried requests: idempotency key → the request's hash and outcome.
     Requests = 11,
     /// The change feed: batch sequence number → the pin changes committed in that batch.
     Events = 12,
@@ -58,11 +57,15 @@ pub enum Tree {
     RaftState = 22,
     /// The beginning of a `PinKey` → digests of the CRDT elements and tombstones whose keys begin so.
     Ranges = 23,
+    /// The tables: the name of a row → its version. Also their floors.
+    Tables = 24,
+    /// Digests and indexes of the tables.
+    TableIndex = 25,
 }
 
 impl Tree {
     /// All trees, ordered by discriminant.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 26] = [
         Self::Meta,
         Self::Pins,
         Self::ByPeer,
@@ -87,6 +90,8 @@ impl Tree {
         Self::RaftLog,
         Self::RaftState,
         Self::Ranges,
+        Self::Tables,
+        Self::TableIndex,
     ];
 
     /// Returns the number that identifies this tree on disk. These numbers must never change.

@@ -1,32 +1,32 @@
-//! The facts about who is trusted, and what follows from them on this peer (reference/access.md#who-is-trusted).
+//! The tables about who is trusted, and what follows from them on this peer (reference/access.md#who-is-trusted).
 
-use super::{ClusterFacts, EXCHANGE_LIMIT};
+use super::Tables;
 use cluster_core::{
     PeerId,
-    facts::{Fact, Facts, Write},
     ports::cluster_api::ApiError,
+    tables::{Drains, Follows, Retired, Rows, Trusted, Voucher, Write, stored},
 };
 use cluster_runtime::{blocking, now};
 
-impl ClusterFacts {
+impl Tables {
     /// Returns the write that makes `peer` trusted, in a way that it can prove.
     pub(crate) fn vouch(&self, peer: PeerId) -> Write {
-        Write::vouch(peer, &self.key).unwrap_or_else(|_| Write::fact(Fact::Trusted(peer), true))
+        Write::put::<Trusted>(&peer, &Voucher::new(&peer, &self.key))
     }
 
-    /// Takes over the vouchers among the facts of a peer that is not trusted. One voucher may prove the signer of the next.
-    pub(super) async fn take_in_vouchers(&self, theirs: &Facts) -> Result<(), ApiError> {
+    /// Takes over the vouchers among the rows of a peer that is not trusted. One voucher may prove the signer of the next.
+    pub(super) async fn take_in_vouchers(&self, theirs: &Rows) -> Result<(), ApiError> {
         let (roster, trust) = (&self.roster, &self.trust);
         loop {
-            // A signer that only this peer's own list has forgotten counts: it signed before these facts were lost.
+            // A signer that only this peer's own list has forgotten counts: it signed before these rows were lost.
             let proven = theirs.vouchers(
                 |signer| trust.is_listed(signer),
                 |peer| !trust.is_listed(peer) && !trust.is_retired(peer),
             );
-            if roster.facts().includes(&proven) {
+            if roster.rows().includes(&proven) {
                 return Ok(());
             }
-            self.consensus.merge_facts(proven).await?;
+            self.consensus.change_tables(proven.into()).await?;
             self.reload().await?;
         }
     }
@@ -36,15 +36,15 @@ impl ClusterFacts {
         self.roster.check_may_write()?;
         // Afterwards nobody talks to it. If it knows, it acknowledges no more changes, and tells peers that were away.
         if !self.roster.is_raft && self.roster.is_rust_peer(&peer) {
-            let (local, calls) = (self.roster.local, self.roster.calls(peer));
-            let change = self.roster.facts().change(Fact::Retired(peer), true, local, now());
-            _ = tokio::time::timeout(EXCHANGE_LIMIT, calls.exchange_facts(local, change)).await;
+            let (writes, local, now) = (vec![Write::set::<Retired>(&peer, true)], self.roster.local, now());
+            let rows =
+                self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?));
+            self.tell(peer, rows.await?).await;
         }
-        let retire = |known: &Facts| {
-            let ended =
-                [Fact::Drains(peer), Fact::Follows(peer)].into_iter().filter(|fact| known.holds(*fact));
-            let mut writes = Vec::from_iter(ended.map(|fact| Write::fact(fact, false)));
-            writes.push(Write::fact(Fact::Retired(peer), true));
+        let retire = |known: &Rows| {
+            let mut writes = vec![Write::set::<Retired>(&peer, true)];
+            writes.extend(known.has::<Drains>(&peer).then(|| Write::delete::<Drains>(&peer)));
+            writes.extend(known.has::<Follows>(&peer).then(|| Write::delete::<Follows>(&peer)));
             Ok(writes)
         };
         self.write(retire).await
@@ -52,10 +52,14 @@ impl ClusterFacts {
 
     /// Forgets or readmits the peers whose retirement has changed since `before`. The list of forgotten peers is a file of its
     /// own, so an older backup of the store does not bring one back.
-    pub(super) async fn follow_retirements(&self, facts: &Facts, before: Option<&Facts>) {
-        for (peer, is_retired) in facts.retirements().filter(|(peer, _)| *peer != self.roster.local) {
-            let is_news =
-                before.map_or(is_retired, |before| before.retirements().all(|old| old != (peer, is_retired)));
+    pub(super) async fn follow_retirements(&self, rows: &Rows, before: Option<&Rows>) {
+        let retirements = |rows: &Rows| {
+            Vec::from_iter(rows.versions::<Retired>().map(|(peer, row, _)| (peer, row.is_some())))
+        };
+        let before = before.map(retirements);
+        for (peer, is_retired) in retirements(rows).into_iter().filter(|(peer, _)| *peer != self.roster.local)
+        {
+            let is_news = before.as_ref().map_or(is_retired, |before| !before.contains(&(peer, is_retired)));
             if is_news && let Err(error) = self.set_forgotten(peer, is_retired).await {
                 tracing::warn!(target: "cluster", %peer, "{error}");
             }
@@ -88,19 +92,19 @@ impl ClusterFacts {
 
     /// Notes which trusted peers only follow, and signs what this peer has written under an earlier release.
     pub(super) async fn write_what_is_due(&self) {
-        let due = |known: &Facts| {
+        let due = |known: &Rows| {
             let trusted = self.others().filter(|peer| self.roster.is_trusted(peer));
-            let roles = trusted.filter_map(|peer| {
-                Some((Fact::Follows(peer), self.roster.last_ping(&peer).report?.follower))
+            let roles =
+                trusted.filter_map(|peer| Some((peer, self.roster.last_ping(&peer).report?.follower)));
+            let changed = roles.filter(|(peer, follows)| known.has::<Follows>(peer) != *follows);
+            let signed = known.versions::<Trusted>().filter_map(|(peer, voucher, author)| {
+                (author == self.roster.local && voucher?.is_bare()).then_some(())?;
+                let voucher = Voucher::new(&peer, &self.key);
+                (!voucher.is_bare()).then(|| Write::put::<Trusted>(&peer, &voucher))
             });
-            let changed = roles.filter(|(fact, follows)| known.holds(*fact) != *follows);
-            let signed = known
-                .unvouched_by(&self.roster.local)
-                .into_iter()
-                .filter_map(|peer| Write::vouch(peer, &self.key).ok());
-            Vec::from_iter(changed.map(|(fact, follows)| Write::fact(fact, follows)).chain(signed))
+            Vec::from_iter(changed.map(|(peer, follows)| Write::set::<Follows>(&peer, follows)).chain(signed))
         };
-        if self.roster.check_may_write().is_ok() && !due(&self.roster.facts()).is_empty() {
+        if self.roster.check_may_write().is_ok() && !due(&self.roster.rows()).is_empty() {
             // If this fails, the next round tries again.
             _ = self.write(|known| Ok(due(known))).await;
         }

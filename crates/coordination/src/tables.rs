@@ -1,0 +1,180 @@
+//! Writes the tables, and keeps this peer's copy of them up to date (reference/tables.md).
+
+mod dropping;
+mod exchanging;
+mod trusting;
+
+use crate::{Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
+use cluster_core::{
+    Keypair, PeerId, access,
+    ports::{Consensus, Network, cluster_api::ApiError},
+    tables::{Audience, KNOWN_TO_0_3, Rows, Table, Write, stored},
+    trust::TrustSet,
+};
+use cluster_runtime::{now, round};
+use futures_util::future::join;
+use parking_lot::Mutex;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+/// How often the stored tables are looked at, and compared with what the pings of other peers say about theirs.
+const COMPARE_EVERY: Duration = Duration::from_secs(1);
+
+/// The tables, for writing. [`Roster::rows`] reads them.
+pub struct Tables {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) pinset: Arc<PinsetReader>,
+    pub(crate) consensus: Arc<dyn Consensus>,
+    pub(crate) informers: Informers,
+    pub(crate) watch: IpfsWatch,
+    pub(crate) trust: Arc<TrustSet>,
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) metrics: MetricsBoard,
+    /// Signs the vouchers of this peer.
+    pub(crate) key: Keypair,
+    /// How long a tombstone stays at least.
+    pub(crate) tombstone_age: Duration,
+    pub(crate) state: State,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    /// Held while the tables are read, so that an older reading cannot replace a newer one.
+    reading: tokio::sync::Mutex<()>,
+    /// Held from a decision until its write, so that the next decision sees it.
+    writing: tokio::sync::Mutex<()>,
+    /// What the last reading has found.
+    summary: Mutex<Option<Summary>>,
+    /// For each writer, whether it gave this peer its guarded rows when it was last asked.
+    gives_guarded: Mutex<BTreeMap<PeerId, bool>>,
+}
+
+/// Digests of the tables, as a ping has them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Summary {
+    open: u64,
+    guarded: u64,
+    /// Of all rows, for peers of 0.3.0.
+    facts: u32,
+}
+
+impl Tables {
+    /// Puts `key` into a set or takes it out; turns a switch on or off.
+    pub(crate) async fn set<T: Table<Row = ()>>(&self, key: T::Key, is_in: bool) -> Result<(), ApiError> {
+        let write = Write::set::<T>(&key, is_in);
+        self.write(|_| Ok(vec![write])).await
+    }
+
+    /// Takes `key` out of a set if it is there.
+    pub(crate) async fn clear<T: Table<Row = ()>>(&self, key: T::Key) -> Result<(), ApiError> {
+        if self.roster.rows().has::<T>(&key) && !self.roster.is_follower {
+            self.set::<T>(key, false).await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Writes what `decide` makes of the newest rows, and tells the running peers before it returns.
+    pub(crate) async fn write(
+        &self,
+        decide: impl FnOnce(&Rows) -> Result<Vec<Write>, ApiError>,
+    ) -> Result<(), ApiError> {
+        self.roster.check_may_write()?;
+        self.roster.until_members_are_heard().await;
+        if let Some(peer) = self.roster.outdated_member() {
+            let cause = format!("the member {peer} runs an older release");
+            return Err(ApiError::Impossible { what: "write this to Raft's log", cause });
+        }
+        // A write wins only over those that its author has seen.
+        match self.roster.is_raft {
+            true => self.pinset.read_barrier().await?,
+            false => self.compare().await,
+        }
+        let writing = self.state.writing.lock().await;
+        self.reload().await?;
+        let (writes, local, now) = (decide(&self.roster.rows())?, self.roster.local, now());
+        self.require_known_to_all(&writes)?;
+        let rows = self
+            .pinset
+            .read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?))
+            .await?;
+        self.consensus.change_tables(rows.into()).await?;
+        drop(writing);
+        self.reload().await?;
+        // Just after a start, a peer is connected but not yet heard.
+        let connected = self.roster.connected().into_iter().filter(|peer| self.roster.is_rust_peer(peer));
+        self.exchange_with(Vec::from_iter(BTreeSet::from_iter(self.others().chain(connected)))).await;
+        Ok(())
+    }
+
+    /// The tables of 0.3.0 may be used beside any peer, as they always could.
+    fn require_known_to_all(&self, writes: &[Write]) -> Result<(), ApiError> {
+        let needed = writes.iter().map(|write| write.table_number() + 1).max().unwrap_or(0);
+        let lacks = |peer: &PeerId| self.roster.tables_of(peer).unwrap_or(0).max(KNOWN_TO_0_3) < needed;
+        match self.roster.heard().into_iter().find(|peer| self.roster.is_writer(peer) && lacks(peer)) {
+            None => Ok(()),
+            Some(peer) => Err(ApiError::Impossible {
+                what: "make the change",
+                cause: format!("{} is a Go peer or runs an older release", self.roster.name_of(&peer)),
+            }),
+        }
+    }
+
+    /// Returns whether this peer would hear it if a guarded row of `author` were deleted. If not, it must not honour the row.
+    pub(crate) fn hears_of_deletions(&self, author: &PeerId) -> bool {
+        let gives = self.state.gives_guarded.lock();
+        !self.roster.is_follower && (gives.get(author) != Some(&false) || gives.values().any(|gives| *gives))
+    }
+
+    /// Runs the job that keeps the tables, and what this peer's ping says about itself, up to date.
+    pub async fn keep_up(self: Arc<Self>) {
+        let comparing = async {
+            loop {
+                round(async {
+                    self.informers.report(|report| report.ipfs_down = self.watch.is_down());
+                    if self.reload().await.is_ok() && !self.roster.is_raft {
+                        self.compare().await;
+                        self.write_what_is_due().await;
+                    }
+                })
+                .await;
+                tokio::time::sleep(COMPARE_EVERY).await;
+            }
+        };
+        join(comparing, self.drop_tombstones()).await;
+    }
+
+    /// Hands the stored rows to the roster, if they have changed.
+    async fn reload(&self) -> Result<(), ApiError> {
+        let _reading = self.state.reading.lock().await;
+        let before = *self.state.summary.lock();
+        let read = self.pinset.read(move |store| {
+            let view = store.snapshot()?;
+            let (open, guarded) =
+                (stored::summary(&*view, Audience::Open)?, stored::summary(&*view, Audience::Guarded)?);
+            if before.is_some_and(|before| (before.open, before.guarded) == (open, guarded)) {
+                return Ok(None);
+            }
+            let rows = stored::all_rows(&*view)?;
+            let [a, b, c, d, ..] = access::hash(&rows.encode());
+            Ok(Some((Summary { open, guarded, facts: u32::from_be_bytes([a, b, c, d]) }, rows)))
+        });
+        let Some((summary, rows)) = read.await? else { return Ok(()) };
+        self.informers.report(|report| {
+            (report.open, report.guarded, report.facts) = (summary.open, summary.guarded, summary.facts);
+        });
+        let old = self.roster.rows();
+        self.roster.set_rows(rows);
+        *self.state.summary.lock() = Some(summary);
+        self.follow_retirements(&self.roster.rows(), before.map(|_| &*old)).await;
+        Ok(())
+    }
+
+    fn others(&self) -> impl Iterator<Item = PeerId> {
+        let has_tables = |peer: &PeerId| *peer != self.roster.local && self.roster.is_rust_peer(peer);
+        self.roster.heard().into_iter().filter(has_tables)
+    }
+}

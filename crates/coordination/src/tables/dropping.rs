@@ -1,0 +1,77 @@
+//! The job that drops tombstones once every writer has them (reference/tables.md#tombstones).
+
+use super::{Tables, exchanging::Exchanged};
+use cluster_core::{
+    PeerId, UnixMillis,
+    ports::cluster_api::ApiError,
+    tables::{Change, Retired, stored},
+};
+use cluster_runtime::now;
+use futures_util::{StreamExt, stream};
+use std::{collections::BTreeSet, time::Duration};
+
+/// How many peers are asked at once.
+const ASKED_AT_ONCE: usize = 32;
+
+/// The shortest pause between two tries.
+const PAUSE: Duration = Duration::from_secs(1);
+
+impl Tables {
+    pub(super) async fn drop_tombstones(&self) {
+        loop {
+            tokio::time::sleep((self.tombstone_age / 2).max(PAUSE)).await;
+            // If this fails, the next round tries again.
+            _ = self.drop_what_is_due().await;
+        }
+    }
+
+    async fn drop_what_is_due(&self) -> Result<(), ApiError> {
+        let roster = &self.roster;
+        roster.check_may_write()?;
+        let is_in_touch = roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind);
+        // One peer is enough.
+        if !is_in_touch || self.others().any(|peer| peer < roster.local && roster.is_writer(&peer)) {
+            return Ok(());
+        }
+        let writers = self.other_writers().await?;
+        let authors = Vec::from_iter(writers.iter().copied().chain(roster.rows().keys::<Retired>()));
+        let limit = UnixMillis(now().0.saturating_sub(self.tombstone_age.as_millis() as u64));
+        let floors = self
+            .pinset
+            .read(move |store| Ok(stored::due_floors(&*store.snapshot()?, limit, &authors)?))
+            .await?;
+        if floors.is_empty() {
+            return Ok(());
+        }
+        let is_safe = match roster.is_raft {
+            true => writers.iter().all(|member| roster.tables_of(member).is_some_and(|known| known > 0)),
+            // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
+            // has written until then.
+            false => {
+                self.exchange_all_with(&writers).await
+                    && self.exchange_all_with(&writers).await
+                    && self.other_writers().await? == writers
+            }
+        };
+        if is_safe {
+            self.consensus.change_tables(Change { floors, ..Change::default() }).await?;
+            tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
+        }
+        Ok(())
+    }
+
+    async fn other_writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
+        let mut writers = match self.roster.is_raft {
+            true => self.roster.members().into_iter().collect(),
+            false => self.roster.known_writers(self.pinset.holders().await?),
+        };
+        writers.remove(&self.roster.local);
+        Ok(writers)
+    }
+
+    async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>) -> bool {
+        let exchanges = Vec::from_iter(writers.iter().map(|writer| self.exchange(*writer)));
+        let exchanged: Vec<_> = stream::iter(exchanges).buffer_unordered(ASKED_AT_ONCE).collect().await;
+        exchanged.iter().all(|exchanged| *exchanged == Some(Exchanged::All))
+    }
+}

@@ -1,0 +1,71 @@
+//! The tables of a cluster.
+
+use super::{Audience, Row, Spec, Table, Tombstones, Version, Voucher};
+use crate::{PeerId, UnixMillis, access::Grant};
+use crdts::CvRDT;
+
+macro_rules! tables {
+    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path;)*) => {
+        $(
+            $(#[$doc])*
+            #[derive(Debug)]
+            pub enum $name {}
+
+            impl Table for $name {
+                type Key = $key;
+                type Row = $row;
+                const SPEC: Spec = Spec {
+                    prefix: $prefix,
+                    audience: Audience::$audience,
+                    tombstones: Tombstones::$tombstones,
+                    merge: $merge,
+                };
+            }
+        )*
+
+        /// All tables, oldest first.
+        pub const ALL: &[Spec] = &[$($name::SPEC),*];
+    };
+}
+
+// A new table goes at the end: peers tell each other how many of these they know.
+tables! {
+    /// The peers whose pins are to move to others.
+    Drains "drains/": PeerId => (), Open, Kept, later_wins;
+    /// The peers that are learners of Raft only because they drain.
+    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins;
+    /// The peers that were removed with `peers rm --forget`. Nobody trusts them, whatever else says so.
+    Retired "retired/": PeerId => (), Open, Kept, later_wins;
+    /// The peers that are followers although they are trusted, so that nobody waits for their changes.
+    Follows "follows/": PeerId => (), Open, Kept, later_wins;
+    /// The peers that are trusted, even if `trusted_peers` does not name them.
+    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins;
+    /// In `trusted_peers`, `*` stands only for the peers in [`Trusted`].
+    OnlyListedTrusted "only-listed-trusted": () => (), Open, Kept, later_wins;
+    /// The planner is to change nothing.
+    Paused "paused": () => (), Open, Kept, later_wins;
+    /// The planner is to even out the fill of the peers.
+    Rebalancing "rebalancing": () => (), Open, Kept, later_wins;
+    /// The tokens, by name.
+    Tokens "token/": String => Grant, Guarded, Dropped, later_wins;
+    /// When each invitation ends, by the hash of its pass.
+    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins;
+}
+
+/// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.
+pub const KNOWN_TO_0_3: usize = 10;
+
+/// The version with the greater time and author wins.
+fn later_wins(ours: &mut Version, theirs: Version) {
+    ours.merge(theirs);
+}
+
+impl Row for UnixMillis {
+    fn encode(&self) -> Vec<u8> {
+        self.0.to_be_bytes().to_vec()
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        Some(Self(u64::from_be_bytes(bytes.try_into().ok()?)))
+    }
+}

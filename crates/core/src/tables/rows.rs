@@ -1,0 +1,169 @@
+//! Rows of any tables, in memory and on the wire.
+
+use super::{ALL, Audience, KNOWN_TO_0_3, Key, Row, Spec, Table};
+use crate::{
+    PeerId,
+    pinset::{RowReader, RowWriter},
+};
+use crdts::LWWReg;
+use std::{collections::BTreeMap, fmt};
+
+pub(super) const VERSION: u8 = 1;
+
+/// A version of a row: its value, which is empty in a tombstone, and the time and the author of the write.
+pub type Version = LWWReg<Vec<u8>, (u64, PeerId)>;
+
+pub(super) fn write_version(to: RowWriter, LWWReg { val, marker }: &Version) -> RowWriter {
+    to.bytes(val).int(marker.0).bytes(&marker.1.to_bytes())
+}
+
+pub(super) fn read_version(from: &mut RowReader<'_>) -> Option<Version> {
+    let val = from.bytes()?.to_vec();
+    Some(LWWReg { val, marker: (from.int()?, PeerId::from_bytes(from.bytes()?).ok()?) })
+}
+
+pub(super) fn name_of<T: Table>(key: &T::Key) -> String {
+    [T::SPEC.prefix, &key.text()].concat()
+}
+
+/// The new value of a row. It gets its time and its author from [`stamp`](super::stored::stamp).
+#[derive(Clone)]
+pub struct Write {
+    pub(super) name: String,
+    pub(super) value: Vec<u8>,
+}
+
+impl Write {
+    /// Adds or replaces a row.
+    pub fn put<T: Table>(key: &T::Key, row: &T::Row) -> Self {
+        Self { name: name_of::<T>(key), value: row.encode() }
+    }
+
+    /// Deletes a row.
+    pub fn delete<T: Table>(key: &T::Key) -> Self {
+        Self { name: name_of::<T>(key), value: Vec::new() }
+    }
+
+    /// Puts `key` into a set or takes it out; turns a switch on or off.
+    pub fn set<T: Table<Row = ()>>(key: &T::Key, is_in: bool) -> Self {
+        if is_in { Self::put::<T>(key, &()) } else { Self::delete::<T>(key) }
+    }
+
+    /// Returns the place of the row's table in [`ALL`].
+    pub fn table_number(&self) -> usize {
+        Spec::number_of(&self.name).unwrap_or(ALL.len())
+    }
+}
+
+/// Rows and tombstones by name.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Rows(pub(super) BTreeMap<String, Version>);
+
+// Guarded rows must not reach a log.
+impl fmt::Debug for Write {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Write")
+    }
+}
+
+impl fmt::Debug for Rows {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} rows", self.len())
+    }
+}
+
+impl FromIterator<(String, Version)> for Rows {
+    fn from_iter<I: IntoIterator<Item = (String, Version)>>(rows: I) -> Self {
+        Self(rows.into_iter().collect())
+    }
+}
+
+impl Rows {
+    /// Returns the row under `key`.
+    pub fn get<T: Table>(&self, key: &T::Key) -> Option<T::Row> {
+        live::<T>(self.0.get(&name_of::<T>(key))?)
+    }
+
+    /// Returns whether there is a row under `key`.
+    pub fn has<T: Table>(&self, key: &T::Key) -> bool {
+        self.get::<T>(key).is_some()
+    }
+
+    /// Lists the rows of a table.
+    pub fn list<T: Table>(&self) -> impl Iterator<Item = (T::Key, T::Row)> {
+        self.versions::<T>().filter_map(|(key, row, _)| Some((key, row?)))
+    }
+
+    /// Lists the keys of a table's rows.
+    pub fn keys<T: Table>(&self) -> impl Iterator<Item = T::Key> {
+        self.list::<T>().map(|(key, _)| key)
+    }
+
+    /// Lists the rows and the tombstones of a table, each with its author.
+    pub fn versions<T: Table>(&self) -> impl Iterator<Item = (T::Key, Option<T::Row>, PeerId)> {
+        let from = self.0.range(T::SPEC.prefix.to_owned()..);
+        let within = from.map_while(|(name, version)| Some((name.strip_prefix(T::SPEC.prefix)?, version)));
+        within.filter_map(|(key, version)| Some((T::Key::parse(key)?, live::<T>(version), version.marker.1)))
+    }
+
+    /// Lists everything, by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &Version)> {
+        self.0.iter().map(|(name, version)| (name.as_str(), version))
+    }
+
+    /// Returns the number of rows and tombstones.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns whether there is neither a row nor a tombstone.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Leaves out the guarded rows.
+    #[must_use]
+    pub fn open(mut self) -> Self {
+        self.0.retain(|name, _| Spec::of(name).is_some_and(|spec| spec.audience == Audience::Open));
+        self
+    }
+
+    /// Leaves out the tables that 0.3.0 does not know.
+    #[must_use]
+    pub fn known_to_0_3(mut self) -> Self {
+        self.0.retain(|name, _| Spec::number_of(name).is_some_and(|number| number < KNOWN_TO_0_3));
+        self
+    }
+
+    /// Returns whether merging `other` would change nothing.
+    pub fn includes(&self, other: &Self) -> bool {
+        other.0.iter().all(|(name, theirs)| merged(name, self.0.get(name), theirs).is_none())
+    }
+
+    /// Encodes the rows (reference/wire-protocol.md#tables).
+    pub fn encode(&self) -> Vec<u8> {
+        let write =
+            |to: RowWriter, (name, version): (&String, _)| write_version(to.bytes(name.as_bytes()), version);
+        self.0.iter().fold(RowWriter::new(VERSION), write).finish()
+    }
+
+    /// Decodes rows; `None` if they are malformed.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (mut from, mut rows) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
+        while !from.is_empty() {
+            rows.insert(std::str::from_utf8(from.bytes()?).ok()?.to_owned(), read_version(&mut from)?);
+        }
+        Some(Self(rows))
+    }
+}
+
+fn live<T: Table>(version: &Version) -> Option<T::Row> {
+    (!version.val.is_empty()).then(|| T::Row::decode(&version.val))?
+}
+
+/// Returns what replaces `ours` when it meets `theirs`; `None` if it stays, or the table is unknown.
+pub(super) fn merged(name: &str, ours: Option<&Version>, theirs: &Version) -> Option<Version> {
+    let (spec, mut merged) = (Spec::of(name)?, ours.unwrap_or(theirs).clone());
+    (spec.merge)(&mut merged, theirs.clone());
+    (Some(&merged) != ours).then_some(merged)
+}

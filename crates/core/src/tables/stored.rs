@@ -1,0 +1,326 @@
+//! The tables in the store (reference/state.md#trees). `Tree::Tables` has the rows and the floors, and `Tree::TableIndex`
+//! what follows from them: the rows by bucket, the digests of the buckets, and the tombstones by time.
+
+use super::{
+    Audience, Change, Floor, Floors, Rows, Spec, Tombstones, Version, Write,
+    change::{dropping, is_covered},
+    rows::{VERSION, read_version, write_version},
+};
+use crate::{
+    PeerId, UnixMillis,
+    pinset::{RowReader, RowWriter, Staged, ranges::RangeDigest},
+    ports::datastore::{Cursor, MAX_PAGE, Row, Snapshot, StoreError, Tree, prefix_end},
+};
+use sha2::{Digest as _, Sha256};
+use std::ops::Bound;
+
+/// Key of the row in [`Tree::Requests`] in which 0.3.0 keeps all tables. Its snapshots for Raft have it too.
+pub const FACTS_OF_0_3: &[u8] = b"facts";
+
+/// The key of a floor is this, then the prefix of its table.
+const FLOOR: u8 = b'~';
+
+pub(super) const BY_BUCKET: u8 = b'b';
+pub(super) const DIGEST: u8 = b'd';
+pub(super) const TOMBSTONE: u8 = b't';
+
+/// The length of the smallest buckets' names: the audience, then two bytes of the hash of a row's name.
+pub(super) const DEPTH: usize = 3;
+
+/// How many tombstones one change drops from a table.
+const DROPPED_AT_ONCE: usize = 1024;
+
+fn hash(bytes: &[u8]) -> u64 {
+    u64::from_be_bytes(Sha256::digest(bytes).first_chunk().copied().unwrap_or_default())
+}
+
+fn encode(version: &Version) -> Vec<u8> {
+    write_version(RowWriter::new(VERSION), version).finish()
+}
+
+fn decode(row: &[u8]) -> Option<Version> {
+    read_version(&mut RowReader::new(row, VERSION)?)
+}
+
+pub(super) fn decode_row((key, row): &Row) -> Option<(String, Version)> {
+    let name = std::str::from_utf8(key).ok().filter(|name| Spec::of(name).is_some())?;
+    Some((name.to_owned(), decode(row)?))
+}
+
+/// Returns whether `key` and `row` can be in [`Tree::Tables`].
+pub fn is_sound(row: &Row) -> bool {
+    match row.0.first() {
+        Some(&FLOOR) => Floor::decode(&row.1).is_some(),
+        _ => decode_row(row).is_some(),
+    }
+}
+
+pub(super) fn digest_key(bucket: &[u8]) -> Vec<u8> {
+    [&[DIGEST, bucket.len() as u8], bucket].concat()
+}
+
+pub(super) fn decode_digest(row: &[u8]) -> Option<RangeDigest> {
+    read_digest(&mut RowReader::new(row, VERSION)?)
+}
+
+pub(super) fn read_digest(from: &mut RowReader<'_>) -> Option<RangeDigest> {
+    Some(RangeDigest { count: from.int()?, sum: from.int()? })
+}
+
+pub(super) fn write_digest(to: RowWriter, digest: RangeDigest) -> RowWriter {
+    to.int(digest.count).int(digest.sum)
+}
+
+fn tombstones_of(spec: &Spec) -> Vec<u8> {
+    [&[TOMBSTONE], spec.prefix.as_bytes()].concat()
+}
+
+/// Splits a key that begins with `prefix`, the result of [`tombstones_of`], into time and name.
+fn read_tombstone<'a>(prefix: &[u8], key: &'a [u8]) -> Option<(u64, &'a str)> {
+    let (time, name) = key.strip_prefix(prefix)?.split_first_chunk()?;
+    Some((u64::from_be_bytes(*time), std::str::from_utf8(name).ok()?))
+}
+
+/// What one version of a row adds to the index.
+pub(super) struct Indexed {
+    pub(super) keys: Vec<Vec<u8>>,
+    pub(super) bucket: [u8; DEPTH],
+    pub(super) hash: u64,
+}
+
+impl Indexed {
+    pub(super) fn of(name: &str, version: &Version) -> Option<Self> {
+        let (spec, [first, second, ..]) = (Spec::of(name)?, hash(name.as_bytes()).to_be_bytes());
+        let bucket = [spec.audience as u8, first, second];
+        let mut keys = vec![[&[BY_BUCKET], &bucket[..], name.as_bytes()].concat()];
+        if version.val.is_empty() && spec.tombstones == Tombstones::Dropped {
+            keys.push([&tombstones_of(spec), &version.marker.0.to_be_bytes()[..], name.as_bytes()].concat());
+        }
+        let whole = write_version(RowWriter::new(VERSION).bytes(name.as_bytes()), version);
+        Some(Self { keys, bucket, hash: hash(&whole.finish()) })
+    }
+}
+
+/// Replaces the version `old` of a row by `new`, in the index too.
+pub(super) fn replace(
+    staged: &mut Staged,
+    name: &str,
+    old: Option<&Version>,
+    new: Option<&Version>,
+) -> Result<(), StoreError> {
+    match new {
+        Some(new) => staged.put(Tree::Tables, name.into(), encode(new)),
+        None => staged.delete(Tree::Tables, name.into()),
+    }
+    for (version, sign) in [(old, u64::MAX), (new, 1)] {
+        let Some(indexed) = version.and_then(|version| Indexed::of(name, version)) else { continue };
+        for key in indexed.keys {
+            match sign {
+                1 => staged.put(Tree::TableIndex, key, Vec::new()),
+                _ => staged.delete(Tree::TableIndex, key),
+            }
+        }
+        for key in (1..=DEPTH).map(|length| digest_key(&indexed.bucket[..length])) {
+            let stored = staged.get(Tree::TableIndex, &key)?;
+            let mut digest = stored.and_then(|row| decode_digest(&row)).unwrap_or_default();
+            digest.add(RangeDigest { count: sign, sum: indexed.hash.wrapping_mul(sign) });
+            match digest.count {
+                0 => staged.delete(Tree::TableIndex, key),
+                _ => {
+                    staged.put(Tree::TableIndex, key, write_digest(RowWriter::new(VERSION), digest).finish())
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Overwrites or deletes whatever has `key` in [`Tree::Tables`], without merging. For a snapshot of Raft.
+///
+/// # Errors
+/// When the store fails.
+pub fn overwrite(staged: &mut Staged, key: Vec<u8>, new: Option<&[u8]>) -> Result<(), StoreError> {
+    match (std::str::from_utf8(&key).ok().filter(|name| Spec::of(name).is_some()), new) {
+        (Some(name), _) => {
+            let old = staged_version(staged, name)?;
+            replace(staged, name, old.as_ref(), new.and_then(decode).as_ref())?;
+        }
+        (None, Some(floor)) => staged.put(Tree::Tables, key, floor.to_vec()),
+        (None, None) => staged.delete(Tree::Tables, key),
+    }
+    Ok(())
+}
+
+pub(super) fn staged_version(staged: &Staged, name: &str) -> Result<Option<Version>, StoreError> {
+    Ok(staged.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
+}
+
+pub(super) fn version(view: &dyn Snapshot, name: &str) -> Result<Option<Version>, StoreError> {
+    Ok(view.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
+}
+
+fn floor_key(spec: &Spec) -> Vec<u8> {
+    [&[FLOOR], spec.prefix.as_bytes()].concat()
+}
+
+pub(super) fn staged_floor(staged: &Staged, spec: &Spec) -> Result<Floor, StoreError> {
+    Ok(staged.get(Tree::Tables, &floor_key(spec))?.and_then(|row| Floor::decode(&row)).unwrap_or_default())
+}
+
+pub(super) fn put_floor(staged: &mut Staged, spec: &Spec, floor: &Floor) {
+    staged.put(Tree::Tables, floor_key(spec), floor.encode());
+}
+
+pub(super) fn floors(view: &dyn Snapshot) -> Result<Floors, StoreError> {
+    let mut floors = Floors::new();
+    for spec in dropping() {
+        let floor = view.get(Tree::Tables, &floor_key(spec))?.and_then(|row| Floor::decode(&row));
+        floors.extend(floor.map(|floor| (spec.prefix, floor)));
+    }
+    Ok(floors)
+}
+
+pub(super) fn drop_tombstones(staged: &mut Staged, spec: &Spec, floor: &Floor) -> Result<(), StoreError> {
+    let prefix = tombstones_of(spec);
+    for (key, _) in staged.range(Tree::TableIndex, &prefix, DROPPED_AT_ONCE)? {
+        if let Some((_, name)) = read_tombstone(&prefix, &key)
+            && let Some(tombstone) = staged_version(staged, name)?.filter(|version| floor.covers(version))
+        {
+            replace(staged, name, Some(&tombstone), None)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the floors that would drop the oldest tombstones from before `limit`. Besides the authors that this store has heard
+/// of, they are for `peers`.
+///
+/// # Errors
+/// When the store fails.
+pub fn due_floors(view: &dyn Snapshot, limit: UnixMillis, peers: &[PeerId]) -> Result<Floors, StoreError> {
+    let (mut due, mut floors) = (Floors::new(), floors(view)?);
+    for spec in dropping() {
+        let prefix = tombstones_of(spec);
+        let oldest = view.prefix(Tree::TableIndex, &prefix, DROPPED_AT_ONCE)?;
+        let times = oldest.iter().filter_map(|(key, _)| Some(read_tombstone(&prefix, key)?.0));
+        if let Some(time) = times.filter(|time| *time < limit.0).max() {
+            let authors = floors.remove(spec.prefix).unwrap_or_default().0.into_keys();
+            due.insert(
+                spec.prefix,
+                Floor(authors.chain(peers.iter().copied()).map(|peer| (peer, time)).collect()),
+            );
+        }
+    }
+    Ok(due)
+}
+
+/// Returns the rows that carry out `writes`. Whatever the clocks say, they win over what is in the store, and lie above any
+/// floor that the store's tombstones can lead to.
+///
+/// # Errors
+/// When the store fails.
+pub fn stamp(
+    view: &dyn Snapshot,
+    writes: Vec<Write>,
+    author: PeerId,
+    now: UnixMillis,
+) -> Result<Rows, StoreError> {
+    let (floors, mut rows) = (floors(view)?, Rows::default());
+    for Write { name, value } in writes {
+        let mut latest = version(view, &name)?.map_or(0, |version| version.marker.0);
+        if let Some(spec) = Spec::of(&name) {
+            let prefix = tombstones_of(spec);
+            let end = prefix_end(&prefix).unwrap_or_default();
+            let newest =
+                view.page_back(Tree::TableIndex, Bound::Included(&prefix), Bound::Excluded(&end), 1)?;
+            let deleted =
+                newest.first().and_then(|(key, _)| read_tombstone(&prefix, key)).map_or(0, |(time, _)| time);
+            latest = latest.max(deleted).max(floors.get(spec.prefix).map_or(0, Floor::highest));
+        }
+        rows.0.insert(name, Version { val: value, marker: (latest.saturating_add(1).max(now.0), author) });
+    }
+    Ok(rows)
+}
+
+/// Reads the rows of all tables.
+///
+/// # Errors
+/// When the store fails.
+pub fn all_rows(view: &dyn Snapshot) -> Result<Rows, StoreError> {
+    let (mut cursor, mut rows) = (Cursor::all(Tree::Tables), Rows::default());
+    while !cursor.is_done() {
+        rows.0.extend(cursor.next_page_of(view, MAX_PAGE)?.iter().filter_map(decode_row));
+    }
+    Ok(rows)
+}
+
+pub(super) fn rows_in(view: &dyn Snapshot, bucket: &[u8]) -> Result<Rows, StoreError> {
+    let (mut cursor, mut rows) =
+        (Cursor::prefix(Tree::TableIndex, &[&[BY_BUCKET], bucket].concat()), Rows::default());
+    while !cursor.is_done() {
+        for (key, _) in cursor.next_page_of(view, MAX_PAGE)? {
+            let name = String::from_utf8_lossy(key.get(1 + DEPTH..).unwrap_or_default());
+            rows.0.extend(version(view, &name)?.map(|version| (name.into_owned(), version)));
+        }
+    }
+    Ok(rows)
+}
+
+pub(super) fn digest(view: &dyn Snapshot, bucket: &[u8]) -> Result<RangeDigest, StoreError> {
+    Ok(view
+        .get(Tree::TableIndex, &digest_key(bucket))?
+        .and_then(|row| decode_digest(&row))
+        .unwrap_or_default())
+}
+
+/// Lists the digests of the buckets into which `bucket` is divided, by the last byte of their names. Empty ones are left out.
+pub(super) fn parts(view: &dyn Snapshot, bucket: &[u8]) -> Result<Vec<(u8, RangeDigest)>, StoreError> {
+    let prefix = [&[DIGEST, bucket.len() as u8 + 1], bucket].concat();
+    let rows = view.prefix(Tree::TableIndex, &prefix, 256)?;
+    Ok(rows.iter().filter_map(|(key, row)| Some((*key.last()?, decode_digest(row)?))).collect())
+}
+
+/// Returns a number by which two peers can tell whether their rows or floors for `audience` differ.
+///
+/// # Errors
+/// When the store fails.
+pub fn summary(view: &dyn Snapshot, audience: Audience) -> Result<u64, StoreError> {
+    let mut whole = write_digest(RowWriter::new(VERSION), digest(view, &[audience as u8])?);
+    for spec in dropping().filter(|spec| spec.audience == audience) {
+        whole = whole.bytes(&view.get(Tree::Tables, &floor_key(spec))?.unwrap_or_default());
+    }
+    Ok(hash(&whole.finish()))
+}
+
+/// Adds to `reply` a tombstone for each row that a peer of 0.3.0 `has` and that was deleted. That release gave guarded rows to
+/// every peer and knows no floor, so it would go on honouring them.
+///
+/// # Errors
+/// When the store fails.
+pub fn add_deletions_for_0_3(view: &dyn Snapshot, has: &Rows, reply: &mut Rows) -> Result<(), StoreError> {
+    let floors = floors(view)?;
+    for (name, theirs) in has.iter().filter(|(_, theirs)| !theirs.val.is_empty()) {
+        let (time, author) = theirs.marker;
+        let made_up = || Version { val: Vec::new(), marker: (time.saturating_add(1), author) };
+        let ours = version(view, name)?.or_else(|| is_covered(&floors, name, theirs).then(made_up));
+        // The name may have been given to a new row since.
+        if let Some(ours) = ours.filter(|ours| ours.marker > theirs.marker) {
+            reply
+                .0
+                .entry(name.to_owned())
+                .or_insert_with(|| if ours.val.is_empty() { ours } else { made_up() });
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn facts_of_0_3(view: &dyn Snapshot) -> Result<Option<Rows>, StoreError> {
+    Ok(view.get(Tree::Requests, FACTS_OF_0_3)?.and_then(|row| Rows::decode(&row)))
+}
+
+/// Moves the rows out of the one row in which 0.3.0 has kept them.
+pub(crate) fn split_facts(staged: &mut Staged) -> Result<(), StoreError> {
+    let rows = facts_of_0_3(staged.committed())?;
+    staged.delete(Tree::Requests, FACTS_OF_0_3.to_vec());
+    Change::from(rows.unwrap_or_default()).stage(staged)
+}

@@ -1,0 +1,93 @@
+//! What the tables say about who is trusted (reference/access.md#who-is-trusted).
+
+use super::{Retired, Row, Rows, Trusted, rows::name_of};
+use crate::{
+    PeerId,
+    pinset::{RowReader, RowWriter},
+};
+use libp2p_identity::{Keypair, PublicKey};
+
+const VERSION: u8 = 1;
+
+/// The signature of the peer that made another one trusted. It proves this to a peer that has missed the write.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Voucher(Vec<u8>);
+
+impl Voucher {
+    /// Vouches for `peer`. If the key cannot sign, the voucher is bare, as those of 0.3.0 are.
+    pub fn new(peer: &PeerId, by: &Keypair) -> Self {
+        let row = RowWriter::new(VERSION);
+        Self(match by.sign(&signed_text(peer)) {
+            Ok(signature) => row.bytes(&by.public().encode_protobuf()).bytes(&signature).finish(),
+            Err(_) => row.finish(),
+        })
+    }
+
+    /// Returns whether it has no signature.
+    pub fn is_bare(&self) -> bool {
+        self.read().is_none()
+    }
+
+    fn read(&self) -> Option<(PublicKey, &[u8])> {
+        let mut row = RowReader::new(&self.0, VERSION)?;
+        Some((PublicKey::try_decode_protobuf(row.bytes()?).ok()?, row.bytes()?))
+    }
+}
+
+fn signed_text(peer: &PeerId) -> Vec<u8> {
+    format!("ipfs-cluster-rs voucher: {}", name_of::<Trusted>(peer)).into_bytes()
+}
+
+impl Row for Voucher {
+    fn encode(&self) -> Vec<u8> {
+        self.0.clone()
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        Some(Self(bytes.to_vec()))
+    }
+}
+
+impl Rows {
+    /// Lists the peers that are [`Trusted`] and not [`Retired`].
+    pub fn trusted(&self) -> impl Iterator<Item = PeerId> {
+        self.keys::<Trusted>().filter(|peer| !self.has::<Retired>(peer))
+    }
+
+    /// Returns the vouchers that are signed by a peer that `is_trusted`, for peers that pass `is_wanted`. They count whoever
+    /// has sent them. A forged one ends the search, so that a stranger can cost only one check of a signature.
+    #[must_use]
+    pub fn vouchers(
+        &self,
+        is_trusted: impl Fn(&PeerId) -> bool,
+        is_wanted: impl Fn(&PeerId) -> bool,
+    ) -> Self {
+        let signed =
+            self.list::<Trusted>().filter(|(peer, _)| is_wanted(peer)).filter_map(|(peer, voucher)| {
+                let (key, signature) = voucher.read()?;
+                is_trusted(&key.to_peer_id()).then(|| (peer, key.verify(&signed_text(&peer), signature)))
+            });
+        let names = signed.map_while(|(peer, is_genuine)| is_genuine.then(|| name_of::<Trusted>(&peer)));
+        names.filter_map(|name| Some((name.clone(), self.0.get(&name)?.clone()))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::Version, *};
+
+    #[test]
+    fn a_voucher_counts_only_for_its_peer_and_from_a_trusted_signer() {
+        let (inviter, [invited, other]) = (Keypair::generate_ed25519(), [(); 2].map(|()| PeerId::random()));
+        let (signer, voucher) = (inviter.public().to_peer_id(), Voucher::new(&invited, &inviter));
+        let proven = |peer, voucher: &Voucher, trusted: PeerId| {
+            let version = Version { val: voucher.encode(), marker: (1, signer) };
+            let rows = Rows::from_iter([(name_of::<Trusted>(&peer), version)]);
+            Vec::from_iter(rows.vouchers(|peer| *peer == trusted, |_| true).trusted())
+        };
+        assert_eq!(proven(invited, &voucher, signer), [invited]);
+        assert_eq!(proven(invited, &voucher, other), []);
+        assert_eq!(proven(other, &voucher, signer), []);
+        assert_eq!(proven(invited, &Voucher(vec![VERSION]), signer), []);
+    }
+}
