@@ -246,7 +246,7 @@ pub(crate) enum PeersCommand {
     ///
     /// With Raft the peer stops, and its pins are reallocated unless disable_repinning is set.
     ///
-    /// With CRDT, run it with --forget on every remaining peer (--host), so that all stop trusting the removed one.
+    /// With CRDT, it needs --forget. Run it on one peer: all stop trusting the removed one.
     Rm {
         /// The peer to remove
         #[arg(value_name = "peer ID")]

@@ -242,7 +242,20 @@ impl HeadsExchange for CrdtInbox {
 
 #[cfg(test)]
 mod tests {
-    use super::{of_cluster, to_cluster};
+    use super::*;
+
+    #[test]
+    fn a_peer_that_gains_trust_while_it_is_connected_is_reported_once() {
+        let (trusted, [stays, leaves]) = (Arc::new(Mutex::new(false)), [(); 2].map(|()| PeerId::random()));
+        let (store, is_trusted) = (Arc::new(cluster_datastore::MemoryStore::new()), trusted.clone());
+        let (inbox, messages) = CrdtInbox::new(store, Arc::new(move |_| *is_trusted.lock()), "one".into());
+        [stays, leaves].into_iter().for_each(|peer| inbox.on_rust_peer(peer));
+        inbox.on_disconnected(leaves);
+        assert_eq!(messages.take_newly_trusted(), []);
+        *trusted.lock() = true;
+        assert_eq!(messages.take_newly_trusted(), [stays]);
+        assert_eq!(messages.take_newly_trusted(), []);
+    }
 
     #[test]
     fn heads_are_for_one_cluster() {

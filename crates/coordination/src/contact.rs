@@ -8,6 +8,7 @@ use crate::{
     ContactConfig, Informers, Tables,
     inventory::Inquiry,
     pinset_reader::PinsetReader,
+    question::{Question, is_unknown},
     roster::{REMOVED, Roster},
 };
 use cluster_core::{
@@ -19,7 +20,7 @@ use cluster_runtime::steady_now;
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -64,8 +65,8 @@ pub struct Contact {
 pub(crate) struct State {
     touch: Mutex<Touch>,
     has_joined: AtomicBool,
-    /// Whether a writer that was not behind has been heard since the start.
-    was_vouched: AtomicBool,
+    /// The writers that others were waiting for when this peer was behind. It may never have met them.
+    heard_of: Mutex<BTreeSet<PeerId>>,
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
@@ -77,7 +78,7 @@ impl State {
         Self {
             touch: Mutex::new(Touch::new(steady_now(), config.patience)),
             has_joined: AtomicBool::new(false),
-            was_vouched: AtomicBool::new(false),
+            heard_of: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
             may_listen: watch::Sender::new(false),
@@ -114,16 +115,18 @@ impl Contact {
             true => roster.members(),
             false => {
                 let holders = self.pinset.holders().await.unwrap_or_default();
-                known.iter().map(|peer| peer.id).chain(holders).chain(heard.iter().copied()).collect()
+                let heard_of = self.state.heard_of.lock().clone();
+                known
+                    .iter()
+                    .map(|peer| peer.id)
+                    .chain(holders)
+                    .chain(heard.iter().copied())
+                    .chain(heard_of)
+                    .collect()
             }
         };
         let mut writers = BTreeMap::from_iter(candidates.into_iter().map(|peer| (peer, false)));
-        let is_other_writer = |peer: &PeerId| *peer != roster.local && roster.is_writer(peer);
-        writers.retain(|peer, _| is_other_writer(peer));
-        if self.is_newcomer() {
-            let missed = writers.keys().filter_map(|writer| roster.last_ping(writer).report?.misses);
-            writers.extend(Vec::from_iter(missed.filter(is_other_writer).map(|writer| (writer, false))));
-        }
+        writers.retain(|peer, _| *peer != roster.local && roster.is_writer(peer));
         for peer in known.iter().filter(|peer| peer.connected).map(|peer| peer.id).chain(heard) {
             writers.entry(peer).and_modify(|is_present| *is_present = true);
         }
@@ -132,10 +135,16 @@ impl Contact {
 
     /// Gets the changes of `writer`. Returns whether they have all arrived.
     pub(crate) async fn get_changes(&self, writer: PeerId, changes: Changes) -> Result<bool, CallError> {
+        let mut vouches = false;
         let get = async {
             let Some(history) = self.consensus.history().filter(|_| !self.roster.is_foreign(&writer)) else {
+                vouches = self.roster.heard().contains(&writer);
                 return Ok(true);
             };
+            // The question comes first: a writer that is in touch only after it has handed over its changes has more by then.
+            if !self.state.touch.lock().may_vouch(steady_now()) {
+                vouches = self.is_in_touch(writer).await?;
+            }
             if changes == Changes::All && Inquiry::SendAll.put(&self.roster, writer).await? == Some(false) {
                 return Ok(false);
             }
@@ -147,8 +156,36 @@ impl Contact {
         };
         let late = CallError::Timeout { method: "Crdt.Reconcile", after: ANSWER_LIMIT };
         let arrived = timeout(ANSWER_LIMIT, get).await.unwrap_or(Err(late));
-        self.state.touch.lock().on_asked(steady_now(), &writer, arrived == Ok(true));
+        let mut touch = self.state.touch.lock();
+        touch.on_asked(steady_now(), &writer, arrived == Ok(true));
+        if vouches {
+            touch.on_vouched(&writer);
+        }
         arrived
+    }
+
+    /// Asks `writer` whether it is in touch. If it is not, this peer waits for the same writers from now on. Otherwise it could
+    /// reach all that it knows, and vouch for a cluster of which it has seen only a part.
+    async fn is_in_touch(&self, writer: PeerId) -> Result<bool, CallError> {
+        let awaited: Option<Vec<String>> =
+            match Question::Awaited.ask(self.roster.local, &*self.roster.calls(writer)).await {
+                Err(error) if is_unknown(&error) => None,
+                answer => answer?,
+            };
+        let named = awaited.iter().flatten().filter_map(|peer| peer.parse::<PeerId>().ok());
+        for peer in named.filter(|peer| *peer != self.roster.local && self.roster.is_writer(peer)) {
+            self.state.heard_of.lock().insert(peer);
+            self.state.touch.lock().on_heard_of(steady_now(), &peer);
+        }
+        Ok(awaited.is_none())
+    }
+
+    /// Lists the writers that this peer waits for; `None` if it is in touch, and vouches for that.
+    pub(crate) async fn awaited(&self) -> Option<Vec<String>> {
+        // The peer that asks may be the first that this one meets.
+        self.observe().await;
+        let (touch, now) = (self.state.touch.lock(), steady_now());
+        (!touch.may_vouch(now)).then(|| touch.awaited(now).iter().map(PeerId::to_string).collect())
     }
 
     /// Gets the changes of all writers that answer.
@@ -171,22 +208,16 @@ impl Contact {
         if answers.contains(&Ok(false)) || !history.is_whole().await.unwrap_or(false) {
             return Err(RECEIVING.to_owned());
         }
+        // The answers may have named more writers.
+        self.observe().await;
         if !is_in_touch
+            || !*self.state.in_touch.borrow()
             || self.state.touch.lock().has_met_nobody()
             || (writers.is_empty() && self.is_joining())
         {
             return Err(self.why_behind());
         }
-        if self.has_joined_only_peers_behind(&writers) {
-            return Err("the peers that this one has joined may lack changes: ask one of them why".to_owned());
-        }
         Ok(())
-    }
-
-    /// A newcomer has all that its writers have. But if they are behind, they miss others of whom it has never heard.
-    fn has_joined_only_peers_behind(&self, writers: &BTreeMap<PeerId, bool>) -> bool {
-        let is_behind = |writer| self.roster.last_ping(writer).report.is_some_and(|report| report.is_behind);
-        self.is_newcomer() && !writers.is_empty() && writers.keys().all(is_behind)
     }
 
     async fn ask_leader(&self) -> Result<(), String> {
@@ -235,11 +266,6 @@ impl Contact {
 
     async fn until_in_touch(&self, limit: Duration) -> bool {
         timeout(limit, self.in_touch().wait_for(|is_so| *is_so)).await.is_ok()
-    }
-
-    /// Returns whether this peer may know only some of the writers.
-    fn is_newcomer(&self) -> bool {
-        self.config.joins && !self.state.was_vouched.load(Relaxed)
     }
 
     fn is_joining(&self) -> bool {

@@ -5,7 +5,7 @@ mod questions;
 mod tokens;
 
 use crate::{
-    OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
+    Contact, OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
     pinset_reader::PinsetReader, roster::Roster,
 };
 use bytes::Bytes;
@@ -34,6 +34,7 @@ pub(crate) struct Operator {
     pub(crate) pinning: Arc<Pinning>,
     pub(crate) pruning: Arc<Pruning>,
     pub(crate) tables: Arc<Tables>,
+    pub(crate) contact: Arc<Contact>,
     pub(crate) inventory: Arc<Inventory>,
     pub(crate) twins: Arc<Twins>,
     pub(crate) trust: Arc<TrustSet>,

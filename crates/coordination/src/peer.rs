@@ -148,6 +148,7 @@ impl Peer {
             consensus: parts.consensus.clone(),
         });
         let operator = Operator {
+            contact: contact.clone(),
             pruning: pruning.clone(),
             inventory,
             twins: twins.clone(),

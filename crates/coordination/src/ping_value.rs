@@ -46,25 +46,8 @@ pub struct PeerReport {
     /// Whether it is yet to hear from the other peers, and so vouches for nothing.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_behind: bool,
-    /// While it is behind, a silent writer that it waits for. A peer that joins through it may not know of that one.
-    #[serde(skip_serializing_if = "Option::is_none", with = "peer_as_text")]
-    pub(crate) misses: Option<PeerId>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follower: bool,
-}
-
-mod peer_as_text {
-    use cluster_core::PeerId;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    #[allow(clippy::ref_option, reason = "serde passes the field so")]
-    pub(super) fn serialize<S: Serializer>(peer: &Option<PeerId>, to: S) -> Result<S::Ok, S::Error> {
-        peer.map(PeerId::to_base58).serialize(to)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<PeerId>, D::Error> {
-        Ok(Option::<String>::deserialize(from)?.and_then(|text| text.parse().ok()))
-    }
 }
 
 impl PeerReport {

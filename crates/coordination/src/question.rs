@@ -30,6 +30,8 @@ pub enum Question {
     Audit(AuditQuery),
     /// About what the peer holds. Answered only to trusted peers.
     Inventory(Inquiry),
+    /// Answered with the IDs of the writers that the peer waits for, or with `null` if it is in touch.
+    Awaited,
     /// About the tables. It and its answer are in Base64.
     Tables(String),
     /// Answered with the IDs that the peer has seen two processes use.

@@ -12,6 +12,8 @@ struct Writer {
     /// Since when it may have changes that this peer lacks.
     missed_since: Option<UnixMillis>,
     was_reached: bool,
+    /// Whether it said that it is in touch, just before it was reached.
+    vouches: bool,
 }
 
 /// Which writers this peer has *reached*: asked for their changes, and got them. All times are from a steady clock.
@@ -35,7 +37,8 @@ impl Touch {
         self.writers.retain(|peer, _| writers.contains_key(peer));
         let has_new = self.writers.len() < writers.len();
         for (peer, is_present) in writers {
-            let new = Writer { present_since: None, missed_since: Some(now), was_reached: false };
+            let new =
+                Writer { present_since: None, missed_since: Some(now), was_reached: false, vouches: false };
             let writer = self.writers.entry(*peer).or_insert(new);
             writer.present_since = is_present.then(|| writer.present_since.unwrap_or(now));
             if !is_present {
@@ -61,18 +64,38 @@ impl Touch {
         self.has_met |= is_reached;
     }
 
-    /// Notes a sign that changes are missing.
-    pub fn fall_behind(&mut self, now: UnixMillis) {
-        self.behind_since.get_or_insert(now);
+    /// Notes that another peer waits for the writer `peer`. If that is news, this peer has seen only a part of its cluster.
+    pub fn on_heard_of(&mut self, now: UnixMillis, peer: &PeerId) {
+        if !self.writers.contains_key(peer) {
+            self.fall_behind(now);
+        }
     }
 
-    /// Notes that nothing is known to be missing. That is enough once all writers are reached, or one that `is_in_touch`
-    /// itself.
-    pub fn on_whole(&mut self, now: UnixMillis, is_in_touch: impl Fn(&PeerId) -> bool) {
-        let is_vouched = self.list(|writer| writer.missed_since.is_none()).iter().any(is_in_touch);
+    fn fall_behind(&mut self, now: UnixMillis) {
+        if !self.is_behind(now) {
+            self.behind_since = Some(now);
+            self.writers.values_mut().for_each(|writer| writer.vouches = false);
+        }
+    }
+
+    /// Returns whether this peer's word counts. One that is in touch only because it was alone knows nothing of a cluster.
+    pub fn may_vouch(&self, now: UnixMillis) -> bool {
+        !self.is_behind(now) && !self.has_met_nobody()
+    }
+
+    /// Notes that `peer` was in touch before this peer got its changes.
+    pub fn on_vouched(&mut self, peer: &PeerId) {
+        self.writers.entry(*peer).and_modify(|writer| writer.vouches = true);
+    }
+
+    /// Notes that nothing is known to be missing. That is enough once all writers are reached, or one has vouched.
+    pub fn on_whole(&mut self, now: UnixMillis) {
+        let is_vouched = !self.list(|writer| writer.vouches && writer.missed_since.is_none()).is_empty();
         if !self.is_cut_off(now) && (is_vouched || self.awaited(now).is_empty()) {
             self.behind_since = None;
         }
+        // A word that has not helped now is too old later.
+        self.writers.values_mut().for_each(|writer| writer.vouches = false);
     }
 
     /// Returns whether this peer is yet to hear from the others, after its start or after it was cut off.
@@ -135,23 +158,37 @@ mod tests {
 
     #[test]
     fn a_peer_that_has_just_started_too_vouches_for_nothing() {
-        let (mut touch, _) = half_reached();
-        touch.on_whole(START, |_| false);
+        let (mut touch, [reached, _]) = half_reached();
+        touch.on_whole(START);
         assert!(touch.is_behind(START) && !touch.is_behind(START.plus(PATIENCE)));
-        touch.on_whole(START, |_| true);
+        touch.on_vouched(&reached);
+        touch.on_whole(START);
         assert!(!touch.is_behind(START));
+    }
+
+    #[test]
+    fn a_peer_that_has_waited_alone_vouches_for_nothing_and_falls_behind_when_it_hears_of_more_writers() {
+        let (mut touch, writer) = (Touch::new(START, PATIENCE), PeerId::random());
+        touch.observe(START, &[(writer, false)].into());
+        let later = START.plus(2 * PATIENCE);
+        touch.on_heard_of(later, &writer);
+        assert!(!touch.is_behind(later) && !touch.may_vouch(later));
+        touch.on_asked(later, &writer, true);
+        assert!(touch.may_vouch(later));
+        touch.on_heard_of(later, &PeerId::random());
+        assert!(touch.is_behind(later));
     }
 
     #[test]
     fn only_the_smaller_side_of_a_partition_falls_behind() {
         let (mut touch, [one, other]) = half_reached();
         touch.on_asked(START, &other, true);
-        touch.on_whole(START, |_| false);
+        touch.on_whole(START);
         let later = START.plus(2 * PATIENCE);
         touch.observe(later, &[(one, true), (other, false)].into());
         assert!(!touch.is_behind(later) && touch.awaited(later) == [other]);
         touch.observe(later, &[(one, false), (other, false)].into());
-        touch.on_whole(later, |_| true);
+        touch.on_whole(later);
         assert!(touch.is_behind(later) && !touch.is_behind(later.plus(PATIENCE)));
     }
 }

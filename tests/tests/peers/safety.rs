@@ -134,6 +134,37 @@ fn a_peer_that_starts_alone_expires_and_collects_nothing() {
 }
 
 #[test]
+fn a_peer_that_never_met_a_silent_writer_neither_says_safe_nor_vouches() {
+    let mut fleet = Fleet::start("crdt", &[Node, Node], &BRISK);
+    let mut old_member = fleet.peers.remove(1);
+    old_member.peer.stop().unwrap();
+    let mut silent = fleet.peers[0].add_peer(Node, &BRISK).unwrap();
+    until_safe(&fleet.peers[0]);
+    let mut host = fleet.peers.remove(0);
+    host.peer.stop().unwrap();
+    silent.ctl(&["pin", "add", "--no-status", "--name", "unseen", "bafkqaaa"]).unwrap();
+    silent.peer.kill().and_then(|()| host.peer.start()).and_then(|()| old_member.peer.start()).unwrap();
+    let mut first = host.add_peer(Node, &BRISK).unwrap();
+    let second = first.add_peer(Node, &BRISK).unwrap();
+    let none_knows = |peers: [&ContentPeer; 4]| {
+        std::thread::scope(|scope| {
+            for asked in peers.map(|peer| scope.spawn(|| verdict(peer, &["health", "content"]))) {
+                let (status, said) = asked.join().unwrap();
+                assert!(status == 4 && said.starts_with("NOT KNOWN"), "{status}: {said}");
+            }
+        });
+    };
+    none_knows([&host, &old_member, &first, &second]);
+    for restarted in [&mut first, &mut host] {
+        restarted.peer.stop().and_then(|()| restarted.peer.start()).unwrap();
+    }
+    none_knows([&host, &old_member, &first, &second]);
+    silent.peer.start().unwrap();
+    until_safe(&second);
+    assert!(second.ctl(&["pin", "ls"]).unwrap().contains("unseen"));
+}
+
+#[test]
 fn a_surplus_copy_heals_a_pin_that_a_rename_has_given_back_to_a_removed_peer() {
     let mut fleet = Fleet::start("crdt", &[Node, Node, Node], &BRISK);
     let cid = fleet.add(1, 1, &[2]).remove(0);

@@ -6,7 +6,7 @@ use cluster_runtime::{random, round, steady_now};
 use futures_util::future::{join_all, join3};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::Arc,
     time::Duration,
 };
 use tokio::time::{Instant, sleep};
@@ -41,9 +41,6 @@ impl Contact {
             // After a crash, this peer must know whom to wait for.
             self.network.save_addresses().await;
         }
-        if writers.keys().any(|writer| self.vouches(writer)) {
-            self.state.was_vouched.store(true, Relaxed);
-        }
         self.publish();
         writers
     }
@@ -61,7 +58,7 @@ impl Contact {
             {
                 let mut touch = touch.lock();
                 writers.keys().for_each(|writer| touch.on_asked(steady_now(), writer, true));
-                touch.on_whole(steady_now(), |_| true);
+                touch.on_whole(steady_now());
             }
             None => {}
             Some(history) => {
@@ -69,25 +66,23 @@ impl Contact {
                 come.retain(|writer| is_behind || self.network.is_rust_peer(writer).is_some());
                 come.sort_by_cached_key(|_| random());
                 come.truncate(ASKED_AT_ONCE);
+                if is_behind {
+                    // One that was behind when it was reached, and is no longer, is asked again.
+                    let reached =
+                        writers.iter().filter(|(writer, is_present)| **is_present && !come.contains(writer));
+                    let in_touch =
+                        reached.map(|(writer, _)| *writer).filter(|writer| self.says_it_is_in_touch(writer));
+                    come.extend(in_touch.min_by_key(|_| random()));
+                }
                 let compared = self.tables.exchange_with(come).await;
                 if self.decide_listening(arrival, &writers, &compared) {
                     join_all(compared.into_iter().map(|writer| self.get_changes(writer, Changes::Sent)))
                         .await;
-                    let is_heard = |writer| {
-                        self.roster.is_foreign(writer) || self.roster.last_ping(writer).report.is_some()
-                    };
-                    let knows_writers = match writers.is_empty() {
-                        true => !self.is_joining(),
-                        // Their pings name those that they miss.
-                        false => !self.is_newcomer() || writers.keys().any(is_heard),
-                    };
+                    let knows_writers = !writers.is_empty() || !self.is_joining();
                     if is_behind && knows_writers && history.is_whole().await.unwrap_or(false) {
                         // The changes may name writers that this peer did not know of.
                         self.observe().await;
-                        let heard = self.roster.heard();
-                        touch
-                            .lock()
-                            .on_whole(steady_now(), |writer| heard.contains(writer) && self.vouches(writer));
+                        touch.lock().on_whole(steady_now());
                     }
                 }
             }
@@ -95,7 +90,7 @@ impl Contact {
         self.publish();
     }
 
-    fn vouches(&self, writer: &PeerId) -> bool {
+    fn says_it_is_in_touch(&self, writer: &PeerId) -> bool {
         self.roster.is_foreign(writer)
             || self.roster.last_ping(writer).report.is_some_and(|report| !report.is_behind)
     }
@@ -121,15 +116,9 @@ impl Contact {
         may_listen
     }
 
-    fn silent_writer(&self) -> Option<PeerId> {
-        let (awaited, connected) = (self.state.touch.lock().awaited(steady_now()), self.roster.connected());
-        awaited.into_iter().find(|writer| !connected.contains(writer))
-    }
-
     fn publish(&self) {
         let is_behind = self.state.touch.lock().is_behind(steady_now()) || !self.pinset.is_readable();
-        let misses = is_behind.then(|| self.silent_writer()).flatten();
-        self.informers.report(|report| (report.is_behind, report.misses) = (is_behind, misses));
+        self.informers.report(|report| report.is_behind = is_behind);
         if *self.state.in_touch.borrow() == is_behind {
             tracing::debug!(target: "cluster", is_behind, "the contact with the other peers has changed");
             *self.state.since.lock() = Instant::now();

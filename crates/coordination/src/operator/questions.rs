@@ -29,6 +29,7 @@ impl Operator {
             Question::Tables(question) => {
                 serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question)).await?)
             }
+            Question::Awaited => serde_json::to_vec(&Box::pin(self.contact.awaited()).await),
             Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
             Question::Audit(_) | Question::Inventory(_) if !self.roster.is_trusted(&from) => {
                 return Err(CallError::Refused { method: "Cluster.Ask" });
