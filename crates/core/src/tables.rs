@@ -5,13 +5,16 @@ mod change;
 mod check;
 pub mod comparing;
 mod declared;
+mod floor;
 mod rows;
 pub mod stored;
 mod trusting;
 
-pub use change::{Change, Floor, Floors};
+pub use change::Change;
+pub(crate) use change::split_facts;
 pub(crate) use check::check;
 pub use declared::*;
+pub use floor::{Floor, Floors};
 pub use rows::{Rows, Version, Write};
 pub use trusting::Voucher;
 

@@ -92,7 +92,7 @@ pub fn check(store: &dyn Datastore, local: &PeerId) -> Result<CheckReport, Store
     checker.logs()?;
     checker.published()?;
     checker.totals()?;
-    crate::tables::check(&*snapshot, &mut checker.report)?;
+    crate::tables::check(&*snapshot, |tree, key, what| checker.report.add(tree, key, what))?;
     Ok(checker.report)
 }
 

@@ -265,7 +265,7 @@ fn split_facts(
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
     let mut staged = Staged::new(store.snapshot()?);
-    crate::tables::stored::split_facts(&mut staged)?;
+    crate::tables::split_facts(&mut staged)?;
     *batch = staged.take();
     Ok(None)
 }

@@ -2,19 +2,22 @@
 
 use super::stored::{DEPTH, DIGEST, Indexed, decode_digest, decode_row, digest_key, is_sound};
 use crate::{
-    pinset::{check::CheckReport, ranges::RangeDigest},
+    pinset::ranges::RangeDigest,
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
 };
 use std::collections::BTreeMap;
 
-/// The report shows no key, because the names of guarded rows must not reach a log.
-pub(crate) fn check(view: &dyn Snapshot, report: &mut CheckReport) -> Result<(), StoreError> {
+/// Reports each mismatch with its tree and, for a digest, its key: the names of guarded rows must not reach a log.
+pub(crate) fn check(
+    view: &dyn Snapshot,
+    mut report: impl FnMut(Tree, &[u8], &str),
+) -> Result<(), StoreError> {
     let (mut digests, mut entries) = (BTreeMap::<_, RangeDigest>::new(), 0_i64);
     let mut cursor = Cursor::all(Tree::Tables);
     while !cursor.is_done() {
         for row in cursor.next_page_of(view, MAX_PAGE)? {
             if !is_sound(&row) {
-                report.add(Tree::Tables, &[], "a row cannot be read");
+                report(Tree::Tables, &[], "a row cannot be read");
             }
             let Some(indexed) = decode_row(&row).and_then(|(name, version)| Indexed::of(&name, &version))
             else {
@@ -23,7 +26,7 @@ pub(crate) fn check(view: &dyn Snapshot, report: &mut CheckReport) -> Result<(),
             for key in indexed.keys {
                 match view.get(Tree::TableIndex, &key)? {
                     Some(_) => entries += 1,
-                    None => report.add(Tree::TableIndex, &[], "a row is missing"),
+                    None => report(Tree::TableIndex, &[], "a row is missing"),
                 }
             }
             for length in 1..=DEPTH {
@@ -38,13 +41,13 @@ pub(crate) fn check(view: &dyn Snapshot, report: &mut CheckReport) -> Result<(),
             if key.first() != Some(&DIGEST) {
                 entries -= 1;
             } else if digests.remove(&key).is_none_or(|digest| Some(digest) != decode_digest(&row)) {
-                report.add(Tree::TableIndex, &key, "the digest does not match the rows");
+                report(Tree::TableIndex, &key, "the digest does not match the rows");
             }
         }
     }
-    digests.keys().for_each(|key| report.add(Tree::TableIndex, key, "the digest is missing"));
+    digests.keys().for_each(|key| report(Tree::TableIndex, key, "the digest is missing"));
     if entries != 0 {
-        report.add(Tree::TableIndex, &[], &format!("{} rows belong to no row of a table", -entries));
+        report(Tree::TableIndex, &[], &format!("{} rows belong to no row of a table", -entries));
     }
     Ok(())
 }

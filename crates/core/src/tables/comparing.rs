@@ -5,7 +5,7 @@
 
 use super::{
     Audience, Change, Floors, Rows, Spec, Version,
-    change::{gone, is_covered, read_floors, write_floors},
+    floor::{gone, is_covered, read_floors, write_floors},
     rows::{VERSION, merged},
     stored::{self, DEPTH, read_digest, write_digest},
 };

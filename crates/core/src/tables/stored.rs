@@ -2,8 +2,8 @@
 //! what follows from them: the rows by bucket, the digests of the buckets, and the tombstones by time.
 
 use super::{
-    Audience, Change, Floor, Floors, Rows, Spec, Tombstones, Version, Write,
-    change::{dropping, is_covered},
+    Audience, Floor, Floors, Rows, Spec, Tombstones, Version, Write,
+    floor::{dropping, is_covered},
     rows::{VERSION, read_version, write_version},
 };
 use crate::{
@@ -316,11 +316,4 @@ pub fn add_deletions_for_0_3(view: &dyn Snapshot, has: &Rows, reply: &mut Rows) 
 
 pub(super) fn facts_of_0_3(view: &dyn Snapshot) -> Result<Option<Rows>, StoreError> {
     Ok(view.get(Tree::Requests, FACTS_OF_0_3)?.and_then(|row| Rows::decode(&row)))
-}
-
-/// Moves the rows out of the one row in which 0.3.0 has kept them.
-pub(crate) fn split_facts(staged: &mut Staged) -> Result<(), StoreError> {
-    let rows = facts_of_0_3(staged.committed())?;
-    staged.delete(Tree::Requests, FACTS_OF_0_3.to_vec());
-    Change::from(rows.unwrap_or_default()).stage(staged)
 }
