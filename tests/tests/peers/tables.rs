@@ -86,8 +86,7 @@ fn a_revoked_token_is_dropped_only_when_all_know_and_no_backup_brings_it_back() 
     let backup = fleet.peers[1].path("backup").display().to_string();
     fleet.peers[1].peer.stop().and_then(|()| fleet.peers[1].peer.run(&["state", "backup", &backup])).unwrap();
     revoke(&fleet.peers[0], "revoked");
-    fleet.peers[0].until("it is alone", || Ok(!fleet.ctl(&["peers", "ls"]).contains(fleet.id(1)))).unwrap();
-    std::thread::sleep(std::time::Duration::from_secs(4));
+    until_logged(&fleet, "keeping the tombstones");
     assert!(stored(&mut fleet.peers[0]).contains("token/revoked"), "the other writer does not know yet");
 
     fleet.peers.iter_mut().for_each(|peer| peer.peer.start().unwrap());

@@ -18,14 +18,16 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 impl Tables {
     pub(super) async fn drop_tombstones(&self) {
+        let mut has_told = false;
         loop {
             tokio::time::sleep((self.tombstone_age / 2).max(PAUSE)).await;
             // If this fails, the next round tries again.
-            _ = self.drop_what_is_due().await;
+            _ = self.drop_what_is_due(&mut has_told).await;
         }
     }
 
-    async fn drop_what_is_due(&self) -> Result<(), ApiError> {
+    /// `has_told` is whether the log says already that tombstones are kept.
+    async fn drop_what_is_due(&self, has_told: &mut bool) -> Result<(), ApiError> {
         let roster = &self.roster;
         roster.check_may_write()?;
         let is_in_touch = roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind);
@@ -56,7 +58,10 @@ impl Tables {
         if is_safe {
             self.consensus.change_tables(Change { floors, ..Change::default() }).await?;
             tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
+        } else if !*has_told {
+            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
         }
+        *has_told = !is_safe;
         Ok(())
     }
 
