@@ -10,4 +10,4 @@ mod survey;
 pub(crate) use pieces::{Pieces, pieces};
 pub(crate) use selection::Selection;
 pub(crate) use source::Source;
-pub(crate) use survey::survey;
+pub(crate) use survey::{Survey, survey};

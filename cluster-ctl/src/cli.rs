@@ -9,7 +9,7 @@ mod search_args;
 pub(crate) use add_args::{AddArgs, ImportArgs, SelectionArgs};
 pub(crate) use hidden_text::HiddenText;
 pub(crate) use operator_args::{AuditArgs, GetArgs, HistoryCommand, TokenCommand};
-pub(crate) use pin_args::{PinAddArgs, PinCommand, PinUpdateArgs, WaitArgs};
+pub(crate) use pin_args::{PinAddArgs, PinCommand, PinEditArgs, PinUpdateArgs, WaitArgs};
 pub(crate) use search_args::{OrderArg, SearchArgs};
 
 use clap::{Args, Parser, Subcommand};
@@ -28,8 +28,8 @@ pub(crate) struct Cli {
 /// Flags of all commands.
 #[derive(Debug, Args)]
 pub(crate) struct GlobalArgs {
-    /// Comma-separated list of REST API addresses; the first peer that answers is used
-    #[arg(short = 'l', long, value_name = "multiaddr", default_value = "/ip4/127.0.0.1/tcp/9094")]
+    /// Comma-separated list of REST API addresses or URLs; the first peer that answers is used
+    #[arg(short = 'l', long, value_name = "multiaddr|URL", default_value = "/ip4/127.0.0.1/tcp/9094")]
     pub(crate) host: String,
     /// Cluster secret (32 bytes in hexadecimal); only needed for hosts that end in /p2p/<peer ID>
     #[arg(long, value_name = "hex", default_value = "", hide_default_value = true)]
@@ -56,7 +56,7 @@ pub(crate) struct GlobalArgs {
     /// Print to standard error which hosts are tried
     #[arg(short = 'd', long)]
     pub(crate) debug: bool,
-    /// Basic authentication: <user>[:<password>]; implies --https unless --force-http
+    /// Basic authentication: <user>[:<password>]; implies --https for other machines unless --force-http
     #[arg(
         long,
         value_name = "credentials",
@@ -200,7 +200,11 @@ pub(crate) enum Command {
 #[derive(Debug, Subcommand)]
 pub(crate) enum PeersCommand {
     /// List the peers and their IPFS daemons
-    Ls,
+    Ls {
+        /// Also list the peers that have fallen silent
+        #[arg(short = 'a', long)]
+        all: bool,
+    },
     /// Print a secret word with which a new machine joins
     ///
     /// There, run "cluster-service init --join" with the word, and then "cluster-service daemon".
@@ -226,7 +230,7 @@ pub(crate) enum PeersCommand {
     /// The drain goes on across restarts. Run the command again to see how far it is.
     Drain {
         /// The peer to empty
-        #[arg(value_name = "peer ID")]
+        #[arg(value_name = "peer ID|name")]
         peer: String,
         /// Wait until the peer is safe to switch off
         #[arg(long)]
@@ -235,7 +239,7 @@ pub(crate) enum PeersCommand {
     /// End a drain, so that the peer gets pins again
     Undrain {
         /// The peer
-        #[arg(value_name = "peer ID")]
+        #[arg(value_name = "peer ID|name")]
         peer: String,
     },
     /// Remove a peer from the cluster
@@ -249,7 +253,7 @@ pub(crate) enum PeersCommand {
     /// With CRDT, it needs --forget. Run it on one peer: all stop trusting the removed one.
     Rm {
         /// The peer to remove
-        #[arg(value_name = "peer ID")]
+        #[arg(value_name = "peer ID|name")]
         peer: String,
         /// Stop trusting the peer and refuse its connections until it is added again; its pins are reallocated
         #[arg(long)]
@@ -261,13 +265,13 @@ pub(crate) enum PeersCommand {
     /// Make a member a voter (Raft)
     Promote {
         /// The member
-        #[arg(value_name = "peer ID")]
+        #[arg(value_name = "peer ID|name")]
         peer: String,
     },
     /// Make a member a learner, which does not vote (Raft)
     Demote {
         /// The member
-        #[arg(value_name = "peer ID")]
+        #[arg(value_name = "peer ID|name")]
         peer: String,
     },
 }

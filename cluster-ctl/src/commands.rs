@@ -5,6 +5,7 @@ mod add;
 mod health;
 mod history;
 mod parse;
+mod peer_names;
 mod peers;
 mod pin_many;
 mod pin_options;
@@ -56,7 +57,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
     match command {
         Command::Id => peers::id(session).await,
         Command::Add(args) => add::add(session, *args).await,
-        Command::Get(args) => crate::get::get(session, args).await,
+        Command::Get(args) => crate::get::get(session, &parse::parse_path(&args.path)?, &args).await,
         Command::Token(command) => access::token(session, command).await,
         Command::Audit(args) => access::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,

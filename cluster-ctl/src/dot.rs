@@ -144,7 +144,7 @@ fn write_node(
 
 /// Escapes text for a label, which Graphviz reads as HTML.
 fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    crate::text::plain(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 /// Shortens an ID to its first two and last six characters.

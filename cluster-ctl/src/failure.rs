@@ -1,6 +1,6 @@
 //! Failures of commands, and how they are printed (reference/cluster-ctl.md#exit-codes-and-errors).
 
-use crate::{exit::Exit, output::Output, remedy};
+use crate::{exit::Exit, output::Output, remedy, text::plain};
 use cluster_client::{ClientError, api_types::Error};
 use std::{fmt::Display, io, process::ExitCode};
 
@@ -84,14 +84,16 @@ fn error_object(error: &ClientError) -> Error {
     Error { code, message: message + remedy::for_connection(error).unwrap_or_default() }
 }
 
-/// Writes a line to standard error. Ignores errors, because there is nowhere to report them.
+/// Writes lines to standard error. Ignores errors, because there is nowhere to report them.
 pub(crate) fn eprint_line(text: &dyn Display) {
     use io::Write;
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    let _ = text.to_string().split('\n').try_for_each(|line| writeln!(io::stderr(), "{}", plain(line)));
 }
 
 impl crate::text::Text for Error {
     fn write_text(&self, out: &mut dyn io::Write) -> io::Result<()> {
-        writeln!(out, "An error occurred:\n  Code: {}\n  Message: {}", self.code, self.message)
+        writeln!(out, "An error occurred:")?;
+        writeln!(out, "  Code: {}", self.code)?;
+        writeln!(out, "  Message: {}", self.message)
     }
 }

@@ -1,96 +1,120 @@
 //! `get`: fetches content block by block, checks each against its CID, and writes files or a CAR file
 //! (reference/cluster-ctl.md#get).
 
+mod attributes;
 mod blocks;
 mod car;
 mod files;
+mod interruption;
+mod plan;
+mod staging;
 
-use crate::{
-    cli::GetArgs,
-    failure::{Failure, eprint_line},
-    session::Session,
-};
+use crate::{cli::GetArgs, descriptors::is_descriptor, failure::Failure, session::Session, text::plain};
 use blocks::Blocks;
 use cluster_client::{IpfsPath, parse_cid};
 use cluster_unixfs::{
     LongCid, cid_format,
     read::{Resolver, Step},
 };
+use files::Tree;
+use plan::Plan;
+use staging::Staging;
 use std::{
     fmt::Display,
-    fs::{self, File},
+    fs::File,
     io::{self, BufWriter, Write},
-    path::{Path, PathBuf},
+    os::unix::fs::FileTypeExt,
+    path::Path,
 };
 
 fn failed(problem: impl Display) -> Failure {
-    Failure::client("getting", problem)
+    Failure::client("getting", plain(&problem.to_string()))
 }
 
 fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| failed(format!("cannot write {}: {error}", path.display()))
 }
 
-pub(crate) async fn get(session: &mut Session, args: GetArgs) -> Result<(), Failure> {
-    let text = args.path.trim_start_matches("ipfs://").trim_start_matches("/ipfs/").trim_end_matches('/');
-    let (root, below) = text.split_once('/').unwrap_or((text, ""));
-    let root = parse_cid(root).map_err(|error| match IpfsPath::parse(&args.path) {
-        Ok(_) => failed("only a CID can be verified: resolve the name first"),
-        Err(_) => Failure::client("parsing CID", error),
-    })?;
-    let last = text.rsplit('/').next().unwrap_or(text);
-    let path =
-        args.output.unwrap_or_else(|| PathBuf::from(format!("{last}{}", if args.car { ".car" } else { "" })));
-    let is_stdout = path == Path::new("-");
-    if !is_stdout {
-        check_free(&path, args.force)?;
+pub(crate) async fn get(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> Result<(), Failure> {
+    let Session { client, output } = session;
+    let parts = Vec::from_iter(wanted.as_str().split('/').skip(1));
+    let [namespace, root, below @ ..] = &parts[..] else { return Err(failed("the path names nothing")) };
+    let name = below.last().unwrap_or(root);
+    let name = format!("{name}{}", if args.car { ".car" } else { "" });
+    if matches!(name.as_str(), "." | "..") {
+        return Err(failed("the path ends with no name"));
     }
-    let blocks = Blocks::new(&session.client, session.output.progress().count_download());
-    let target = resolve(&blocks, cid_format::lengthen(&root), below).await?;
-    if is_stdout {
-        let mut out = BufWriter::new(io::stdout());
-        match args.car {
-            true => car::write(&blocks, target, &mut out).await?,
-            false => files::write_content(&blocks, target, &mut out).await?,
+    let root = match *namespace {
+        "ipns" => {
+            let link = IpfsPath::parse(&format!("/ipns/{root}")).map_err(failed)?;
+            let cid = client.resolve(&link).await?.cid;
+            output.note(&format!(
+                "the peer says that {root} is {cid}; what is fetched is checked against that CID"
+            ));
+            parse_cid(&cid)
         }
-        return Ok(out.flush()?);
-    }
-    // The content appears at its path only when it is whole.
-    let parent = path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-    let unfinished =
-        tempfile::Builder::new().prefix(".unfinished-").tempdir_in(parent).map_err(cannot_write(&path))?;
-    let written = unfinished.path().join("content");
-    let done = match args.car {
-        true => {
-            let mut out = BufWriter::new(File::create_new(&written).map_err(cannot_write(&path))?);
-            car::write(&blocks, target, &mut out).await.and_then(|()| Ok(out.flush()?))
-        }
-        false => files::write_tree(&blocks, target, &written).await,
+        _ => parse_cid(root),
     };
-    done?;
-    check_free(&path, args.force)?;
-    fs::rename(&written, &path).map_err(cannot_write(&path))?;
-    session.output.progress().end();
-    eprint_line(&format!("wrote {}, verified", path.display()));
+    let blocks = Blocks::new(client, output.progress().count_download());
+    let target = resolve(&blocks, cid_format::lengthen(&root.map_err(failed)?), &below.join("/")).await?;
+    let path = args.output.as_deref().unwrap_or(Path::new(&name));
+    if let Some(stream) =
+        args.output.as_deref().map(open_stream).transpose().map_err(cannot_write(path))?.flatten()
+    {
+        return write_stream(&blocks, target, args.car, stream).await;
+    }
+    let plan = Plan::make(&blocks, target, (path, &name), args).await?;
+    let notes = interruption::guard(fetch(&blocks, &plan, args)).await?;
+    output.progress().end();
+    notes.iter().for_each(|note| output.note(note));
+    output.note(&format!("wrote {}, verified", plan.root.display()));
     Ok(())
 }
 
-fn check_free(path: &Path, force: bool) -> Result<(), Failure> {
-    let shown = path.display();
-    match fs::symlink_metadata(path) {
-        Ok(found)
-            if found.is_dir() && fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none()) =>
-        {
-            Ok(())
-        }
-        Ok(found) if found.is_dir() => {
-            Err(failed(format!("the folder {shown} is not empty: give a new path with -o")))
-        }
-        Ok(_) if !force => {
-            Err(failed(format!("{shown} exists: give another path with -o, or replace it with --force")))
-        }
-        Ok(_) | Err(_) => Ok(()),
+/// Opens `path` if it is something to write into, and not to replace.
+fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
+    if path == Path::new("-") || path == Path::new("/dev/stdout") {
+        return Ok(Some(Box::new(io::stdout())));
     }
+    let Ok(kind) = path.metadata().map(|found| found.file_type()) else { return Ok(None) };
+    if kind.is_fifo() || kind.is_char_device() || (kind.is_file() && is_descriptor(path)) {
+        return Ok(Some(Box::new(File::options().append(true).open(path)?)));
+    }
+    Ok(None)
+}
+
+async fn write_stream(
+    blocks: &Blocks<'_>,
+    cid: LongCid,
+    as_car: bool,
+    out: impl Write,
+) -> Result<(), Failure> {
+    let mut out = BufWriter::new(out);
+    match as_car {
+        true => car::write(blocks, cid, &mut out).await?,
+        false => files::write_content(blocks, cid, &mut out).await?,
+    }
+    Ok(out.flush()?)
+}
+
+/// Fetches all, and only then puts it in its place. Returns what the user should know.
+async fn fetch(blocks: &Blocks<'_>, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
+    let (mut staging, mut tree) = (Staging::default(), Tree::default());
+    let entries = plan.new.iter().map(|(cid, path)| {
+        Ok(files::Entry { cid: *cid, staged: staging.place_for(path)?, path: path.clone() })
+    });
+    let entries: Vec<_> = entries.collect::<Result<_, Failure>>()?;
+    match &entries[..] {
+        [entry] if args.car => {
+            let file = File::create_new(&entry.staged).map_err(cannot_write(&entry.path))?;
+            write_stream(blocks, entry.cid, true, file).await?;
+        }
+        _ => tree.write(blocks, entries.clone()).await?,
+    }
+    entries.iter().try_for_each(|entry| staging::put_in_place(entry, args.force))?;
+    // Removing it changes the time of the folder around it.
+    drop(staging);
+    Ok(tree.finish(&plan.filled))
 }
 
 async fn resolve(blocks: &Blocks<'_>, root: LongCid, path: &str) -> Result<LongCid, Failure> {

@@ -3,13 +3,16 @@
 mod add;
 mod cli;
 mod commands;
+mod descriptors;
 mod domains;
 mod dot;
 mod exit;
 mod failure;
 mod get;
+mod hosts;
 #[cfg(feature = "libp2p")]
 mod libp2p;
+mod link;
 mod output;
 mod pin_list;
 mod program;

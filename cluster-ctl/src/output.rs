@@ -1,9 +1,15 @@
 //! Standard output, as JSON or text (reference/cluster-ctl.md#json-output, reference/cluster-ctl.md#text-output).
 
-use crate::{progress::Progress, text::Text};
-use cluster_client::api_types::json;
+use crate::{
+    progress::Progress,
+    text::{Text, plain, write_plain},
+};
+use cluster_client::api_types::{core::text::is_command, json};
 use serde::Serialize;
-use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
+use std::{
+    fmt::Display,
+    io::{self, BufWriter, IsTerminal, StdoutLock, Write},
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Encoding {
@@ -45,7 +51,7 @@ impl Output {
     pub(crate) fn object<T: Serialize + Text>(&mut self, object: &T) -> io::Result<()> {
         self.on_object();
         match self.encoding {
-            Encoding::Text => object.write_text(&mut self.out)?,
+            Encoding::Text => write_plain(object, &mut self.out)?,
             Encoding::Json => self.json(object)?,
         }
         if self.live { self.out.flush() } else { Ok(()) }
@@ -56,8 +62,8 @@ impl Output {
         let Self { encoding, out, live, progress } = self;
         progress.suspend(|| {
             match encoding {
-                Encoding::Text => object.write_text(out)?,
-                Encoding::Json => write_json(out, object)?,
+                Encoding::Text => write_plain(object, out)?,
+                Encoding::Json => write_json(out, object, *live)?,
             }
             if *live { out.flush() } else { Ok(()) }
         })
@@ -67,11 +73,11 @@ impl Output {
     pub(crate) fn line<T: Serialize + Text>(&mut self, object: &T) -> io::Result<()> {
         self.on_object();
         match self.encoding {
-            Encoding::Text => object.write_text(&mut self.out)?,
+            Encoding::Text => write_plain(object, &mut self.out)?,
             Encoding::Json => {
                 let mut bytes = Vec::new();
                 json::to_line(object, &mut bytes).map_err(io::Error::other)?;
-                self.out.write_all(&bytes)?;
+                write_encoded(&mut self.out, &bytes, self.live)?;
             }
         }
         self.out.flush()
@@ -81,7 +87,7 @@ impl Output {
     pub(crate) fn array<T: Serialize + Text>(&mut self, objects: &[T]) -> io::Result<()> {
         self.progress.end();
         match self.encoding {
-            Encoding::Text => objects.iter().try_for_each(|o| o.write_text(&mut self.out)),
+            Encoding::Text => objects.iter().try_for_each(|o| write_plain(o, &mut self.out)),
             Encoding::Json => self.json(objects),
         }
     }
@@ -89,6 +95,13 @@ impl Output {
     pub(crate) fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.progress.end();
         self.out.write_all(bytes)
+    }
+
+    /// Writes a line to standard error, after all that was printed before.
+    pub(crate) fn note(&mut self, text: &dyn Display) {
+        // A failure shows again at the last flush.
+        _ = self.out.flush();
+        self.progress.suspend(|| _ = writeln!(io::stderr(), "{}", plain(&text.to_string())));
     }
 
     pub(crate) fn is_json(&self) -> bool {
@@ -100,12 +113,23 @@ impl Output {
     }
 
     fn json<T: Serialize + ?Sized>(&mut self, value: &T) -> io::Result<()> {
-        write_json(&mut self.out, value)
+        write_json(&mut self.out, value, self.live)
     }
 }
 
-fn write_json<T: Serialize + ?Sized>(out: &mut dyn Write, value: &T) -> io::Result<()> {
+fn write_json<T: Serialize + ?Sized>(out: &mut dyn Write, value: &T, is_terminal: bool) -> io::Result<()> {
     let mut bytes = Vec::new();
     json::to_indented(value, &mut bytes).map_err(io::Error::other)?;
-    out.write_all(&bytes)
+    write_encoded(out, &bytes, is_terminal)
+}
+
+/// JSON leaves some letters as they are that a terminal obeys. Programs get the bytes of Go IPFS Cluster.
+fn write_encoded(out: &mut dyn Write, json: &[u8], is_terminal: bool) -> io::Result<()> {
+    if !is_terminal {
+        return out.write_all(json);
+    }
+    String::from_utf8_lossy(json).chars().try_for_each(|letter| match letter > '~' && is_command(letter) {
+        true => write!(out, "\\u{:04x}", u32::from(letter)),
+        false => write!(out, "{letter}"),
+    })
 }

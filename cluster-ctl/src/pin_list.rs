@@ -7,12 +7,12 @@ mod header;
 mod json;
 mod line_ends;
 mod lines;
-mod link;
 mod row;
 mod table;
 
 pub(crate) use entry::{Entries, Entry, Listed};
 
+use crate::link;
 use cluster_client::api_types::core::text::TextReader;
 use entry::{ListError, is_comment, is_filler};
 use header::Header;

@@ -1,5 +1,6 @@
 //! The progress line for long-running commands. It is drawn on standard error, and only if that is a terminal.
 
+use crate::text::plain;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::time::Duration;
 use tokio::task::JoinHandle;
@@ -49,7 +50,7 @@ impl Progress {
     /// Sets the message that tells the user what the command is waiting for.
     pub(crate) fn set_message(&self, text: impl Into<String>) {
         self.bar.set_style(style(WAITING));
-        self.bar.set_message(text.into());
+        self.bar.set_message(plain(&text.into()).into_owned());
     }
 
     /// Increments the count of received objects, which is shown when stdout is redirected.

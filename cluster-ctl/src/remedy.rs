@@ -53,6 +53,15 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
         ClientError::Server(error) if error.message == "crdt consensus component cannot remove peers" => {
             Some("`peers rm --forget` removes a peer for good, on all peers")
         }
+        ClientError::Server(error) if error.message.contains("not enough peers to allocate") => Some(
+            "the replication factor asks for more peers than are running and have space: lower it, or see `peers ls --all` \
+             and `health metrics freespace`",
+        ),
+        ClientError::Server(error) if matches!(error.code, 414 | 431) => Some(TOO_LONG),
+        ClientError::Request(error) if error.to_string() == "uri too long" => Some(TOO_LONG),
         _ => None,
     }
 }
+
+const TOO_LONG: &str = "the name and the metadata are too large: they travel in the URL, which the peer's max_header_bytes \
+    limits to about 8 KiB by default. Pin without them, and set them with `pin edit`";

@@ -4,13 +4,16 @@
 use crate::{cli::HiddenText, libp2p::AnyConnector};
 use crate::{
     cli::{Consistency, GlobalArgs},
-    domains::hosts_at,
     failure::Failure,
+    hosts::Hosts,
     output::Output,
     remedy,
     text::Text,
 };
-use cluster_client::{BuildError, CertificateCheck, Client, Connector, Credentials, Host, HostError, Lines};
+use cluster_client::{
+    BuildError, CertificateCheck, Client, Connector, ContactProblem, Credentials, Host, HostError, Lines,
+    TlsProblem,
+};
 #[cfg(feature = "libp2p")]
 use cluster_client::{
     ReqwestConnector,
@@ -18,6 +21,8 @@ use cluster_client::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 use std::time::Duration;
+
+const PROBE_LIMIT: Duration = Duration::from_secs(5);
 
 /// The API client and the output for the current command.
 pub(crate) struct Session {
@@ -40,16 +45,24 @@ impl Session {
 
 /// Creates the client from the global flags (reference/cluster-ctl.md#global-flags).
 pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
-    let hosts = hosts(&global.host).await?;
+    let Hosts { list: hosts, url } = Hosts::parse(&global.host).await?;
     if global.debug {
         let list: Vec<String> = hosts.iter().map(Host::to_string).collect();
         eprintln!("debug: hosts will be tried in this order: {}", list.join(", "));
     }
-    // With a password, use HTTPS unless plain HTTP is requested.
     let token = global.token.as_ref().map(|token| token.trim()).filter(|token| !token.is_empty());
-    let has_secret = token.map_or(!global.basic_auth.is_empty(), |_| !hosts.iter().all(is_safe_without_tls));
-    let https = (global.https || (has_secret && !global.force_http))
-        .then_some(if global.no_check_certificate { CertificateCheck::Off } else { CertificateCheck::Full });
+    let needs_tls = match &url {
+        Some((is_https, _)) => *is_https,
+        None if global.force_http || (token.is_none() && global.basic_auth.is_empty()) => false,
+        None if !hosts.iter().all(is_safe_without_tls) => true,
+        // Scripts rely on a password meaning HTTPS, where the peer offers that.
+        None => token.is_none() && !global.https && offers_tls(&hosts).await,
+    };
+    let https = (global.https || needs_tls).then_some(if global.no_check_certificate {
+        CertificateCheck::Off
+    } else {
+        CertificateCheck::Full
+    });
     let timeout = (global.timeout > 0).then(|| Duration::from_secs(global.timeout));
     let mut builder = Client::builder(hosts.clone());
     if hosts.iter().any(|host| matches!(host, Host::Libp2p { .. })) {
@@ -57,6 +70,9 @@ pub(crate) async fn connect(global: &GlobalArgs) -> Result<Client, Failure> {
     }
     if let Some(check) = https {
         builder = builder.https(check);
+    }
+    if let Some((_, path)) = &url {
+        builder = builder.path_prefix(path);
     }
     if let Some(timeout) = timeout {
         builder = builder.timeout(timeout);
@@ -87,16 +103,19 @@ fn is_safe_without_tls(host: &Host) -> bool {
     }
 }
 
-/// Parses the `--host` list, expanding each `/dnsaddr` entry to the hosts it resolves to.
-async fn hosts(list: &str) -> Result<Vec<Host>, Failure> {
-    let mut hosts = Vec::new();
-    for text in list.split(',') {
-        match hosts_at(text).await? {
-            None => hosts.push(Host::parse(text).map_err(host_failure)?),
-            Some(named) => hosts.extend(named),
+/// Returns whether the first of the `hosts` that listens speaks TLS. No password is sent.
+async fn offers_tls(hosts: &[Host]) -> bool {
+    for host in hosts.iter().filter(|host| matches!(host, Host::Tcp(_) | Host::Dns { .. })) {
+        let probe = Client::builder(vec![host.clone()]).https(CertificateCheck::Off).timeout(PROBE_LIMIT);
+        let Ok(probe) = probe.build().await else { continue };
+        match probe.version().await {
+            Err(error) if error.contact_problem() == Some(ContactProblem::Refused) => {}
+            outcome => {
+                return outcome.err().and_then(|error| error.tls_problem()) != Some(TlsProblem::PlainHttp);
+            }
         }
     }
-    Ok(hosts)
+    false
 }
 
 /// Creates the connector for libp2p hosts. It uses the cluster secret, if one is given.
@@ -139,8 +158,4 @@ async fn libp2p_connector(
         "creating API client",
         "this cluster-ctl was built without libp2p, which a host that ends in /p2p/<peer ID> needs",
     ))
-}
-
-fn host_failure(error: HostError) -> Failure {
-    Failure::client("parsing host multiaddress", error)
 }

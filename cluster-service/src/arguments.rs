@@ -89,6 +89,10 @@ pub(crate) struct InitArguments {
     /// Ask for the cluster secret instead of making a new one
     #[arg(long, short = 's')]
     custom_secret: bool,
+    /// Protect the REST API, the Pinning Service API and the IPFS proxy with the user:password lines of this file, or
+    /// with - of standard input
+    #[arg(long, value_name = "file|-", conflicts_with = "source_url")]
+    credentials_file: Option<PathBuf>,
     /// Peers to trust and connect to: multiaddresses ending in /p2p/<peer ID>, comma separated. With /dnsaddr/<domain>,
     /// the peer connects to the peers of a domain without trusting them
     #[arg(long, value_name = "multiaddrs", default_value = "", hide_default_value = true)]
@@ -318,6 +322,7 @@ impl InitArguments {
             public,
             format,
             custom_secret,
+            credentials_file,
             peers,
             join,
             force,
@@ -337,6 +342,7 @@ impl InitArguments {
             random_ports,
             force,
             custom_secret,
+            credentials_file,
             source_url,
             join,
         })

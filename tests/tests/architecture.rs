@@ -12,7 +12,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("unixfs", &[]),
     ("xsalsa20", &[]),
     ("runtime", &["core"]),
-    ("names", &["runtime", "core"]),
+    ("names", &["unixfs", "runtime", "core"]),
     ("api-types", &["core"]),
     ("datastore", &["runtime", "core"]),
     ("net-common", &["unixfs", "core"]),

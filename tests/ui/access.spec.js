@@ -1,6 +1,8 @@
+import { once } from "node:events";
+import { createServer, request } from "node:http";
 import { expect } from "@playwright/test";
 import { PASSWORD, USER } from "./cluster.js";
-import { button, HOSTILE, link, row, signIn, test, title } from "./fixtures.js";
+import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("signs in and out by keyboard, and says when the password is wrong", async ({ page, peer }) => {
   const response = await page.goto(`${peer.url}/ui/`);
@@ -67,10 +69,10 @@ test("a token sees only what it may do, is named in the audit log, and ends when
   await expect(guest.getByRole("main").getByRole("button")).toHaveCount(0);
 
   await link(page, "Audit").click();
-  await expect(row(page, HOSTILE)).toContainText(USER);
+  await expect(row(page, SHOWN)).toContainText(USER);
   await page.getByLabel("Search").fill("ci@build");
   await page.keyboard.press("Enter");
-  await expect(row(page, HOSTILE)).toBeHidden();
+  await expect(row(page, SHOWN)).toBeHidden();
   await expect(row(page, "renamed")).toContainText("ci@build (token)");
 
   await link(page, "Tokens").click();
@@ -85,4 +87,25 @@ test("a token that may only pin gets only the view Add", async ({ page, peer }) 
   await signIn(page, peer, "", token);
   await expect(title(page)).toHaveText("Add");
   await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Add"]);
+});
+
+test("works behind a proxy that knows its users by a cookie", async ({ page, peer }) => {
+  const proxy = createServer((asked, answer) => {
+    if (asked.url === "/enter") return answer.writeHead(302, { "Set-Cookie": "user=ann", Location: "/" }).end();
+    if (asked.headers.cookie !== "user=ann") return answer.writeHead(403).end();
+    const passed = request(`${peer.url}${asked.url}`, { method: asked.method, headers: asked.headers }, (reply) =>
+      reply.pipe(answer.writeHead(reply.statusCode ?? 502, reply.headers)),
+    );
+    return asked.pipe(passed.on("error", () => answer.destroy()));
+  }).listen(0, "127.0.0.1");
+  await once(proxy, "listening");
+  try {
+    await page.goto(`http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (proxy.address()).port}/enter`);
+    await page.getByLabel("User").fill(USER);
+    await page.getByLabel("Password").fill(PASSWORD);
+    await page.keyboard.press("Enter");
+    await expect(title(page)).toHaveText("Nothing is pinned yet");
+  } finally {
+    proxy.close().closeAllConnections();
+  }
 });

@@ -1,13 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, HOSTILE, link, signIn, test } from "./fixtures.js";
+import { button, HOSTILE, link, SHOWN, signIn, test } from "./fixtures.js";
 
 /** Confirms the upload, and returns the link to it. @param {import("@playwright/test").Page} page @param {string} name */
 async function addAs(page, name) {
   await page.getByLabel("Name").fill(name);
   await button(page, "Add and pin").click();
-  const result = page.getByRole("listitem").filter({ hasText: name });
+  const result = page.getByRole("listitem").filter({ hasText: name.replace(HOSTILE, SHOWN) });
   return new URL((await result.getByRole("link", { name: "Open in gateway" }).getAttribute("href")) ?? "");
 }
 
@@ -51,5 +51,40 @@ test("adds picked and dropped files and folders, and links to the gateway", asyn
   await page.unrouteAll();
   await page.getByLabel("Minimum copies").fill("5");
   await button(page, "Add and pin").click();
-  await expect(page.getByRole("status")).toContainText(/Nothing was added.*not enough/);
+  await expect(page.getByRole("status")).toContainText(/Nothing was added.*not enough peers for 5 copies: 1 can/);
+});
+
+test("hidden files are left out and listed, and can be taken in", async ({ page, peer }, info) => {
+  const site = info.outputPath("site");
+  for (const path of ["index.html", ".env", ".git/config", ".well-known/security.txt", "logs/.keep"]) {
+    mkdirSync(dirname(join(site, path)), { recursive: true });
+    writeFileSync(join(site, path), path);
+  }
+  await signIn(page, peer, "add");
+  await page.getByLabel("Choose a folder").setInputFiles(site);
+  await expect(page.getByRole("group", { name: "Hidden files" })).toContainText(/4 hidden.*site\/\.env.*site\/\.git/);
+  await page.getByLabel("site/.well-known").check();
+  const url = await addAs(page, "site");
+  const paths = ["index.html", ".well-known/security.txt", "logs/", ".env", ".git/config", "logs/.keep"];
+  const codes = await Promise.all(paths.map(async (path) => (await fetch(`${url}/${path}`)).status));
+  expect(codes).toEqual([200, 200, 200, 404, 404, 404]);
+});
+
+test("a file that is uploaded again keeps its options, and the link has the gateway's address", async ({
+  page,
+  cluster,
+}) => {
+  const peer = await cluster.grow("alpha", undefined, { CLUSTER_GATEWAYURL: "https://files.example/ipfs/" });
+  const options = { "cid-version": "0", "replication-min": "1", "replication-max": "3", "meta-owner": "sales" };
+  const cid = await peer.add("report", options, new Blob(["one"]));
+  const file = { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("one") };
+  const kept = { replication_factor_min: 1, replication_factor_max: 3, metadata: { owner: "sales" } };
+  await signIn(page, peer, "add");
+  await page.getByLabel("Choose files").setInputFiles(file);
+  await button(page, "Add and pin").click();
+  await expect(page.getByRole("listitem").filter({ hasText: "report" })).toContainText("pinned already");
+  expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([{ ...kept, name: "report" }]);
+  await page.getByLabel("Choose files").setInputFiles(file);
+  expect((await addAs(page, "renamed")).href).toBe(`https://files.example/ipfs/${cid}?filename=a.txt`);
+  expect(await peer.call("GET", `allocations/${cid}`)).toMatchObject([{ ...kept, name: "renamed" }]);
 });

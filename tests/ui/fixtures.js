@@ -7,6 +7,8 @@ import { Cluster, PASSWORD, USER } from "./cluster.js";
 /** @import { Peer } from "./cluster.js" */
 
 export const HOSTILE = `<img src=x onerror=alert(1)>"'&amp;#?%2F+\u202egpj.exe`;
+/** How the page shows it. */
+export const SHOWN = HOSTILE.replace("\u202e", "\\u{202e}");
 
 /** @type {ReturnType<typeof base.extend<{cluster: Cluster, peer: Peer}>>} */
 export const test = base.extend({

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "@playwright/test";
-import { button, HOSTILE, link, row, signIn, test, title } from "./fixtures.js";
+import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, cluster }) => {
   for (let index = 0; index < 6; index++)
@@ -10,9 +10,9 @@ test("invites a peer, rebalances onto it, and drains it", async ({ page, peer, c
   await button(page, "Invite a peer").click();
   await button(page, "Create invitation").click();
   await expect(page.getByRole("dialog")).toContainText("is a secret");
-  const word = (await page.locator(".copyable code").innerText()).match(/--join (\S+)/)?.[1];
+  const word = await page.locator(".copyable code").first().innerText();
   await button(page, "Done").click();
-  await cluster.grow("beta", word ?? "missing");
+  await cluster.grow("beta", word);
   await expect(row(page, "beta")).toContainText("0 B of");
 
   await button(page, "Rebalance").click();
@@ -48,10 +48,14 @@ test("the verdict follows a peer's death, and a lost connection is shown", async
 
   await other.kill();
   await expect(title(page)).toHaveText("Your content is not safe");
-  await expect(row(page, HOSTILE)).toContainText("Down");
+  await expect(row(page, SHOWN)).toContainText("Down");
   await expect(page.locator(".figures > div", { hasText: "Below their minimum" }).locator("dd")).toHaveText("1");
   await link(page, "Pins").click();
   await expect(row(page, "twice")).toContainText(/Peer silent.*1 of 2/);
+  await page.getByLabel("Status").selectOption("Failed or silent");
+  await page.reload();
+  await expect(row(page, "twice")).toContainText(/Peer silent.*1 of 2/);
+  await page.getByLabel("Status").selectOption("Any status");
 
   await peer.kill();
   await expect(page.getByText("The connection to the peer is lost")).toBeVisible();
@@ -59,4 +63,29 @@ test("the verdict follows a peer's death, and a lost connection is shown", async
   await expect(page.getByText("Live", { exact: true })).toBeVisible();
   await peer.add("afterwards");
   await expect(row(page, "afterwards")).toBeVisible();
+});
+
+test("a figure leads to its pins, and a dead peer is retired in one task", async ({ page, peer, cluster }) => {
+  const lost = await cluster.grow("beta");
+  await cluster.grow("gamma");
+  await peer.add("on beta", { replication: "2", "user-allocations": `${peer.id},${lost.id}` });
+  await peer.add("elsewhere", { replication: "2", "user-allocations": `${peer.id},${cluster.peers[2]?.id}` });
+  await signIn(page, peer);
+  await expect(title(page)).toHaveText("Your content is safe");
+  await lost.kill();
+  await expect(row(page, "beta")).toContainText("Down");
+  await link(page, "With a single copy").click();
+  await expect(row(page, "on beta")).toContainText("1 of 2");
+  await expect(page.locator("tbody a")).toHaveText(["on beta"]);
+
+  await link(page, "Peers").click();
+  await row(page, "beta").getByRole("button", { name: "Retire" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("1 pin counts on it");
+  await button(page, "Replace its copies now").click();
+  await expect(dialog).toContainText("All its copies are replaced");
+  await button(page, "Remove peer").click();
+  await expect(dialog).toContainText(/beta is removed.*Your content is safe\. All 2 pins/);
+  await button(page, "Done").click();
+  await expect(row(page, "beta")).toBeHidden();
 });

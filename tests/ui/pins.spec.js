@@ -1,16 +1,16 @@
 import { expect } from "@playwright/test";
 import { cidOf, USER } from "./cluster.js";
-import { button, HOSTILE, link, row, signIn, test, title } from "./fixtures.js";
+import { button, HOSTILE, link, row, SHOWN, signIn, test, title } from "./fixtures.js";
 
 test("a new pin appears by itself, and is edited, unpinned and brought back", async ({ page, peer }) => {
   await signIn(page, peer, "pins");
   await expect(page.getByText("No pins yet")).toBeVisible();
   const options = { replication: "1", "expire-at": "2099-01-02T03:04:05Z", [`meta-${HOSTILE}`]: HOSTILE };
   const cid = await peer.add(HOSTILE, options);
-  await expect(row(page, HOSTILE)).toContainText("Pinned");
-  await row(page, HOSTILE).getByRole("link").click();
-  await expect(title(page)).toHaveText(HOSTILE);
-  await expect(page.getByRole("definition").filter({ hasText: HOSTILE })).toBeVisible();
+  await expect(row(page, SHOWN)).toContainText("Pinned");
+  await row(page, SHOWN).getByRole("link").click();
+  await expect(title(page)).toHaveText(SHOWN);
+  await expect(page.getByRole("definition").filter({ hasText: SHOWN })).toBeVisible();
   await expect(row(page, USER)).toContainText("add");
 
   const [before] = await peer.call("GET", `allocations/${cid}`);
@@ -39,6 +39,7 @@ test("a new pin appears by itself, and is edited, unpinned and brought back", as
   await peer.call("DELETE", `pins/${cid}`);
   await link(page, "Pins").click();
   await link(page, "Recently unpinned").click();
+  await expect(row(page, "theirs")).toContainText("Still there");
   await row(page, "theirs").getByRole("button", { name: "Restore" }).click();
   await expect(page.getByText("Nothing to restore")).toBeVisible();
 });

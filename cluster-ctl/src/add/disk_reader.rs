@@ -1,11 +1,12 @@
 //! Reads files on a dedicated thread, so that disk reads overlap with the upload.
 
 use super::{Selection, Source};
+use crate::failure::eprint_line;
 use bytes::Bytes;
 use cluster_client::{AddPiece, EntryAttributes};
 use std::{
     fs::{self, File, Metadata},
-    io::{self, Read},
+    io::{self, BufRead, BufReader, Read},
     os::unix::fs::MetadataExt,
     path::Path,
     thread,
@@ -68,9 +69,13 @@ enum Stop {
 impl DiskReader {
     fn source(&self, source: &Source) -> Result<(), Stop> {
         match source {
-            Source::Stdin { name } => {
-                self.send(AddPiece::File { path: name.clone(), attributes: EntryAttributes::default() })?;
-                self.content(&mut io::stdin().lock(), Path::new("standard input"), None)
+            Source::Stdin { name } => self.stream(name, io::stdin().lock(), Path::new("standard input")),
+            // A socket, as from a service manager or ssh, cannot be opened by its path.
+            Source::Stream { path, name } if path == Path::new("/dev/stdin") => {
+                self.stream(name, io::stdin().lock(), path)
+            }
+            Source::Stream { path, name } => {
+                self.stream(name, File::open(path).map_err(|error| with_path(path, error))?, path)
             }
             Source::Disk { path, name } => {
                 for entry in self.selection.walk(path) {
@@ -84,6 +89,15 @@ impl DiskReader {
             }
             Source::Web { .. } => Ok(()),
         }
+    }
+
+    fn stream(&self, name: &[u8], content: impl Read, path: &Path) -> Result<(), Stop> {
+        let mut content = BufReader::new(content);
+        if content.fill_buf().map_err(|error| with_path(path, error))?.is_empty() {
+            eprint_line(&format!("warning: {} is empty, and is added as an empty file", path.display()));
+        }
+        self.send(AddPiece::File { path: name.to_vec(), attributes: EntryAttributes::default() })?;
+        self.content(&mut content, path, None)
     }
 
     fn entry(&self, entry: &DirEntry, name: Vec<u8>) -> Result<(), Stop> {

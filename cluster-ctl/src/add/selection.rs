@@ -38,17 +38,25 @@ impl Selection {
 
     /// Returns `root` and all selected entries below it, sorted by name. A folder comes before its entries.
     pub(crate) fn walk(&self, root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
-        let depth = if self.is_recursive { usize::MAX } else { 0 };
-        let walk = WalkDir::new(root).follow_links(false).follow_root_links(false).max_depth(depth);
-        let walk = walk.sort_by_file_name();
-        walk.into_iter().filter_entry(|entry| entry.depth() == 0 || self.takes(root, entry))
+        self.walk_noting(root, |_| ())
     }
 
-    fn takes(&self, root: &Path, entry: &DirEntry) -> bool {
-        if !self.takes_hidden && entry.file_name().as_encoded_bytes().starts_with(b".") {
-            return false;
-        }
-        let path = entry.path().strip_prefix(root).unwrap_or_else(|_| entry.path());
-        !self.rules.matched(path, entry.file_type().is_dir()).is_ignore()
+    /// Like [`Selection::walk`]. Tells `on_hidden` of each entry that is left out only because it is hidden.
+    pub(crate) fn walk_noting(
+        &self,
+        root: &Path,
+        mut on_hidden: impl FnMut(&Path),
+    ) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
+        let depth = if self.is_recursive { usize::MAX } else { 0 };
+        let walk = WalkDir::new(root).follow_links(false).follow_root_links(false).max_depth(depth);
+        walk.sort_by_file_name().into_iter().filter_entry(move |entry| {
+            let below = entry.path().strip_prefix(root).unwrap_or_else(|_| entry.path());
+            let is_wanted = || !self.rules.matched(below, entry.file_type().is_dir()).is_ignore();
+            let is_hidden = !self.takes_hidden && entry.file_name().as_encoded_bytes().starts_with(b".");
+            if entry.depth() > 0 && is_hidden && is_wanted() {
+                on_hidden(entry.path());
+            }
+            entry.depth() == 0 || (!is_hidden && is_wanted())
+        })
     }
 }

@@ -1,10 +1,11 @@
 //! Classifies the arguments of `add` as local paths, URLs or standard input.
 
-use crate::failure::Failure;
+use crate::{descriptors::is_descriptor, failure::Failure};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 use std::{
     ffi::{OsStr, OsString},
+    os::unix::fs::FileTypeExt,
     path::{Path, PathBuf},
 };
 
@@ -13,6 +14,8 @@ use std::{
 pub(crate) enum Source {
     /// Standard input.
     Stdin { name: Vec<u8> },
+    /// A pipe, or an open file of this process.
+    Stream { path: PathBuf, name: Vec<u8> },
     /// A file, folder or symbolic link.
     Disk { path: PathBuf, name: Vec<u8> },
     /// A file on a web server.
@@ -39,7 +42,12 @@ impl Source {
             None => real_name(&path)
                 .map_err(|error| Failure::client("", format!("{}: {error}", path.display())))?,
         };
-        Ok(Self::Disk { path, name: name.into_encoded_bytes() })
+        let name = name.into_encoded_bytes();
+        if is_descriptor(&path) || path.metadata().is_ok_and(|found| found.file_type().is_fifo()) {
+            let name = if stdin_name.is_empty() { name } else { stdin_name.as_encoded_bytes().to_vec() };
+            return Ok(Self::Stream { path, name });
+        }
+        Ok(Self::Disk { path, name })
     }
 }
 
@@ -64,9 +72,10 @@ mod tests {
     #[test]
     fn the_name_is_the_last_segment() {
         let name = |argument: &str| match Source::parse(argument.as_ref(), "s".as_ref()).unwrap() {
-            Source::Stdin { name } | Source::Disk { name, .. } | Source::Web { name, .. } => {
-                String::from_utf8(name).unwrap()
-            }
+            Source::Stdin { name }
+            | Source::Stream { name, .. }
+            | Source::Disk { name, .. }
+            | Source::Web { name, .. } => String::from_utf8(name).unwrap(),
         };
         let here = std::env::current_dir().unwrap().file_name().unwrap().to_str().unwrap().to_owned();
         for (argument, expected) in [

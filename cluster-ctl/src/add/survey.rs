@@ -1,25 +1,44 @@
 //! Checks all files and folders up front, so that a long upload does not fail halfway through.
 
 use super::{Selection, Source};
-use std::{fs::File, os::unix::fs::FileTypeExt, path::Path};
+use crate::text::plain;
+use std::{
+    fs::File,
+    os::unix::fs::FileTypeExt,
+    path::{Path, PathBuf},
+};
 use walkdir::DirEntry;
 
 /// Maximum number of problems listed in the error message. The rest are only counted.
 const MAX_LISTED: usize = 20;
 
-/// Checks all files and folders to add. Returns their total size in bytes; `None` if it is not known beforehand, as for
-/// standard input.
+/// What is about to be added.
+pub(crate) struct Survey {
+    /// Its size in bytes; `None` if that is not known beforehand, as for standard input.
+    pub(crate) total: Option<u64>,
+    /// What the user may have expected to be added, and is not.
+    pub(crate) notes: Vec<String>,
+}
+
+/// Checks all files and folders to add.
 ///
 /// # Errors
 /// When an entry cannot be read, or is neither a file, a folder nor a symbolic link. The error lists these entries.
-pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option<u64>, String> {
-    let (mut total, mut problems) = (Some(0), Vec::new());
+pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey, String> {
+    let (mut total, mut problems, mut notes) = (Some(0), Vec::new(), Vec::new());
+    let mut hidden = Hidden::default();
     for source in sources {
         let Source::Disk { path, .. } = source else {
             total = None;
             continue;
         };
-        for entry in selection.walk(path) {
+        if let Ok(target) = path.read_link() {
+            let (path, target) = (shown(path), shown(&target));
+            notes.push(format!(
+                "warning: {path} is a symbolic link: only the link is added, not the content of {target}"
+            ));
+        }
+        for entry in selection.walk_noting(path, |path| hidden.add(path)) {
             match entry.map_err(|error| text(path, &error)).and_then(|entry| checked_size(&entry, selection))
             {
                 Ok(bytes) => total = total.map(|total| total + bytes),
@@ -28,7 +47,7 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option
         }
     }
     match problems.len() {
-        0 => Ok(total),
+        0 => Ok(Survey { total, notes: notes.into_iter().chain(hidden.note()).collect() }),
         1 => Err(problems.remove(0)),
         count => {
             let more = count.saturating_sub(MAX_LISTED);
@@ -42,9 +61,39 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Option
     }
 }
 
+/// The hidden entries that are left out. Of those with one name, only the first is named.
+#[derive(Default)]
+struct Hidden {
+    count: u64,
+    named: Vec<PathBuf>,
+}
+
+impl Hidden {
+    fn add(&mut self, path: &Path) {
+        self.count += 1;
+        let has_room = self.named.len() < MAX_LISTED || path.ends_with(".well-known");
+        if has_room && self.named.iter().all(|named| named.file_name() != path.file_name()) {
+            self.named.push(path.to_owned());
+        }
+    }
+
+    fn note(&self) -> Option<String> {
+        let more = self.count - self.named.len() as u64;
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let named = Vec::from_iter(self.named.iter().map(|path| shown(path))).join(", ");
+        (self.count > 0).then(|| {
+            format!("hidden, and left out: {named}{more}. --hidden adds them, except those of --ignore")
+        })
+    }
+}
+
+fn shown(path: &Path) -> String {
+    plain(&path.to_string_lossy()).into_owned()
+}
+
 /// Checks that `entry` can be uploaded. Returns its size if it is a file, and 0 for a folder or symbolic link.
 fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> {
-    let (path, kind) = (entry.path().display(), entry.file_type());
+    let (path, kind) = (shown(entry.path()), entry.file_type());
     if kind.is_dir() {
         if selection.is_recursive() {
             return Ok(0);
@@ -61,7 +110,7 @@ fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> 
     }
     let what = match () {
         () if kind.is_socket() => "a socket",
-        () if kind.is_fifo() => "a named pipe; to add its content, use it as standard input",
+        () if kind.is_fifo() => "a named pipe; to add its content, give it as an argument of its own",
         () => "a device",
     };
     Err(format!("{path} is {what}"))

@@ -6,7 +6,7 @@ use std::{ffi::OsString, path::PathBuf};
 /// Flags of `add`.
 #[derive(Debug, Args)]
 pub(crate) struct AddArgs {
-    /// Files, folders and URLs; - means standard input
+    /// Files, folders, pipes and URLs; - means standard input
     #[arg(value_name = "path")]
     pub(crate) paths: Vec<OsString>,
     #[command(flatten)]
@@ -59,7 +59,7 @@ pub(crate) struct SelectionArgs {
     /// Leave out entries that match the rules in this file
     #[arg(long, value_name = "path")]
     pub(crate) ignore_rules_path: Option<PathBuf>,
-    /// File name for the content of standard input
+    /// File name for the content of standard input or a pipe
     #[arg(long, value_name = "name", default_value = "", hide_default_value = true)]
     pub(crate) stdin_name: OsString,
 }
@@ -70,6 +70,9 @@ pub(crate) struct AddPinArgs {
     /// Name of the pin
     #[arg(short = 'n', long, value_name = "text", default_value = "", hide_default_value = true)]
     pub(crate) name: String,
+    /// Set both replication factors; -1 means every peer
+    #[arg(long, value_name = "count", default_value_t = 0)]
+    pub(crate) replication: i32,
     /// How many peers must hold the pin at least; 0 for the peer's default
     #[arg(long, visible_alias = "rmin", value_name = "count", default_value_t = 0)]
     pub(crate) replication_min: i32,
@@ -82,7 +85,7 @@ pub(crate) struct AddPinArgs {
     /// Metadata as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     pub(crate) metadata: Vec<String>,
-    /// Comma-separated list of peers that are preferred for the allocation
+    /// Comma-separated list of peers, by ID or name, that are preferred for the allocation
     #[arg(
         long,
         visible_alias = "allocs",

@@ -7,15 +7,15 @@ use std::path::PathBuf;
 #[derive(Debug, Args)]
 pub(crate) struct GetArgs {
     /// What to fetch
-    #[arg(value_name = "CID[/path]")]
+    #[arg(value_name = "CID[/path]|link")]
     pub(crate) path: String,
-    /// Where to write it; - for standard output [default: the last part of the path]
+    /// Where to write it; an existing folder is filled; - for standard output [default: the last part of the path]
     #[arg(short = 'o', long, value_name = "path")]
     pub(crate) output: Option<PathBuf>,
     /// Write a CAR file with all its blocks
     #[arg(long)]
     pub(crate) car: bool,
-    /// Replace an existing file
+    /// Replace existing files, and begin even if the disk seems too small
     #[arg(long)]
     pub(crate) force: bool,
 }

@@ -7,10 +7,14 @@ use std::path::PathBuf;
 /// Commands about pins.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PinCommand {
-    /// Pin content, or change the options of a pin
+    /// Pin content
+    ///
+    /// If it is pinned already, all its options are replaced; "pin edit" changes single ones.
     ///
     /// The command returns when the pin is stored. With --wait it returns when the peers have pinned the content.
     Add(PinAddArgs),
+    /// Change some options of a pin, and keep the others
+    Edit(PinEditArgs),
     /// Unpin content
     Rm(PinRmArgs),
     /// Pin content with the options and allocations of an existing pin
@@ -69,7 +73,7 @@ pub(crate) struct PinAddArgs {
     /// How many peers should hold the pin at most; 0 for the peer's default
     #[arg(long, visible_alias = "rmax", value_name = "count", default_value_t = 0)]
     pub(crate) replication_max: i32,
-    /// Comma-separated list of peers that are preferred for the allocation
+    /// Comma-separated list of peers, by ID or name, that are preferred for the allocation
     #[arg(
         long,
         visible_alias = "allocs",
@@ -90,6 +94,40 @@ pub(crate) struct PinAddArgs {
     /// Metadata as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     pub(crate) metadata: Vec<String>,
+    #[command(flatten)]
+    pub(crate) wait: WaitArgs,
+}
+
+/// Flags of `pin edit`.
+#[derive(Debug, Args)]
+pub(crate) struct PinEditArgs {
+    /// The pin
+    #[arg(value_name = "CID")]
+    pub(crate) cid: String,
+    /// Set both replication factors; -1 means every peer, and 0 the peer's default
+    #[arg(short = 'r', long, value_name = "count", conflicts_with_all = ["replication_min", "replication_max"])]
+    pub(crate) replication: Option<i32>,
+    /// How many peers must hold the pin at least
+    #[arg(long, visible_alias = "rmin", value_name = "count")]
+    pub(crate) replication_min: Option<i32>,
+    /// How many peers should hold the pin at most
+    #[arg(long, visible_alias = "rmax", value_name = "count")]
+    pub(crate) replication_max: Option<i32>,
+    /// With a new factor: comma-separated list of peers, by ID or name, that are preferred as further holders
+    #[arg(long, visible_alias = "allocs", value_name = "peers")]
+    pub(crate) allocations: Option<String>,
+    /// Name of the pin; "" removes it
+    #[arg(short = 'n', long, value_name = "text")]
+    pub(crate) name: Option<String>,
+    /// Unpin after this duration, such as 1h30m; "never" removes the expiry
+    #[arg(long, value_name = "duration|never")]
+    pub(crate) expire_in: Option<String>,
+    /// Set a key of the metadata; may be repeated
+    #[arg(long, value_name = "key=value")]
+    pub(crate) metadata: Vec<String>,
+    /// Remove a key of the metadata; may be repeated
+    #[arg(long, value_name = "key")]
+    pub(crate) remove_metadata: Vec<String>,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }

@@ -2,11 +2,12 @@
 
 use super::{
     parse::parse_duration,
-    pin_options::{expire_at, parse_metadata},
+    peer_names::find_peer,
+    pin_options::{expire_at, factors, parse_metadata, report_dropped},
     settle::wait_for,
 };
 use crate::{
-    add::{Pieces, Selection, Source, pieces, survey},
+    add::{Pieces, Selection, Source, Survey, pieces, survey},
     cli::{AddArgs, ImportArgs},
     failure::Failure,
     session::Session,
@@ -14,7 +15,6 @@ use crate::{
 use cluster_client::{
     AddFormat, AddOptions, ClientError, ImportChoices, TrackerStatus, WaitFor,
     api_types::{AddedOutput, PeerText, PinOptions},
-    parse_peer_id,
 };
 use std::time::Duration;
 
@@ -24,18 +24,21 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     if args.paths.is_empty() {
         return Err(Failure::client("", "need at least one path"));
     }
-    let options = options(&args)?;
+    let mut options = options(&args)?;
     let bound = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
     let selection = Selection::new(&args.selection)?;
     let sources: Result<Vec<_>, _> =
         args.paths.iter().map(|path| Source::parse(path, &args.selection.stdin_name)).collect();
     let sources = sources?;
 
+    options.pin.user_allocations = known_peers(session, &args.pin.allocations).await;
+
     session.output.progress().set_message("checking the files");
     let surveyed = (sources.clone(), selection.clone());
     let surveyed = tokio::task::spawn_blocking(move || survey(&surveyed.0, &surveyed.1)).await;
-    let total =
+    let Survey { total, notes } =
         surveyed.map_err(|error| Failure::client("", error))?.map_err(|text| Failure::client("", text))?;
+    notes.iter().for_each(|note| session.output.note(note));
     let sent = session.output.progress().measure(total);
     let Pieces { stream, failure } =
         pieces(sources, &selection, (options.preserve_mode, options.preserve_mtime), sent);
@@ -45,11 +48,12 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
         None => error.into(),
     };
 
-    let mut entries = session.client.add(&options, stream).await.map_err(explained)?;
+    let mut entries = session.client.add_of_size(&options, total, stream).await.map_err(explained)?;
     let mut printer = Printer { args: &args, held: Vec::new() };
     let mut root = None;
     while let Some(entry) = entries.next().await {
-        let entry = entry.map_err(explained)?;
+        let mut entry = entry.map_err(explained)?;
+        report_dropped(&mut session.output, &entry.cid, &std::mem::take(&mut entry.dropped));
         if !entry.cid.is_defined() {
             continue;
         }
@@ -66,7 +70,7 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     }
     session.output.flush()?;
     let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
-    wait(session, cid, args.pin.replication_min, bound).await
+    wait(session, cid, options.pin.replication_factor_min, bound).await
 }
 
 /// Waits until enough peers have pinned the root: as many as its minimum replication factor.
@@ -118,12 +122,23 @@ impl Printer<'_> {
     }
 }
 
+/// Leaves out what names no peer, as Go IPFS Cluster does: some scripts pass lists with empty or broken entries.
+async fn known_peers(session: &mut Session, list: &str) -> Option<Vec<PeerText>> {
+    let mut peers = Vec::new();
+    for text in list.split(',').map(str::trim).filter(|text| !text.is_empty()) {
+        match find_peer(&session.client, text).await {
+            Ok(peer) => peers.push(PeerText::from(&peer)),
+            Err(problem) => {
+                session.output.note(&format!("warning: ignoring a part of --allocations: {problem}"))
+            }
+        }
+    }
+    (!peers.is_empty()).then_some(peers)
+}
+
 fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
     let pin = &args.pin;
-    // Ignore peer IDs that are not valid, as Go IPFS Cluster does: some scripts pass lists with empty or broken
-    // entries.
-    let peers = pin.allocations.split(',').filter_map(|text| parse_peer_id(text.trim()).ok());
-    let peers: Vec<PeerText> = peers.map(|peer| PeerText::from(&peer)).collect();
+    let (min, max) = factors(pin.replication, (pin.replication_min, pin.replication_max));
     let format = match args.import.format.as_str() {
         "" | "unixfs" => AddFormat::Files,
         "car" => AddFormat::Car,
@@ -142,11 +157,10 @@ fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
     Ok(AddOptions {
         pin: PinOptions {
             name: pin.name.clone(),
-            replication_factor_min: pin.replication_min,
-            replication_factor_max: pin.replication_max,
+            replication_factor_min: min,
+            replication_factor_max: max,
             expire_at: expire_at(&pin.expire_in)?,
             metadata: parse_metadata(&pin.metadata)?,
-            user_allocations: (!peers.is_empty()).then_some(peers),
             ..PinOptions::default()
         },
         import: import(&args.import)?,

@@ -1,8 +1,8 @@
 //! Parses values that several commands take.
 
-use crate::failure::Failure;
+use crate::{failure::Failure, link::Link};
 use cluster_client::{
-    Cid,
+    Cid, IpfsPath,
     go_duration::{self, DurationError},
 };
 use std::time::Duration;
@@ -16,6 +16,15 @@ pub(super) fn parse_duration(doing: &'static str, text: &str) -> Result<Duration
     }
 }
 
+/// Parses a CID, or a link that is no more than one.
 pub(super) fn parse_cid(text: &str) -> Result<Cid, Failure> {
-    cluster_client::parse_cid(text).map_err(|e| Failure::client("parsing cid", e))
+    let of_link = || cluster_client::parse_cid(&Link::parse(text.trim())?.target).ok();
+    cluster_client::parse_cid(text).or_else(|e| of_link().ok_or_else(|| Failure::client("parsing cid", e)))
+}
+
+/// Parses a path such as `/ipfs/<CID>/…`, one without `/ipfs/` before it, or a link.
+pub(super) fn parse_path(text: &str) -> Result<IpfsPath, Failure> {
+    let parse = |text: &str| IpfsPath::parse(text).or_else(|_| IpfsPath::parse(&format!("/ipfs/{text}")));
+    let of_link = || parse(&Link::parse(text.trim())?.target).ok();
+    parse(text).or_else(|e| of_link().ok_or_else(|| Failure::client("parsing path", e)))
 }

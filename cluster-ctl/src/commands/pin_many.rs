@@ -1,14 +1,15 @@
 //! `pin add --from` (reference/cluster-ctl.md#pinning-a-list).
 
-use super::pin_options::add_options;
+use super::pin_options::{add_options, report_dropped};
 use crate::{
     cli::PinAddArgs,
+    descriptors::is_descriptor,
     failure::Failure,
     pin_list::{Entries, Entry, Listed, entries},
     session::Session,
 };
 use cluster_client::{
-    Client, ClientError, IpfsPath, PinMode,
+    ClientError, IpfsPath, PinMode,
     api_types::{BulkChange, PinOptions, json},
 };
 use futures_util::{StreamExt, stream};
@@ -28,7 +29,7 @@ const PATHS_AT_ONCE: usize = 16;
 /// Pins every CID listed in the file `from`.
 pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddArgs) -> Result<(), Failure> {
     let reading = |error: io::Error| Failure::client("reading pins", format!("{}: {error}", from.display()));
-    let options = add_options(args)?;
+    let options = add_options(&session.client, args).await?;
     let mut list = open(from).map_err(reading)?;
     let mut failures = Failures::new(from, args.failed.clone())?;
     let mut pinned = 0_u64;
@@ -41,9 +42,7 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
         let (mut cids, mut paths) = (Vec::new(), Vec::new());
         for entry in entries {
             match entry {
-                Entry::Note(note) => {
-                    session.output.progress().suspend(|| eprintln!("{}: {note}", from.display()))
-                }
+                Entry::Note(note) => session.output.note(&format!("{}: {note}", from.display())),
                 Entry::Pin(mut listed) => {
                     override_options(&mut listed.change.options, &options);
                     match path_of(&listed.change) {
@@ -53,8 +52,8 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
                 }
             }
         }
-        pinned += pin_cids(&session.client, cids, &mut failures).await?;
-        pinned += pin_paths(&session.client, &paths, &mut failures).await?;
+        pinned += pin_cids(session, cids, &mut failures).await?;
+        pinned += pin_paths(session, &paths, &mut failures).await?;
         session.output.progress().set_message(format!("{pinned} pinned, {} failed", failures.count));
     }
     session.output.object(&format!("pinned {pinned}, failed {}", failures.count))?;
@@ -62,12 +61,16 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
 }
 
 /// Pins `batch` in one request. Returns how many pins succeeded.
-async fn pin_cids(client: &Client, batch: Vec<Listed>, failures: &mut Failures) -> Result<u64, Failure> {
+async fn pin_cids(
+    session: &mut Session,
+    batch: Vec<Listed>,
+    failures: &mut Failures,
+) -> Result<u64, Failure> {
     if batch.is_empty() {
         return Ok(0);
     }
     let (lines, batch): (Vec<_>, Vec<_>) = batch.into_iter().map(|pin| (pin.line, pin.change)).unzip();
-    let mut outcomes = client.change(&batch).await?;
+    let mut outcomes = session.client.replace_pins(&batch).await?;
     let (mut answered, mut pinned) = (0, 0);
     while let Some(outcome) = outcomes.next().await {
         let outcome = outcome?;
@@ -77,6 +80,7 @@ async fn pin_cids(client: &Client, batch: Vec<Listed>, failures: &mut Failures) 
         answered = number;
         if outcome.code == 200 {
             pinned += 1;
+            report_dropped(&mut session.output, &batch[at].cid, &outcome.dropped);
         } else {
             failures.add(&batch[at], lines[at], &outcome.error)?;
         }
@@ -89,17 +93,20 @@ async fn pin_cids(client: &Client, batch: Vec<Listed>, failures: &mut Failures) 
 
 /// Pins paths, which a request with many changes cannot have. Returns how many pins succeeded.
 async fn pin_paths(
-    client: &Client,
+    Session { client, output }: &mut Session,
     paths: &[(IpfsPath, Listed)],
     failures: &mut Failures,
 ) -> Result<u64, Failure> {
     let mut outcomes = stream::iter(paths)
-        .map(async |(path, listed)| (listed, client.pin(path, &listed.change.options).await))
+        .map(async |(path, listed)| (listed, client.replace_pin(path, &listed.change.options).await))
         .buffered(PATHS_AT_ONCE);
     let mut pinned = 0;
     while let Some((listed, outcome)) = outcomes.next().await {
         match outcome {
-            Ok(_) => pinned += 1,
+            Ok(stored) => {
+                pinned += 1;
+                report_dropped(output, &stored.pin.cid, &stored.dropped);
+            }
             Err(ClientError::Server(error)) if ![401, 403].contains(&error.code) => {
                 failures.add(&listed.change, listed.line, &error.message)?;
             }
@@ -167,7 +174,11 @@ struct Failed<'a> {
 impl Failures {
     fn new(from: &Path, path: Option<PathBuf>) -> Result<Self, Failure> {
         let path = path.unwrap_or_else(|| {
-            let mut name = if from == Path::new("-") { "pins".into() } else { from.as_os_str().to_owned() };
+            let mut name = if from.is_file() && !is_descriptor(from) {
+                from.as_os_str().to_owned()
+            } else {
+                "pins".into()
+            };
             name.push(".failed");
             name.into()
         });

@@ -1,14 +1,17 @@
 //! `pin add`, `pin rm`, `pin update` and `pin ls` (reference/cluster-ctl.md#commands).
 
 use super::{
-    parse::parse_cid,
+    parse::{parse_cid, parse_path},
     pin_many::pin_many,
-    pin_options::{add_options, update_options},
+    pin_options::{add_options, edit_options, report_dropped, update_options},
     restore, search,
     settle::WaitOptions,
 };
 use crate::{cli::PinCommand, failure::Failure, session::Session};
-use cluster_client::{IpfsPath, PinKindFilter, TrackerStatus};
+use cluster_client::{
+    IpfsPath, PinKindFilter, TrackerStatus,
+    api_types::{Pin, PinOptions, StoredPin},
+};
 
 pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<(), Failure> {
     match command {
@@ -18,7 +21,14 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             }
             let path = parse_path(args.path.as_deref().unwrap_or_default())?;
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
-            let pin = session.client.pin(&path, &add_options(&args)?).await?;
+            let options = add_options(&session.client, &args).await?;
+            let pin = replace(session, &path, &options).await?;
+            waiting.finish(session, &pin).await
+        }
+        PinCommand::Edit(args) => {
+            let (cid, waiting) =
+                (parse_cid(&args.cid)?, WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?);
+            let pin = session.client.edit_pin(&cid, &edit_options(&session.client, &args).await?).await?;
             waiting.finish(session, &pin).await
         }
         PinCommand::Rm(args) => {
@@ -30,7 +40,7 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
         PinCommand::Update(args) => {
             let path = parse_path(&args.to)?;
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
-            let pin = session.client.pin(&path, &update_options(&args)?).await?;
+            let pin = replace(session, &path, &update_options(&args)?).await?;
             waiting.finish(session, &pin).await
         }
         PinCommand::Restore { since: Some(since), .. } => restore::since(session, &since).await,
@@ -62,9 +72,8 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
     }
 }
 
-/// Parses a path such as `/ipfs/<CID>/…`, or a CID without `/ipfs/` before it.
-fn parse_path(text: &str) -> Result<IpfsPath, Failure> {
-    IpfsPath::parse(text)
-        .or_else(|_| IpfsPath::parse(&format!("/ipfs/{text}")))
-        .map_err(|e| Failure::client("parsing path", e))
+async fn replace(session: &mut Session, path: &IpfsPath, options: &PinOptions) -> Result<Pin, Failure> {
+    let StoredPin { pin, dropped } = session.client.replace_pin(path, options).await?;
+    report_dropped(&mut session.output, &pin.cid, &dropped);
+    Ok(pin)
 }

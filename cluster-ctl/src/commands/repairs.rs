@@ -2,7 +2,7 @@
 
 use super::waiting::Waiting;
 use crate::{
-    failure::{Failure, eprint_line},
+    failure::Failure,
     session::Session,
     text::{Fills, amount, left_to_drain},
 };
@@ -43,10 +43,7 @@ pub(super) async fn plan_rebalance(session: &mut Session) -> Result<(), Failure>
 pub(super) async fn rebalance(session: &mut Session, wait: bool) -> Result<(), Failure> {
     session.client.rebalance().await?;
     if !wait {
-        session
-            .output
-            .progress()
-            .suspend(|| eprint_line(&"rebalancing: `health content` shows the progress"));
+        session.output.note(&"rebalancing: `health content` shows the progress");
         return Ok(());
     }
     let mut waiting = Waiting::new();

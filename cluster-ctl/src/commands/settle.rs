@@ -2,7 +2,7 @@
 //! status (reference/cluster-ctl.md#commands).
 
 use super::parse::parse_duration;
-use crate::{cli::WaitArgs, failure::Failure, session::Session};
+use crate::{cli::WaitArgs, failure::Failure, session::Session, text::plain};
 use cluster_client::{
     Cid, Client, ClientError, Scope, TrackerStatus, WaitFor, WaitProgress,
     api_types::{GlobalPinInfo, Pin},
@@ -79,7 +79,7 @@ pub(super) async fn wait_for(
     } else {
         timeout(time_limit, waiting).await.map_err(|_| Failure::Deadline { doing: WAITING })?
     };
-    outcome.map_err(|e| Failure::client(WAITING, e))
+    outcome.map_err(|e| Failure::client(WAITING, plain(&e.to_string())))
 }
 
 /// Formats the progress line: `waiting for pin status: 1 of 2 peers, 1 pinned, 1 pinning`.

@@ -1,6 +1,6 @@
 //! Waits for long work of the cluster, and shows its progress.
 
-use crate::{failure::eprint_line, session::Session, text::problem_line};
+use crate::{session::Session, text::problem_line};
 use cluster_client::{ClientError, api_types::Problem};
 use std::{
     collections::HashSet,
@@ -52,11 +52,11 @@ impl Waiting {
     pub(super) async fn show_and_pause(&mut self, session: &mut Session, line: String, problems: &[Problem]) {
         if !stderr().is_terminal() && self.printed.is_none_or(|at| at.elapsed() >= PRINT_EVERY) {
             self.printed = Some(Instant::now());
-            eprint_line(&line);
+            session.output.note(&line);
         }
         session.output.progress().set_message(line);
         for problem in problems.iter().filter(|problem| self.told.insert(problem.cause.clone())) {
-            session.output.progress().suspend(|| eprint_line(&problem_line(problem)));
+            session.output.note(&problem_line(problem));
         }
         tokio::time::sleep(POLL_PAUSE).await;
     }

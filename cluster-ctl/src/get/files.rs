@@ -4,37 +4,98 @@
 //! opened, and a folder is entered only after it was made here. So no path leads through a symlink.
 
 use super::{
+    attributes::{RUNS_AS_OWNER, apply},
     blocks::{AT_ONCE, Blocks},
     cannot_write, failed,
 };
 use crate::failure::Failure;
 use bytes::Bytes;
 use cluster_unixfs::{
-    Attributes, LongCid,
+    Attributes, Link, LongCid,
     read::{Content, FileReader, FolderReader, Inspected, Step, inspect},
 };
 use futures_util::future::try_join_all;
 use std::{
-    collections::HashMap,
-    ffi::OsStr,
-    fs::{self, File, Permissions},
-    io::{self, Write},
-    os::unix::{ffi::OsStrExt, fs::PermissionsExt},
+    collections::{BTreeMap, HashMap},
+    ffi::{OsStr, OsString},
+    fs::{self, File},
+    io::Write,
+    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    time::{Duration, UNIX_EPOCH},
 };
 
-type Entry = (LongCid, PathBuf);
+/// Something to fetch.
+#[derive(Clone)]
+pub(super) struct Entry {
+    pub(super) cid: LongCid,
+    /// Where it is written.
+    pub(super) staged: PathBuf,
+    /// Where it will be in the end.
+    pub(super) path: PathBuf,
+}
 
-pub(super) async fn write_tree(blocks: &Blocks<'_>, root: LongCid, path: &Path) -> Result<(), Failure> {
-    let mut open = vec![(root, path.to_owned())];
-    while !open.is_empty() {
-        let next = open.split_off(open.len().saturating_sub(AT_ONCE));
-        open.extend(
-            try_join_all(next.iter().map(|entry| write_entry(blocks, entry))).await?.into_iter().flatten(),
-        );
+/// What is left to do or to say when all is written.
+#[derive(Default)]
+pub(super) struct Tree {
+    /// Each before those in it. They get their permissions last, because those may forbid writing.
+    folders: Vec<(PathBuf, Attributes)>,
+    /// The first entry that has not got its attributes, and why.
+    refused: Option<String>,
+    /// The first file that has lost set-user-ID or set-group-ID.
+    disarmed: Option<PathBuf>,
+}
+
+impl Tree {
+    pub(super) async fn write(&mut self, blocks: &Blocks<'_>, mut open: Vec<Entry>) -> Result<(), Failure> {
+        while !open.is_empty() {
+            let next = open.split_off(open.len().saturating_sub(AT_ONCE));
+            let written = try_join_all(next.iter().map(|entry| write_entry(blocks, entry))).await?;
+            for (entry, (inspected, below)) in next.iter().zip(written) {
+                self.on_written(entry, inspected);
+                open.extend(below);
+            }
+        }
+        Ok(())
     }
-    Ok(())
+
+    fn on_written(&mut self, entry: &Entry, Inspected { content, attributes }: Inspected) {
+        let Attributes { mode, mtime } = attributes;
+        let for_now = match content {
+            Content::Symlink(_) => Attributes { mode: None, mtime },
+            Content::File(_) => {
+                if mode.is_some_and(|mode| mode & RUNS_AS_OWNER != 0) {
+                    self.disarmed.get_or_insert_with(|| entry.path.clone());
+                }
+                Attributes { mode: mode.map(|mode| mode & !RUNS_AS_OWNER), mtime }
+            }
+            Content::Folder => {
+                self.folders.extend((!attributes.is_empty()).then(|| (entry.path.clone(), attributes)));
+                Attributes { mode: mode.filter(|mode| *mode != 0).map(|mode| mode | 0o700), mtime: None }
+            }
+        };
+        self.apply(for_now, &entry.staged, &entry.path);
+    }
+
+    /// Some file systems have no permissions, and a folder that existed may be somebody else's. The content is whole anyway.
+    fn apply(&mut self, attributes: Attributes, at: &Path, shown: &Path) {
+        if let Err(error) = apply(attributes, at) {
+            self.refused.get_or_insert_with(|| format!("{}: {error}", shown.display()));
+        }
+    }
+
+    /// Gives the new folders, and then those that were `filled`, their attributes. Returns warnings.
+    pub(super) fn finish(mut self, filled: &[(PathBuf, Attributes)]) -> Vec<String> {
+        for (path, attributes) in filled.iter().chain(&std::mem::take(&mut self.folders)).rev() {
+            self.apply(*attributes, path, path);
+        }
+        let refused = self
+            .refused
+            .map(|first| format!("warning: not all permissions and times could be set, such as of {first}"));
+        let disarmed = self.disarmed.map(|first| {
+            format!("warning: files do not get set-user-ID or set-group-ID back, such as {}", first.display())
+        });
+        refused.into_iter().chain(disarmed).collect()
+    }
 }
 
 /// Writes the bytes of a file.
@@ -46,43 +107,67 @@ pub(super) async fn write_content(
     copy_file(blocks, &cid, blocks.get(cid).await?, out).await
 }
 
-/// Writes one entry. Returns what is in it, if it is a folder.
-async fn write_entry(blocks: &Blocks<'_>, (cid, path): &Entry) -> Result<Vec<Entry>, Failure> {
+/// Fetches the first block of an entry.
+pub(super) async fn open(blocks: &Blocks<'_>, cid: &LongCid) -> Result<(Inspected, Bytes), Failure> {
     let block = blocks.get(*cid).await?;
-    let Inspected { content, attributes } =
+    let inspected =
         inspect(cid, &block).map_err(|error| failed(format!("{error}. --car takes any content")))?;
-    match content {
-        Content::Symlink(target) => {
-            std::os::unix::fs::symlink(OsStr::from_bytes(&target), path).map_err(cannot_write(path))?;
-        }
-        Content::File(_) => {
-            let mut file = File::create_new(path).map_err(cannot_write(path))?;
-            copy_file(blocks, cid, block, &mut file).await?;
-            apply(attributes, &file).map_err(cannot_write(path))?;
-        }
-        Content::Folder => {
-            fs::create_dir(path).map_err(cannot_write(path))?;
-            return list(blocks, cid, block, path).await;
-        }
-    }
-    Ok(Vec::new())
+    Ok((inspected, block))
 }
 
-async fn list(blocks: &Blocks<'_>, cid: &LongCid, block: Bytes, path: &Path) -> Result<Vec<Entry>, Failure> {
-    let (mut reader, mut entries) = (FolderReader::new(cid), Vec::new());
+/// Writes one entry. Also returns what is in it, if it is a folder.
+async fn write_entry(
+    blocks: &Blocks<'_>,
+    Entry { cid, staged, path }: &Entry,
+) -> Result<(Inspected, Vec<Entry>), Failure> {
+    let ((inspected, block), mut below) = (open(blocks, cid).await?, Vec::new());
+    match &inspected.content {
+        Content::Symlink(target) => {
+            std::os::unix::fs::symlink(OsStr::from_bytes(target), staged).map_err(cannot_write(path))?;
+        }
+        Content::File(_) => {
+            let mut file = File::create_new(staged).map_err(cannot_write(path))?;
+            copy_file(blocks, cid, block, &mut file).await.map_err(|failure| match failure {
+                Failure::Output(error) => cannot_write(path)(error),
+                other => other,
+            })?;
+        }
+        Content::Folder => {
+            fs::create_dir(staged).map_err(cannot_write(path))?;
+            let entries = list(blocks, cid, block).await?.into_iter();
+            below.extend(entries.map(|(name, link)| Entry {
+                cid: link.cid,
+                staged: staged.join(&name),
+                path: path.join(name),
+            }));
+        }
+    }
+    Ok((inspected, below))
+}
+
+pub(super) async fn list(
+    blocks: &Blocks<'_>,
+    cid: &LongCid,
+    block: Bytes,
+) -> Result<BTreeMap<OsString, Link>, Failure> {
+    let (mut reader, mut entries) = (FolderReader::new(cid), BTreeMap::new());
     reader.supply(block).map_err(failed)?;
     loop {
         match reader.step().map_err(failed)? {
             Step::Need(cid) => reader.supply(blocks.get(cid).await?).map_err(failed)?,
-            Step::Ready(entry)
-                if matches!(&entry.name[..], b"" | b"." | b"..") || entry.name.contains(&b'/') =>
-            {
-                let name = String::from_utf8_lossy(&entry.name);
+            Step::Ready(entry) => {
+                let name = OsStr::from_bytes(&entry.name);
+                let problem = if matches!(&entry.name[..], b"" | b"." | b"..") || entry.name.contains(&b'/') {
+                    "which is no file name"
+                } else if entries.insert(name.to_owned(), entry.link).is_some() {
+                    "which exists twice"
+                } else {
+                    continue;
+                };
                 return Err(failed(format!(
-                    "the folder {cid} has an entry {name:?}, which is no file name. --car takes any content"
+                    "the folder {cid} has an entry {name:?}, {problem}. --car takes any content"
                 )));
             }
-            Step::Ready(entry) => entries.push((entry.link.cid, path.join(OsStr::from_bytes(&entry.name)))),
             Step::End => return Ok(entries),
         }
     }
@@ -106,13 +191,4 @@ async fn copy_file(
             Step::End => return Ok(()),
         }
     }
-}
-
-/// Sets the stored time and permissions, but never set-user-ID or the like.
-fn apply(Attributes { mode, mtime }: Attributes, file: &File) -> io::Result<()> {
-    let seconds = mtime.and_then(|time| u64::try_from(time.seconds).ok());
-    let time = seconds.and_then(|seconds| UNIX_EPOCH.checked_add(Duration::from_secs(seconds)));
-    time.map_or(Ok(()), |time| file.set_modified(time))?;
-    mode.filter(|mode| *mode != 0)
-        .map_or(Ok(()), |mode| file.set_permissions(Permissions::from_mode(mode & 0o777)))
 }

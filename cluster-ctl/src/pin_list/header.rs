@@ -2,9 +2,9 @@
 
 use super::{
     entry::{is_comment, is_filler},
-    link::mentions_cid,
     row::{SEPARATORS, cells, is_link},
 };
+use crate::link::mentions_cid;
 use csv::StringRecord;
 
 /// Names of the CID, in order of preference, as [`position`] compares them.

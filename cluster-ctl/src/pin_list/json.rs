@@ -3,8 +3,8 @@
 use super::{
     entry::{Entries, Entry, ListError, pin},
     header::{CID_NAMES, NAME_NAMES, VAGUE_CID_NAMES, position},
-    link::Link,
 };
+use crate::link::Link;
 use cluster_client::{PinMode, api_types::BulkChange};
 use serde_json::{Map, Value};
 use std::{

@@ -2,9 +2,9 @@
 
 use super::{
     entry::{Entries, Entry, Once, is_comment, is_filler, pin},
-    link::mentions_cid,
     row::{self, SEPARATORS, is_link},
 };
+use crate::link::mentions_cid;
 use cluster_client::{PinMode, api_types::BulkChange, parse_cid};
 use std::io::BufRead;
 

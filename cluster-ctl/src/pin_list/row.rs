@@ -1,9 +1,7 @@
 //! Splits rows into cells, and finds the pins in cells.
 
-use super::{
-    entry::pin,
-    link::{Link, cid_like},
-};
+use super::entry::pin;
+use crate::link::{Link, cid_like};
 use cluster_client::api_types::BulkChange;
 use csv::{ReaderBuilder, StringRecord};
 use std::{collections::HashSet, io::Read};

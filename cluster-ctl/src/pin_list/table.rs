@@ -3,9 +3,9 @@
 use super::{
     entry::{Entries, Entry, ListError, Once, is_comment, is_filler, pin},
     header::Header,
-    link::{cid_like, mentions_cid},
     row,
 };
+use crate::link::{cid_like, mentions_cid};
 use csv::StringRecord;
 use std::{
     io::{self, Read},

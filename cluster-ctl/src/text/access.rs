@@ -1,13 +1,9 @@
 //! Text output for tokens, invitations, the audit log and removed pins.
 
 use super::Text;
-use cluster_client::api_types::{AuditEntry, Invitation, RemovedPin, Token, TokenInfo};
+use cluster_client::api_types::{AuditEntry, Invitation, Presence, RemovedPin, Token, TokenInfo};
+use serde::Serialize;
 use std::io::{self, Write};
-
-/// Keeps a name from moving the cursor, or from passing for a line of its own.
-fn plain(name: &str) -> String {
-    name.replace(char::is_control, "\u{fffd}")
-}
 
 impl Text for Token {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -51,14 +47,32 @@ impl Text for AuditEntry {
             format!(" {} | {} | {}", self.cid, self.name, self.detail)
         };
         let (time, Self { action, peername, peer, .. }) = (self.time.date_and_time(), self);
-        writeln!(out, "{}", plain(&format!("{time} | {by} | {action}{pin} | via {peername} ({peer})")))
+        writeln!(out, "{time} | {by} | {action}{pin} | via {peername} ({peer})")
     }
 }
 
-impl Text for RemovedPin {
+/// A removed pin, and whether its content is still there.
+#[derive(Serialize)]
+pub(crate) struct Restorable {
+    #[serde(flatten)]
+    pub(crate) removed: RemovedPin,
+    pub(crate) content: Presence,
+}
+
+impl Text for Restorable {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (removed, until) = (self.removed_at.date_and_time(), self.restorable_until.date_and_time());
-        let (cid, name) = (&self.pin.cid, plain(&self.pin.options.name));
-        writeln!(out, "{cid} | {name} | Removed: {removed} | Can be restored until: {until}")
+        let RemovedPin { pin, removed_at, restorable_until } = &self.removed;
+        let (removed, until) = (removed_at.date_and_time(), restorable_until.date_and_time());
+        let content = match self.content {
+            Presence::Whole => "still there",
+            Presence::Partial => "PARTLY GONE",
+            Presence::Gone => "GONE",
+            Presence::Unknown => "not known",
+        };
+        let (cid, name) = (&pin.cid, &pin.options.name);
+        writeln!(
+            out,
+            "{cid} | {name} | Removed: {removed} | Can be restored until: {until} | Content: {content}"
+        )
     }
 }

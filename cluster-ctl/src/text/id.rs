@@ -7,7 +7,12 @@ use std::io::{self, Write};
 impl Text for Id {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         if !self.error.is_empty() {
-            return writeln!(out, "{} | ERROR: {}", self.id, self.error);
+            let name = if self.peername.is_empty() {
+                String::new()
+            } else {
+                format!(" (the peer {:?})", self.peername)
+            };
+            return writeln!(out, "{} | ERROR: {}{name}", self.id, self.error);
         }
         let others = self.cluster_peers.as_ref().map_or(0, Vec::len).saturating_sub(1);
         writeln!(out, "{} | {} | Sees {others} other peers", self.id, self.peername)?;

@@ -1,6 +1,6 @@
 //! Text output for pin statuses.
 
-use super::{Text, cid};
+use super::{Text, cid, plain};
 use cluster_client::api_types::GlobalPinInfo;
 use indicatif::BinaryBytes;
 use std::io::{self, Write};
@@ -9,14 +9,14 @@ impl Text for GlobalPinInfo {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         write!(out, "{}", cid(&self.cid))?;
         if !self.name.is_empty() {
-            write!(out, " | {}", self.name)?;
+            write!(out, " | {}", plain(&self.name))?;
         }
         writeln!(out, ":")?;
         for (peer, status) in self.peers() {
             let name = if status.peername.is_empty() { peer } else { status.peername.as_str() };
             write!(out, "    > {name:<20} : {}", status.status.name().to_uppercase())?;
             if !status.error.is_empty() {
-                write!(out, ": {}", status.error)?;
+                write!(out, ": {}", plain(&status.error))?;
             }
             write!(
                 out,
@@ -24,7 +24,7 @@ impl Text for GlobalPinInfo {
                 status.timestamp, status.attempt_count, status.priority_pin
             )?;
             if !status.surplus.is_empty() {
-                write!(out, " | Surplus copy: {}", status.surplus)?;
+                write!(out, " | Surplus copy: {}", plain(&status.surplus))?;
             }
             if let Some(size) = status.size {
                 write!(out, " | Size: {}", BinaryBytes(size))?;

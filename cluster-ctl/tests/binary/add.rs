@@ -57,7 +57,7 @@ async fn a_folder_is_sent_as_it_is_on_the_disk() {
     let base = format!("--host {} add -r {}", server.host, path.display());
     let run = run(&base).await;
     assert_eq!((run.code, run.out), (0, format!("added {OTHER} d/a\nadded {CID} d\n")), "{}", run.err);
-    assert_eq!(run.err, "");
+    assert!(run.err.starts_with(&format!("hidden, and left out: {}/.hidden. ", path.display())), "{run:?}");
     let request = server.requests().remove(1);
     assert!(request.starts_with("POST /add?mode=recursive --"), "{request}");
     let all = ["d x-directory", "d%2Fa one", "d%2Fb.log two", "d%2Fempty x-directory", "d%2Flink symlink a"];
@@ -80,7 +80,8 @@ async fn all_options_reach_the_server() {
     );
     let run = run(&format!("--host {} add {flags} {} {}", server.host, file.display(), file.display())).await;
     assert_eq!(run.code, 0, "{run:?}");
-    let request = server.requests().remove(1);
+    assert!(run.err.contains("ignoring a part of --allocations: \"nonsense\""), "{run:?}");
+    let request = server.requests().pop().unwrap();
     let expected = format!(
         "POST /add?replication-min=1&replication-max=2&name=x&mode=recursive&user-allocations={PEER}&meta-k=v&local=true&no-pin=true\
          &wrap-with-directory=true&cid-version=1&hash=blake3&raw-leaves=true&chunker=rabin&layout=trickle&inline=true&inline-limit=32&profile=p --"
@@ -156,7 +157,7 @@ async fn entries_that_cannot_be_added_are_reported_before_anything_is_sent() {
     rustix::fs::mkfifoat(rustix::fs::CWD, d.join("pipe"), rustix::fs::Mode::RUSR).unwrap();
     let special = add(format!("-r {}", d.display())).await;
     let text = format!(
-        "error : 2 entries cannot be added, and nothing was sent\n  {d}/pipe is a named pipe; to add its content, use it as standard input\n  {d}/socket is a socket\n",
+        "error : 2 entries cannot be added, and nothing was sent\n  {d}/pipe is a named pipe; to add its content, give it as an argument of its own\n  {d}/socket is a socket\n",
         d = d.display()
     );
     assert_eq!((special.code, special.err), (1, text));

@@ -28,4 +28,15 @@ pub struct AddedOutput {
     /// Cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<usize>,
+    /// Only for the root, and with `keep-pin`: whether it was pinned already, and has kept its options.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub kept: bool,
+    /// Only for the root: the options that its earlier pin had, and the request did not give.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dropped: Vec<String>,
+}
+
+impl AddedOutput {
+    /// The header in which a client that streams its upload can say about how many bytes that has.
+    pub const SIZE_HEADER: &str = "x-upload-size";
 }

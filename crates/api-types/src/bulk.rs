@@ -132,6 +132,9 @@ pub struct BulkOutcome {
     /// The new pin's entity tag, as in the `ETag` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub etag: Option<String>,
+    /// Only with the header `X-Report-Dropped`: the options that the earlier pin had, and the line did not give.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dropped: Vec<String>,
 }
 
 #[cfg(test)]

@@ -29,6 +29,7 @@ mod operator;
 mod peer_address;
 mod peer_id;
 mod pin;
+mod pin_edit;
 mod pin_options;
 mod query;
 mod raft_health;
@@ -57,10 +58,13 @@ pub use graph::ConnectGraph;
 pub use history::{History, HistoryPeer, Reconciling};
 pub use id::{Id, IpfsId};
 pub use metric::{Alert, Metric};
-pub use operator::{AuditEntry, AuditTrail, Invitation, RemovedPin, Session, TokenInfo};
+pub use operator::{
+    AuditEntry, AuditTrail, ContentPresence, Invitation, Presence, RemovedPin, Resolved, Session, TokenInfo,
+};
 pub use peer_address::{PeerAddress, PeerAddressError};
 pub use peer_id::{NotAPeerId, parse_peer_id};
 pub use pin::Pin;
+pub use pin_edit::{PinEdit, StoredPin};
 pub use pin_options::PinOptions;
 pub use raft_health::{RaftHealth, RaftMember};
 pub use repair::{ContentHealth, Drain, PeerContent, Problem, RebalancePlan};

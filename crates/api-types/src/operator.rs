@@ -1,6 +1,6 @@
 //! Tokens, invitations, the audit log and removed pins (reference/objects.md#access).
 
-use crate::{PeerText, Pin, Timestamp};
+use crate::{CidText, PeerText, Pin, Timestamp};
 use cluster_core::{
     UnixMillis,
     pinset::removed::{KEPT_FOR, Removed},
@@ -24,6 +24,8 @@ pub struct Session {
     pub has_password: bool,
     /// Where the gateway of the peer, or of its Kubo, listens; empty if there is none.
     pub gateway: String,
+    /// The setting `cluster.gateway_url`: where browsers reach a gateway.
+    pub gateway_url: String,
 }
 
 /// What is known of a token.
@@ -119,4 +121,46 @@ impl From<&Removed> for RemovedPin {
     fn from(Removed { pin, at }: &Removed) -> Self {
         Self { pin: pin.into(), removed_at: (*at).into(), restorable_until: at.plus(KEPT_FOR).into() }
     }
+}
+
+/// Whether the content of a pin is still there.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ContentPresence {
+    /// The root.
+    pub cid: CidText,
+    /// How much of it the running peers have.
+    pub content: Presence,
+}
+
+/// How much of some content the running peers have, pinned or not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Presence {
+    /// A peer has all its blocks.
+    Whole,
+    /// Each peer lacks some of its blocks.
+    Partial,
+    /// Nobody has its root.
+    Gone,
+    /// A peer that may have it has not said so, or has not looked at all blocks in time.
+    #[serde(other)]
+    Unknown,
+}
+
+impl From<operator_api::Presence> for Presence {
+    fn from(presence: operator_api::Presence) -> Self {
+        match presence {
+            operator_api::Presence::Whole => Self::Whole,
+            operator_api::Presence::Partial => Self::Partial,
+            operator_api::Presence::Gone => Self::Gone,
+            operator_api::Presence::Unknown => Self::Unknown,
+        }
+    }
+}
+
+/// What a path leads to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Resolved {
+    /// Its CID.
+    pub cid: CidText,
 }

@@ -19,7 +19,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
-        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -44,7 +44,7 @@ impl MembershipApi for Instantly {
     fn id(&self) -> BoxFuture<'_, PeerInfo> {
         Box::pin(std::future::pending())
     }
-    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+    fn peers(&self, _: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
         Box::pin(stream::empty())
     }
     fn add_peer(&self, _: PeerId, _: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>> {
@@ -86,8 +86,8 @@ impl MembershipApi for Instantly {
 }
 
 impl ClusterApi for Instantly {
-    fn is_readable(&self) -> bool {
-        true
+    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::ready(Ok(())))
     }
     fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(std::future::pending())
@@ -135,6 +135,15 @@ impl ClusterApi for Instantly {
 impl RepairApi for Instantly {
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
         Box::pin(std::future::pending())
+    }
+
+    fn counted_pins(
+        &self,
+        _: Figure,
+        _: Option<PinKey>,
+        _: usize,
+    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
+        unreachable!()
     }
 
     fn order(&self, _: Order) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -7,6 +7,7 @@ mod address;
 mod answer;
 mod blocks;
 mod car;
+mod conditions;
 mod content;
 mod content_type;
 mod error;

@@ -18,6 +18,7 @@ pub use gateway::GatewayParts;
 pub use proxy::{ProxyConfig, StartProxyError};
 pub use server::{
     HttpServer,
+    api_name::ApiName,
     bind_error::BindError,
     config::{ConnectionLimits, CorsRules, ServerConfig},
     credentials::Credentials,

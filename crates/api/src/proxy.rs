@@ -53,11 +53,7 @@ use axum::{
     middleware::from_fn_with_state,
 };
 use call::Call;
-use cluster_core::{
-    Multiaddr, PeerId,
-    access::Scopes,
-    ports::{ClusterApi, cluster_api::ApiError},
-};
+use cluster_core::{Multiaddr, PeerId, access::Scopes, ports::ClusterApi};
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
 use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
@@ -101,6 +97,17 @@ pub enum StartProxyError {
     /// The address of the daemon cannot be used.
     #[error("api.ipfsproxy.node_multiaddress: {0}")]
     Node(#[from] NodeError),
+}
+
+impl ProxyConfig {
+    /// Like [`ServerConfig::check`], and also checks the address of the IPFS daemon.
+    ///
+    /// # Errors
+    /// The one with which binding would fail.
+    pub fn check(&self) -> Result<(), StartProxyError> {
+        self.node.iter().try_for_each(|node| IpfsDaemon::new(node, self.node_https).map(drop))?;
+        Ok(self.server.check(ApiName::Proxy)?)
+    }
 }
 
 struct Proxy {
@@ -171,8 +178,8 @@ impl Proxy {
 
 impl Service {
     async fn answer(self: Arc<Self>, call: Call, head: Parts, body: Body) -> Result<Reply, ProxyError> {
-        if call == Call::PinList && !self.cluster.is_readable() {
-            return Err(ApiError::NotReady.into());
+        if call == Call::PinList {
+            self.cluster.check_readable().await?;
         }
         Arguments::of(&head.uri).check_switches(call.switches())?;
         match call {

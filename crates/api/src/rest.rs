@@ -7,6 +7,7 @@ pub(crate) mod add;
 mod bulk;
 mod cluster;
 mod consistency;
+mod editing;
 mod errors;
 mod events;
 #[cfg(any(test, feature = "fuzzing"))]

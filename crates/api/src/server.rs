@@ -9,6 +9,7 @@ mod activity;
 pub(crate) mod admission;
 pub(crate) mod api_name;
 pub(crate) mod bind_error;
+mod checking;
 pub(crate) mod config;
 mod connections;
 pub(crate) mod credentials;
@@ -98,15 +99,9 @@ impl HttpServer {
             + Sync
             + 'static,
     {
-        let tls = config.tls.map(|files| Tls::load(name, files)).transpose();
-        let tls =
-            tls.map_err(|source| BindError::Tls { section: name.section(), source: Box::new(source) })?;
+        let tls = config.load_tls(name)?;
         let open = |path: PathBuf| {
-            AccessLogFile::open(name, path.clone()).map_err(|source| BindError::Log {
-                setting: name.log_file_setting(),
-                path,
-                source,
-            })
+            AccessLogFile::open(name, path.clone()).map_err(|source| BindError::log(name, path, source))
         };
         let log = config.log_file.map(open).transpose()?;
         let listeners = Listener::bind_all(&config.listen, name.listen_setting()).await?;

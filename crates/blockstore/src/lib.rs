@@ -13,4 +13,4 @@ mod store;
 pub use config::NodeConfig;
 pub use node::Node;
 pub use public_host::PublicHost;
-pub use store::{NodeFigures, UnknownPins, back_up};
+pub use store::{NodeFigures, UnknownPins, back_up, check_format};

@@ -12,6 +12,7 @@ mod changes;
 mod collect;
 mod compact;
 mod counts;
+mod forecast;
 mod ledger;
 mod lost;
 mod marks;
@@ -33,6 +34,7 @@ mod walk;
 
 pub(crate) use cancel::Cancel;
 pub(crate) use changes::Change;
+pub use open::check_format;
 pub use pack_copy::back_up;
 pub(crate) use rows::NodePin;
 pub use space::NodeFigures;

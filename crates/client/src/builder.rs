@@ -13,6 +13,7 @@ pub struct ClientBuilder {
     https: Option<CertificateCheck>,
     connector: Option<Box<dyn Connector>>,
     is_strong: bool,
+    prefix: Option<String>,
 }
 
 /// Why a client cannot be built.
@@ -38,7 +39,15 @@ impl Client {
 
 impl ClientBuilder {
     fn new(hosts: Vec<Host>) -> Self {
-        Self { hosts, credentials: None, timeout: None, https: None, connector: None, is_strong: false }
+        Self {
+            hosts,
+            credentials: None,
+            timeout: None,
+            https: None,
+            connector: None,
+            is_strong: false,
+            prefix: None,
+        }
     }
 
     /// Sends basic authentication with every request. Without TLS the password is sent unencrypted.
@@ -72,6 +81,14 @@ impl ClientBuilder {
         self
     }
 
+    /// For an API that is known by a URL, which may be that of a reverse proxy: requests name the host as it was given, and
+    /// their paths begin with `prefix`, such as `/cluster` or nothing.
+    #[must_use]
+    pub fn path_prefix(mut self, prefix: &str) -> Self {
+        self.prefix = Some(prefix.trim_end_matches('/').to_owned());
+        self
+    }
+
     /// Replaces the default connector ([`ReqwestConnector`]).
     #[must_use]
     pub fn connector(mut self, connector: Box<dyn Connector>) -> Self {
@@ -87,7 +104,7 @@ impl ClientBuilder {
         let mut hosts = Vec::with_capacity(self.hosts.len());
         let mut failure = None;
         for host in self.hosts {
-            if self.https.is_some() && matches!(host, Host::Dns { .. }) {
+            if (self.https.is_some() || self.prefix.is_some()) && matches!(host, Host::Dns { .. }) {
                 hosts.push(host);
                 continue;
             }
@@ -103,7 +120,8 @@ impl ClientBuilder {
             Some(connector) => connector,
             None => Box::new(ReqwestConnector::new(&hosts, self.timeout, self.https)?),
         };
-        let Self { credentials, is_strong, .. } = self;
-        Ok(Client { hosts, credentials, connector: connector.into(), is_strong, is_verbose: false })
+        let (credentials, is_strong, prefix) =
+            (self.credentials, self.is_strong, self.prefix.unwrap_or_default());
+        Ok(Client { hosts, credentials, connector: connector.into(), is_strong, is_verbose: false, prefix })
     }
 }

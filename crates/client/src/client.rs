@@ -20,7 +20,7 @@ use crate::{
     AnswerProblem, BodyFrames, ClientError, Connector, Credentials, Host, Lines, lines::read_whole, percent,
 };
 use bytes::Bytes;
-use cluster_api_types::{Error, StreamEnd, json};
+use cluster_api_types::{Error, StoredPin, StreamEnd, json};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};
 use std::sync::Arc;
@@ -42,19 +42,23 @@ pub struct Client {
     pub(crate) is_strong: bool,
     /// Whether statuses include the size of each copy, and when it was verified.
     pub(crate) is_verbose: bool,
+    /// What stands before each path.
+    pub(crate) prefix: String,
 }
 
 pub(crate) struct Call {
     method: Method,
     target: String,
     body: Bytes,
+    /// Whether the answer is to name the options that a replaced pin has lost.
+    reports_dropped: bool,
 }
 
 impl Call {
     fn new(method: Method, path: &str) -> Self {
         let mut target = String::with_capacity(path.len() + 16);
         percent::push_path(&mut target, path);
-        Self { method, target, body: Bytes::new() }
+        Self { method, target, body: Bytes::new(), reports_dropped: false }
     }
 
     fn segment(mut self, text: &str) -> Self {
@@ -133,10 +137,16 @@ impl Client {
 
     /// Tries the hosts in turn until one answers. Returns an error if the response has an error status.
     async fn send(&self, call: Call) -> Result<Answer, ClientError> {
+        let (host, response) = self.exchange(&call).await?;
+        Answer::read(host, &call, response).await
+    }
+
+    /// Returns the first host that answers, and its response, whatever the status.
+    async fn exchange(&self, call: &Call) -> Result<(&Host, http::Response<BodyFrames>), ClientError> {
         let mut failure = None;
         for host in &self.hosts {
-            match self.connector.send(host, self.request(&call)?).await {
-                Ok(response) => return Answer::read(host, &call, response).await,
+            match self.connector.send(host, self.request(call)?).await {
+                Ok(response) => return Ok((host, response)),
                 Err(source) => failure = Some(ClientError::Transport { host: host.clone(), source }),
             }
         }
@@ -145,7 +155,7 @@ impl Client {
     }
 
     fn request(&self, call: &Call) -> Result<http::Request<Bytes>, ClientError> {
-        let mut target = call.target.clone();
+        let mut target = format!("{}{}", self.prefix, call.target);
         if self.is_strong && call.method == Method::GET {
             percent::push_query(&mut target, [("consistency", "strong")]);
         }
@@ -160,6 +170,9 @@ impl Client {
             .header(StreamEnd::HEADER, HeaderValue::from_static("line"));
         if let Some(credentials) = &self.credentials {
             request = request.header(header::AUTHORIZATION, credentials.header());
+        }
+        if call.reports_dropped {
+            request = request.header(StoredPin::HEADER, HeaderValue::from_static("true"));
         }
         if !call.body.is_empty() {
             request = request.header(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -180,7 +180,7 @@ impl Client {
         let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             sleep(pauses.next().unwrap_or(POLL_EVERY)).await;
-            let info = self.status(&wait.cid, wait.scope).await?;
+            let info = self.progress(&wait.cid, wait.scope).await?;
             let progress = wait.progress(&info);
             on_progress(&progress);
             if progress.is_enough() {

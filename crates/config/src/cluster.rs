@@ -5,8 +5,8 @@ use crate::{
     byte_size::ByteSize,
     kind::Kind,
     notation::{
-        Addresses, AnyDuration, AnySize, AtLeast, HexSecret, MINUTE, OptionalDuration, OptionalNumber,
-        PeerAddresses, PositiveDuration, ReplicationFactor, SECOND,
+        Addresses, AnyDuration, AnySize, AtLeast, BrowserUrl, HexSecret, MINUTE, OptionalDuration,
+        OptionalNumber, PeerAddresses, PositiveDuration, ReplicationFactor, SECOND,
     },
 };
 use cluster_core::{ClusterSecret, Multiaddr, ReplicationFactors};
@@ -119,6 +119,11 @@ pub struct ClusterConfig {
     #[default("denylists")]
     #[schemars(extend("ours" = true))]
     pub denylist_folder: PathBuf,
+    /// The URL under which browsers reach a gateway, for the links of the web page. Without it, they lead to the page's
+    /// host and the port of this peer's gateway.
+    #[serde(with = "BrowserUrl")]
+    #[schemars(extend("ours" = true))]
+    pub gateway_url: Option<String>,
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]
     pub follower_mode: bool,

@@ -75,6 +75,7 @@ mod mistake;
 mod notation;
 mod observations;
 mod open_api;
+mod passwords;
 mod peer_id;
 mod prepared;
 mod proxy;

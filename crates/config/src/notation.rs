@@ -149,6 +149,10 @@ notations! {
             .map_err(|error| wrong("another text (not shown)", error)),
         write(value) => texts(value),
     }
+    BrowserUrl: Label as Option<String> {
+        read(text: String) => browser_url(&text).map(Some),
+        write(value) => value,
+    }
     HostNames: Texts as Vec<String> {
         read(list: Vec<String>) => list.into_iter().map(host_name).collect(),
         write(value) => value,
@@ -235,6 +239,17 @@ fn host_name(text: String) -> Result<String, String> {
 
 fn peer(text: &str) -> Result<PeerId, String> {
     peer_id(text).ok_or_else(|| wrong(quote(text), Kind::PeerId.expected()))
+}
+
+fn browser_url(text: &str) -> Result<String, String> {
+    let text = text.trim_end_matches('/');
+    let text = text.strip_suffix("/ipfs").unwrap_or(text);
+    let is_plain =
+        |url: reqwest::Url| matches!(url.scheme(), "http" | "https") && !text.contains(['@', '?', '#']);
+    if text.parse().is_ok_and(is_plain) {
+        return Ok(text.to_owned());
+    }
+    Err(wrong("another text (not shown)", "a URL such as https://gateway.example, without password or query"))
 }
 
 fn trusted_peers(list: &[String]) -> Result<TrustedPeers, String> {

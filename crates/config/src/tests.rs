@@ -103,6 +103,7 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "private_key" => text(PEER_KEY),
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
+        "gateway_url" => text("https://gateway.example"),
         "metric_type" => text("reposize"),
         "memory_budget" | "storage_max" | "repair_max_bytes" | "public_upload_max" => text("64MiB"),
         "gateways" | "public_routers" => list("https://gateway.example"),

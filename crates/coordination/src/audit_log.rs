@@ -36,13 +36,7 @@ impl AuditLog {
     }
 
     pub(crate) fn record_pin(&self, by: &Caller, action: &str, pin: &Pin) {
-        let factors = pin.options.replication;
-        let mut detail = match (factors.min, factors.max) {
-            (_, ..=0) => "on every peer".to_owned(),
-            (1, 1) => "1 copy".to_owned(),
-            (min, max) if min == max => format!("{min} copies"),
-            (min, max) => format!("{min} to {max} copies"),
-        };
+        let mut detail = pin.options.replication.to_string();
         if let Some(at) = pin.options.expire_at {
             detail += &format!(", expires in {}s", at.0.saturating_sub(now().seconds().0));
         }

@@ -2,6 +2,7 @@
 
 use crate::{
     Contact, Informers, IpfsWatch, MetricsBoard,
+    pinset_reader::PinsetReader,
     roster::{Roster, call_failed},
 };
 use cluster_core::{
@@ -15,9 +16,11 @@ use cluster_core::{
     },
 };
 use futures_util::{
-    Stream, StreamExt, TryFutureExt, TryStreamExt, future::join_all, stream::FuturesUnordered,
+    Stream, StreamExt, TryFutureExt, TryStreamExt,
+    future::join_all,
+    stream::{self, FuturesUnordered},
 };
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Timeout for querying the IPFS daemon's identity. It must be below the 15 s RPC timeout, or a hung daemon would make
 /// this whole peer look down to a remote caller.
@@ -86,6 +89,30 @@ impl Health {
             })
             .collect();
         descriptions.filter_map(std::future::ready)
+    }
+
+    /// Like [`Health::describe_members`], followed by the silent peers that hold pins or may change the pinset. A peer that
+    /// does not answer has the name that it last gave.
+    pub(crate) fn describe_all(
+        &self,
+        pinset: Arc<PinsetReader>,
+    ) -> impl Stream<Item = Result<PeerInfo, ApiError>> + Send + use<> {
+        let (roster, contact, members) = (self.roster.clone(), self.contact.clone(), self.roster.members());
+        let silent = async move {
+            let mut peers = BTreeSet::from_iter(contact.writers().await.into_keys());
+            peers.extend(pinset.holders().await?);
+            peers.retain(|peer| !members.contains(peer) && roster.is_admitted(peer));
+            Ok::<_, ApiError>(
+                stream::iter(peers).map(|peer| Ok(without_answer(peer, "the peer is silent".to_owned()))),
+            )
+        };
+        let roster = self.roster.clone();
+        self.describe_members().map(Ok).chain(stream::once(silent).try_flatten()).map_ok(move |mut info| {
+            if info.error.is_some() {
+                info.peername = roster.last_ping(&info.id).peername;
+            }
+            info
+        })
     }
 
     pub(crate) async fn connect_graph(&self) -> Result<ConnectGraph, ApiError> {

@@ -3,6 +3,7 @@
 
 mod inquiry;
 mod leftovers;
+mod presence;
 mod slow;
 
 pub(crate) use inquiry::Inquiry;
@@ -80,6 +81,7 @@ impl Inventory {
                 let looks = cids.map(|cid| read_intact(&*self.ipfs, cid)).buffered(LOOKS_AT_ONCE);
                 json!(looks.try_any(|block| std::future::ready(block.is_some())).await?)
             }
+            Inquiry::Presence(roots) => json!(self.presence(roots).await),
             Inquiry::Uploads => json!(self.uploads().await?),
             Inquiry::Strays => json!(self.work.strays.get((), async move { this.strays().await }).await?),
             Inquiry::Salvage(root) => {

@@ -1,6 +1,7 @@
 //! What those who run a cluster ask of a peer: tokens, invitations, the audit log, and getting pins and content back.
 
 mod inviting;
+mod presence;
 mod questions;
 mod tokens;
 
@@ -17,7 +18,7 @@ use cluster_core::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
         history::{HistoryReport, PruneOptions},
-        operator_api::{AuditQuery, AuditTrail, Invited},
+        operator_api::{AuditQuery, AuditTrail, Invited, Presence},
     },
     trust::TrustSet,
 };
@@ -97,6 +98,10 @@ impl OperatorApi for Operator {
         Box::pin(self.pinning.restore(key, by))
     }
 
+    fn presence(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Presence>, ApiError>> {
+        Box::pin(self.ask_for_presence(keys))
+    }
+
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>> {
         Box::pin(async move {
             // Kubo does not check what it reads, and another peer may have the block intact.
@@ -112,6 +117,10 @@ impl OperatorApi for Operator {
                     .and(Err(ApiError::NotFound(format!("no running peer has the block {cid}")))),
             }
         })
+    }
+
+    fn gateway_url(&self) -> Option<&str> {
+        self.config.gateway_url.as_deref()
     }
 
     fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>> {

@@ -121,6 +121,8 @@ pub struct OperatorConfig {
     pub audit_folder: PathBuf,
     /// Where this peer's gateway listens, if it has one.
     pub gateway: Option<Multiaddr>,
+    /// The URL under which browsers reach a gateway.
+    pub gateway_url: Option<String>,
 }
 
 /// The settings that the peers of a cluster should share, and what else a newcomer or `doctor` needs to know of a peer.
@@ -137,6 +139,10 @@ pub struct PeerSettings {
     pub replication: (i32, i32),
     /// Its `allocate_by`.
     pub allocate_by: Vec<String>,
+    /// The sections of its APIs that have a password.
+    pub protected_apis: Vec<String>,
+    /// The sections of those that have none.
+    pub open_apis: Vec<String>,
     /// The IDs of the peers that it trusts, with its own; `None` for all.
     pub trusted: Option<Vec<String>>,
     /// Its clock, in milliseconds since 1970.

@@ -19,8 +19,14 @@ use cluster_core::{
         datastore::{Cursor, Tree},
     },
 };
-use std::sync::Arc;
-use tokio::sync::watch;
+use std::{sync::Arc, time::Duration};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout_at},
+};
+
+/// For so long after the start, a read waits for Raft instead of failing. Scripts wait for `/id`, and then list the pins.
+const STARTING: Duration = Duration::from_secs(10);
 
 /// This peer's copy of the pinset, for reading.
 pub(crate) struct PinsetReader {
@@ -28,6 +34,7 @@ pub(crate) struct PinsetReader {
     consensus: Arc<dyn Consensus>,
     heads: Arc<dyn HeadsExchange>,
     ready: watch::Receiver<bool>,
+    started: Instant,
     batches: watch::Receiver<u64>,
 }
 
@@ -38,12 +45,20 @@ impl PinsetReader {
             consensus: parts.consensus.clone(),
             heads: parts.heads.clone(),
             ready: parts.ready.clone(),
+            started: Instant::now(),
             batches: parts.batches.clone(),
         }
     }
 
     pub(crate) fn is_readable(&self) -> bool {
         *self.ready.borrow()
+    }
+
+    pub(crate) async fn check_readable(&self) -> Result<(), ApiError> {
+        if !self.is_readable() {
+            _ = timeout_at(self.started + STARTING, self.ready.clone().wait_for(|is_ready| *is_ready)).await;
+        }
+        if self.is_readable() { Ok(()) } else { Err(ApiError::NotReady) }
     }
 
     pub(crate) async fn read_barrier(&self) -> Result<(), ApiError> {

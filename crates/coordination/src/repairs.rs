@@ -1,7 +1,9 @@
 //! Runs the planner, takes the operator's orders for it, and reports on the copies of content (reference/copies.md).
 
 mod content_health;
+mod counted_pins;
 mod draining;
+mod living;
 mod orders;
 mod planning;
 mod survey;

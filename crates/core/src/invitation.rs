@@ -1,7 +1,7 @@
 //! The word with which a new machine joins a cluster (reference/access.md#invitations).
 
 use crate::{
-    ClusterSecret, Multiaddr, PeerId, access, pasted,
+    ClusterSecret, Multiaddr, PeerId, access,
     pinset::{RowReader, RowWriter},
 };
 use data_encoding::BASE32_NOPAD;
@@ -12,6 +12,12 @@ const VERSION: u8 = 1;
 
 /// The word ends with this many bytes of the hash of the rest.
 const CHECKSUM: usize = 4;
+
+/// No word is longer.
+const MAX_DIGITS: usize = 4096;
+
+/// Letters and digits that stand for a blank or a line break: in the source of a mail, and in HTML.
+const FILLERS: [&str; 9] = ["=20\n", "=20\r", "=0D=0A", "=0A", "<br>", "<br/>", "<wbr>", "&gt;", "&nbsp;"];
 
 /// All that is needed to reach a cluster. Its settings are not in here: the newcomer asks the peer for them.
 pub struct Invitation {
@@ -59,20 +65,41 @@ impl Invitation {
         Zeroizing::new(format!("{PREFIX}{}", BASE32_NOPAD.encode(&bytes).to_ascii_lowercase()))
     }
 
-    /// Reads a word, even if a mail program has broken it into lines.
+    /// Finds a word in a message, however mail or chat has broken, quoted or framed it.
     ///
     /// # Errors
     /// [`WordError`].
     pub fn read(text: &str) -> Result<Self, WordError> {
-        let mut word = Zeroizing::new(pasted::bare(text).replace(char::is_whitespace, ""));
-        word.make_ascii_uppercase();
-        let digits = word.strip_prefix(&PREFIX.to_ascii_uppercase()).ok_or(WordError::NoInvitation)?;
-        let bytes = Zeroizing::new(BASE32_NOPAD.decode(digits.as_bytes()).map_err(|_| WordError::Damaged)?);
-        let (row, checksum) = bytes.split_last_chunk::<CHECKSUM>().ok_or(WordError::Damaged)?;
-        if !access::hash(row).starts_with(checksum) {
-            return Err(WordError::Damaged);
+        // Allocated once, so that no copy of the secret stays behind.
+        let (mut letters, mut rest) = (Zeroizing::new(String::with_capacity(text.len())), text);
+        while let Some(next) = rest.chars().next() {
+            let filler = FILLERS.iter().find_map(|filler| rest.strip_prefix(filler));
+            letters.extend(
+                (filler.is_none() && next.is_ascii_alphanumeric()).then(|| next.to_ascii_uppercase()),
+            );
+            rest = filler.unwrap_or(&rest[next.len_utf8()..]);
         }
-        Self::decode(RowReader::new(row, VERSION).ok_or(WordError::Newer)?).ok_or(WordError::Damaged)
+        let prefix = PREFIX.to_ascii_uppercase();
+        let mut outcome = Err(WordError::NoInvitation);
+        for (at, _) in letters.match_indices(&prefix) {
+            // Only the checksum tells where the word ends, and the text after it begins.
+            let digits = &letters.as_bytes()[at + prefix.len()..];
+            let found = (0..=digits.len().min(MAX_DIGITS)).find_map(|end| Self::of_digits(&digits[..end]));
+            outcome = found.unwrap_or(Err(WordError::Damaged));
+            if outcome.is_ok() {
+                break;
+            }
+        }
+        outcome
+    }
+
+    /// Returns `None` if the checksum does not hold.
+    fn of_digits(digits: &[u8]) -> Option<Result<Self, WordError>> {
+        let bytes = Zeroizing::new(BASE32_NOPAD.decode(digits).ok()?);
+        let (row, checksum) = bytes.split_last_chunk::<CHECKSUM>()?;
+        access::hash(row).starts_with(checksum).then(|| {
+            Self::decode(RowReader::new(row, VERSION).ok_or(WordError::Newer)?).ok_or(WordError::Damaged)
+        })
     }
 
     fn decode(mut row: RowReader<'_>) -> Option<Self> {
@@ -96,7 +123,18 @@ mod tests {
         let addresses = vec!["/ip4/192.0.2.1/tcp/9096".parse().unwrap()];
         let word = Invitation { secret, peer: PeerId::random(), addresses, pass }.word();
         let mailed = format!(" \"{}\r\n{}\"\n", &word[..72], &word[72..]);
-        assert_eq!(Invitation::read(&mailed).unwrap().word(), word);
+        let (head, tail) = word.split_at(72);
+        for delivered in [
+            mailed,
+            format!(
+                "On Monday Ann wrote:\n> > Grüße, the word is\n> > {head}\n> > {tail}\n>\n> Regards\n-- \nAnn"
+            ),
+            format!("```\ncluster-service init --join {head}\u{200b}{tail}\ncluster-service daemon\n```"),
+            format!("It begins with ipfscjoin: <I{}=\r\n{tail}>.", &head[1..]),
+            format!("{head}\u{ad}-<br>{tail}"),
+        ] {
+            assert_eq!(Invitation::read(&delivered).unwrap().word(), word, "{delivered}");
+        }
         for at in PREFIX.len()..word.len() {
             let other = if &word[at..=at] == "a" { "q" } else { "a" };
             for damaged in [word[..at].to_owned(), [&word[..at], other, &word[at + 1..]].concat()] {

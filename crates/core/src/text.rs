@@ -4,8 +4,10 @@
 //! them.
 
 mod encoding;
+mod escaping;
 mod reader;
 
+pub use escaping::{is_command, plain};
 pub use reader::TextReader;
 
 use encoding::Encoding;
@@ -50,6 +52,17 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let mut text = Vec::with_capacity(bytes.len() / 2);
     encoding.decode(bytes, true, &mut text).map_err(|_| NotText::DamagedUtf16)?;
     String::from_utf8(text).map(Cow::Owned).map_err(|_| NotText::DamagedUtf16)
+}
+
+/// Like [`decode`], but replaces the letters of a legacy code page. For files in which only ASCII matters.
+///
+/// # Errors
+/// When the bytes are not text at all.
+pub fn decode_lossy(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
+    match decode(bytes) {
+        Err(NotText::CodePage { .. }) => Ok(String::from_utf8_lossy(bytes)),
+        decoded => decoded,
+    }
 }
 
 /// Recognises the encoding by the first bytes. Also returns the length of the byte-order mark.

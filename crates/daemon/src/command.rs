@@ -23,7 +23,10 @@ pub use cluster_state::{
     StateCrdtDot, StateExport, StateImport, StateRestore, parse_allocation, parse_consensus,
 };
 
-use crate::{daemon::Bootstrap, init::InitOptions};
+use crate::{
+    daemon::Bootstrap,
+    init::{InitOptions, join},
+};
 use cluster_config::{Config, Environment, OpenApiError};
 use cluster_core::{Multiaddr, Named};
 use cluster_state::BesideGo;
@@ -107,10 +110,8 @@ pub fn run(command: Command, environment: &Environment) -> Result<(), CommandErr
 
 fn run_daemon(options: DaemonOptions, environment: &Environment) -> Result<(), CommandError> {
     let mut addresses = parse_bootstrap(options.bootstrap.as_deref().unwrap_or_default())?;
-    let join_file = Some(options.base.join(crate::init::join::FILE)).filter(|file| file.exists());
-    if let Some(file) = &join_file {
-        addresses.extend(parse_bootstrap(&std::fs::read_to_string(file).unwrap_or_default())?);
-    }
+    let join_file = Some(options.base.join(join::FILE)).filter(|file| file.exists());
+    addresses.extend(join::address(&options.base).map_err(CommandError::JoinFile)?);
     let mut prepared = prepare(&options.base, environment)?;
     options.adjust(&mut prepared.config);
     if !options.allow_open_api {
@@ -129,6 +130,7 @@ fn check_open_apis(config: &Config) -> Result<(), CommandError> {
     if let Some(error) = oversights.into_iter().next() {
         return Err(error.into());
     }
+    config.half_protected().inspect(|warning| tracing::warn!(target: "config", "{warning}"));
     for OpenApiError { section, listen, variable } in intended {
         let by =
             variable.map(|name| format!(". The address comes from the variable {name}")).unwrap_or_default();

@@ -10,6 +10,7 @@ mod effects;
 mod error;
 mod events;
 mod forgotten_file;
+mod inputs;
 mod job_metrics;
 mod joining;
 mod listen;
@@ -31,7 +32,10 @@ mod traces;
 
 pub(crate) use counts::Counts;
 pub use error::DaemonError;
+pub(crate) use inputs::Inputs;
 pub use joining::Bootstrap;
+pub(crate) use names::RECORDS_FOLDER;
+pub(crate) use public::KEYS_FOLDER;
 pub(crate) use public_file::read_public_file;
 pub use raft_member::Membership;
 pub use running_peer::RunningPeer;

@@ -4,6 +4,7 @@
 mod content;
 mod machine;
 mod peers;
+mod start;
 
 use cluster_config::{Config, Environment, ExecutionLock, Identity, OpenApiError};
 use rustix::process::Pid;
@@ -34,12 +35,15 @@ impl Report {
     /// When no threads can be started.
     pub fn of(base: &Path, environment: &Environment) -> io::Result<Self> {
         let holder = ExecutionLock::holder(base);
-        let mut report = Self { running: !matches!(holder, Ok(None)), ..Self::default() };
+        // A lock file that cannot be read may be one that a crash of another user's peer has left.
+        let is_unreadable =
+            holder.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+        let mut report = Self { running: !matches!(holder, Ok(None)) && !is_unreadable, ..Self::default() };
         let process = holder.ok().flatten();
         // A running peer may have got its secret and more from variables that this shell lacks.
         let variables = read_of(process, "environ");
         let variables = variables.split('\0').filter_map(|pair| pair.split_once('='));
-        let variables = variables.filter(|(name, _)| name.starts_with("CLUSTER_"));
+        let variables = variables.filter(|(name, _)| name.starts_with("CLUSTER_") || *name == "IPFS_NS_MAP");
         let environment = &environment.clone().or(variables);
         let config = Config::load(base, environment).map_err(|error| {
             report.found("configuration", error, "correct it, or run `cluster-service init`")
@@ -50,6 +54,9 @@ impl Report {
         report.check_settings(&config);
         report.check_machine(base, &config, process);
         crate::daemon::runtime()?.block_on(async {
+            if let Ok(identity) = &identity {
+                report.check_start(base, &config, identity.id());
+            }
             report.check_content(base, &config).await;
             if let Ok(identity) = identity {
                 report.check_peers(base, &config, identity.id(), &read_of(process, "cmdline")).await;
@@ -72,7 +79,23 @@ impl Report {
         self.problems.push(Finding { check, cause: cause.to_string(), remedy: remedy.to_string() });
     }
 
+    /// Names each API of this peer that has no password although `protected` has one.
+    fn check_passwords(&mut self, config: &Config, protected: &str) {
+        let exposed = config.open_apis();
+        let open = config.apis_with_password(false).into_iter();
+        for section in open.filter(|section| exposed.iter().all(|exposed| exposed.section != section)) {
+            self.found(
+                "open-api",
+                format!("{protected} has a password, but {section} has none: anybody on this machine can unpin there"),
+                format!("set {section}.basic_auth_credentials, or remove the section"),
+            );
+        }
+    }
+
     fn check_settings(&mut self, config: &Config) {
+        if let Some(protected) = config.apis_with_password(true).first() {
+            self.check_passwords(config, protected);
+        }
         for OpenApiError { section, listen, .. } in config.open_apis() {
             self.found(
                 "open-api",

@@ -2,6 +2,7 @@
 
 mod choices;
 mod error;
+mod hidden_input;
 pub(crate) mod join;
 mod kubo_hint;
 mod prompt;
@@ -19,7 +20,11 @@ use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file};
 use rand::{TryRngCore, rngs::OsRng};
-use std::{fmt::Write, path::PathBuf};
+use std::{
+    fmt::Write,
+    path::{Path, PathBuf},
+};
+use zeroize::Zeroizing;
 
 /// The arguments of the `init` command.
 #[derive(Debug, Clone)]
@@ -45,6 +50,8 @@ pub struct InitOptions {
     pub force: bool,
     /// Ask for the cluster secret instead of making a new one (`--custom-secret`).
     pub custom_secret: bool,
+    /// A file with the users of all APIs, or `-` for standard input (`--credentials-file`).
+    pub credentials_file: Option<PathBuf>,
     /// URL from which the peer fetches its configuration at each start.
     pub source_url: Option<String>,
     /// The invitation to a cluster (`--join`).
@@ -66,6 +73,14 @@ pub fn init(
         return Err(InitError::PublicKubo);
     }
     let invitation = options.join.as_ref().map(JoinArgument::read).transpose()?;
+    let credentials = options.credentials_file.as_deref().map(read_credentials).transpose()?;
+    let protect = |config: &mut Config| {
+        credentials.iter().try_for_each(|text| config.protect_apis(text)).map_err(InitError::Credentials)
+    };
+    // An invitation works once, so a mistake must show before it is used.
+    if credentials.is_some() {
+        protect(&mut Config::initial(&options.base, environment).map_err(InitError::Environment)?)?;
+    }
     let consensus = parse_consensus(&options.consensus)?;
     let format = parse_format(&options.format)?;
     let source = options.source_url.as_deref().map(SourceUrl::parse).transpose()?;
@@ -105,6 +120,7 @@ pub fn init(
         None => configure(options, (engine, consensus), &peers, environment)?,
         Some(_) => Config::initial(base, environment).map_err(InitError::Environment)?,
     };
+    protect(&mut config)?;
     // It is written before the configuration: without it, a Raft peer would begin a cluster of its own.
     match &welcome {
         Some(welcome) => {
@@ -143,7 +159,8 @@ pub fn init(
     if source.is_some() {
         return Ok(None);
     }
-    welcome.inspect(join::Welcome::report);
+    welcome.inspect(|welcome| welcome.report(&config));
+    config.half_protected().inspect(|warning| eprintln!("warning: {warning}"));
     if config.embedded.as_ref().is_some_and(|node| node.public) {
         eprintln!("{ALL_IS_PUBLIC}");
     }
@@ -173,7 +190,7 @@ fn configure(
         config.cluster.secret = Some(ClusterSecret::parse_hex(&text)?);
         config.cluster.secret_file = None;
     } else if environment.get("CLUSTER_SECRET").is_none() && config.cluster.secret_file.is_none() {
-        let mut bytes = zeroize::Zeroizing::new([0; 32]);
+        let mut bytes = Zeroizing::new([0; 32]);
         OsRng.try_fill_bytes(&mut *bytes).map_err(|error| InitError::Random(std::io::Error::other(error)))?;
         config.cluster.secret = Some(ClusterSecret::from_bytes(*bytes));
     }
@@ -185,6 +202,11 @@ fn configure(
         }
     }
     Ok(config)
+}
+
+fn read_credentials(file: &Path) -> Result<Zeroizing<String>, InitError> {
+    let read = prompt::secret_from(file, "Enter user:password for the APIs: ", |_| true);
+    read.map_err(|error| InitError::Credentials(error.to_string()))
 }
 
 fn write_peerstore(path: PathBuf, peers: &[Multiaddr]) -> Result<(), InitError> {

@@ -1,9 +1,10 @@
 //! Content that this peer does not give to strangers (reference/names.md#denylists).
 
-mod folder;
+mod file;
+mod folders;
 mod rules;
 
-pub use folder::{DenylistError, DenylistFolder};
+pub use folders::{DenylistError, DenylistFolders};
 
 use crate::IpnsName;
 use cid::CidGeneric;
@@ -13,14 +14,13 @@ use std::sync::Arc;
 
 /// The rules of all denylists. Clones share them, and see them change. The default denies nothing.
 #[derive(Clone, Default)]
-pub struct Denylist(Arc<RwLock<Rules>>);
+pub struct Denylist(Arc<RwLock<Vec<Arc<Rules>>>>);
 
 impl Denylist {
     /// Makes a denylist that never changes from the text of a file. Lines that are no rules are left out.
     pub fn of(text: &str) -> Self {
-        let mut rules = Rules::default();
-        text.lines().for_each(|line| _ = rules.add(line));
-        Self(Arc::new(RwLock::new(rules)))
+        let rules = file::read(text.as_bytes()).map(|(rules, _)| Arc::new(rules));
+        Self(Arc::new(RwLock::new(rules.into_iter().collect())))
     }
 
     /// Returns whether a block must be neither sent nor announced. The CID's version and codec do not matter.
@@ -30,13 +30,17 @@ impl Denylist {
 
     /// Returns whether `/ipfs/<root>/<path>` is denied. `path` is not percent-encoded, and has no slash at its ends.
     pub fn denies_path<const S: usize>(&self, root: &CidGeneric<S>, path: &[u8]) -> bool {
-        let rules = self.0.read();
-        !rules.is_empty() && rules.denies(&Root::Block(root.hash().to_bytes()), root.codec(), path)
+        !self.0.read().is_empty() && self.denies(&Root::Block(root.hash().to_bytes()), root.codec(), path)
     }
 
     /// As [`Denylist::denies_path`], for `/ipns/<name>/<path>`.
     pub fn denies_name(&self, name: &IpnsName, path: &[u8]) -> bool {
-        self.0.read().denies(&Root::Name(name.clone()), 0, path)
+        self.denies(&Root::Name(name.clone()), 0, path)
+    }
+
+    /// The last file that has a matching rule decides.
+    fn denies(&self, root: &Root, codec: u64, path: &[u8]) -> bool {
+        self.0.read().iter().rev().find_map(|rules| rules.denies(root, codec, path)) == Some(true)
     }
 }
 

@@ -46,10 +46,15 @@ pub(crate) fn records_name(domain: &Domain) -> Option<String> {
 }
 
 /// Returns the path in `records`. Of several, the first in the alphabet counts, because their order is by chance.
+///
+/// Older records lack `dnslink=`, or `/ipfs/` before a CID. They count if no record has today's form.
 pub(crate) fn choose(records: &[TxtRecord]) -> Option<(String, Duration)> {
     let paths = records.iter().filter(|(text, _)| text.len() <= MAX_RECORD).filter_map(|(text, ttl)| {
-        let path = str::from_utf8(text).ok()?.strip_prefix("dnslink=")?.trim();
-        Start::of(path).map(|_| (path.to_owned(), *ttl))
+        let text = str::from_utf8(text).ok()?.trim();
+        let value = text.strip_prefix("dnslink=").unwrap_or(text).trim();
+        let path = if value.contains('/') { value.to_owned() } else { format!("/ipfs/{value}") };
+        let is_older = value == text || value != path;
+        Start::of(&path).is_some().then_some((is_older, path, *ttl))
     });
-    paths.min()
+    paths.min().map(|(_, path, ttl)| (path, ttl))
 }

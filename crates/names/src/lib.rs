@@ -11,7 +11,7 @@ mod record_store;
 mod resolver;
 mod routing;
 
-pub use denylist::{Denylist, DenylistError, DenylistFolder};
+pub use denylist::{Denylist, DenylistError, DenylistFolders};
 pub use dnslink::{BadLink, Dns, FixedLinks, TxtRecord};
 pub use name::{Domain, IpnsName, NotAName};
 pub use record::{IpnsRecord, RecordError};

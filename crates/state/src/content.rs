@@ -47,6 +47,6 @@ pub fn node(prepared: &Prepared, embedded: &EmbeddedConfig) -> Result<Node, Ipfs
     Node::open(config, open_index)
 }
 
-fn open_index(folder: &Path) -> Result<Arc<dyn Datastore>, OpenError> {
+pub(crate) fn open_index(folder: &Path) -> Result<Arc<dyn Datastore>, OpenError> {
     Ok(Arc::new(FjallStore::open_with_whole_keys(folder, INDEX_MEMORY)?))
 }

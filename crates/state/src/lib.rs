@@ -29,6 +29,7 @@ mod progress;
 mod raft_recovery;
 mod restore;
 mod table_file;
+mod trial;
 
 pub use backup_error::BackupError;
 pub use cleanup::run as put_aside;
@@ -45,6 +46,7 @@ pub use online_export::run as export_from_running;
 pub use online_export_error::OnlineExportError;
 pub use opened::OpenedState;
 pub use opened::writer;
+pub use trial::try_stores;
 
 use cluster_config::Prepared;
 use cluster_consensus::crdt::Mark;

@@ -34,6 +34,9 @@ impl std::fmt::Debug for OpenedState {
     }
 }
 
+/// The folder, configuration and ID of the peer whose store it is.
+type Owner<'a> = (&'a Path, &'a Config, PeerId);
+
 pub(crate) fn options(config: &Config) -> StoreOptions {
     StoreOptions { engine: config.datastore.engine, memory_budget: config.datastore.memory_budget.bytes() }
 }
@@ -45,8 +48,14 @@ impl OpenedState {
     /// The store is corrupt, locked, written by a newer version, or belongs to another peer or consensus. Also fails,
     /// without creating anything, if the store is empty, a Go peer's state exists, and `beside_go` is `Refuse`.
     pub fn open(prepared: &Prepared, beside_go: BesideGo) -> Result<Self, StateError> {
-        let kind = prepared.config.consensus.kind();
-        let opened = Self::open_any(prepared, beside_go).and_then(|opened| {
+        let path = prepared.base.join(&prepared.config.datastore.folder);
+        Self::open_at(path, (&prepared.base, &prepared.config, prepared.identity.id()), beside_go)
+    }
+
+    /// Like [`OpenedState::open`], for a store at `path`.
+    pub(crate) fn open_at(path: PathBuf, owner: Owner<'_>, beside_go: BesideGo) -> Result<Self, StateError> {
+        let kind = owner.1.consensus.kind();
+        let opened = Self::open_any_at(path, owner, beside_go).and_then(|opened| {
             opened.check_consensus(kind)?;
             Ok(opened)
         });
@@ -62,16 +71,24 @@ impl OpenedState {
     /// As [`OpenedState::open`].
     pub(crate) fn open_any(prepared: &Prepared, beside_go: BesideGo) -> Result<Self, StateError> {
         let path = prepared.base.join(&prepared.config.datastore.folder);
-        let go_folder = go_store::find(&prepared.base, &prepared.config.go_stores);
+        Self::open_any_at(path, (&prepared.base, &prepared.config, prepared.identity.id()), beside_go)
+    }
+
+    fn open_any_at(
+        path: PathBuf,
+        (base, config, id): Owner<'_>,
+        beside_go: BesideGo,
+    ) -> Result<Self, StateError> {
+        let go_folder = go_store::find(base, &config.go_stores);
         if let (Some(folder), BesideGo::Refuse, false) = (&go_folder, beside_go, path.exists()) {
-            return Err(go_store::refuse(folder.clone(), prepared.config.consensus.kind()));
+            return Err(go_store::refuse(folder.clone(), config.consensus.kind()));
         }
-        let generations = Generations::open(&path, options(&prepared.config))?;
+        let generations = Generations::open(&path, options(config))?;
         let store = generations.current()?;
-        make_ready(&*store, &path, &prepared.identity.id())?;
+        make_ready(&*store, &path, &id)?;
         if let Some(folder) = go_folder {
             match beside_go {
-                BesideGo::Refuse => go_store::check(&*store, folder, prepared.config.consensus.kind())?,
+                BesideGo::Refuse => go_store::check(&*store, folder, config.consensus.kind())?,
                 BesideGo::Accept => go_store::accept_empty(&*store)?,
                 BesideGo::Ignore => {}
             }

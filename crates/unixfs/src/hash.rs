@@ -113,7 +113,7 @@ impl HashFunction {
     }
 
     /// Returns the hash of `data`. That of BLAKE3 goes on beyond the usual 32 bytes, and has `length` bytes.
-    pub(crate) fn output(self, data: &[u8], length: usize) -> Vec<u8> {
+    pub fn output(self, data: &[u8], length: usize) -> Vec<u8> {
         if self.0 != 0x1e {
             return self.digest(data).as_ref().to_vec();
         }

@@ -27,3 +27,20 @@ fn the_space_of_a_failed_add_is_free_again_on_every_node() {
     add(&tight, 8, ON_THIS_PEER).unwrap();
     add(&empty, 48, ON_THIS_PEER).unwrap();
 }
+
+#[test]
+fn an_upload_that_cannot_fit_evicts_nothing_on_any_node() {
+    let space = [("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")];
+    let first = ContentPeer::start(Holder::Node, &space).unwrap();
+    let second = first.add_peer(Holder::Node, &space).unwrap();
+    add(&first, 24, &["--wait"]).unwrap();
+    let cid = add(&first, 8, &["-Q", "--wait"]).unwrap();
+    let blocks = first.own_blocks(&cid).unwrap();
+    first.ctl(&["pin", "rm", "--wait", &cid]).unwrap();
+    // One is larger than a node, and one only larger than what the pins leave.
+    for mebibytes in [100, 40] {
+        let error = add(&first, mebibytes, &[]).unwrap_err();
+        assert!(error.to_string().contains("no space for more content"), "{error}");
+    }
+    assert!([&first, &second].iter().all(|peer| peer.own_blocks(&cid).unwrap() == blocks));
+}

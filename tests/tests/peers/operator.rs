@@ -1,12 +1,17 @@
 //! Tests of what an operator does on an ordinary day: invite, get, restore, hand out tokens, audit, and ask the doctor.
 
+mod denylists;
 mod doctor;
+mod editing;
 mod getting;
 mod inviting;
+mod passwords;
 mod restoring;
 mod tokens;
+mod typing;
 
 use cluster_testkit::service::{Programs, Service};
+use cluster_tests::content_peer::ContentPeer;
 use std::process::Command;
 
 /// How a program has ended.
@@ -42,4 +47,12 @@ impl Ran {
 
 fn ctl(peer: &Service, arguments: &[&str]) -> Ran {
     Ran::of(Command::new(Programs::build().unwrap().ctl).args(["--host", peer.rest()]).args(arguments))
+}
+
+/// Runs a script of bash in the peer's temporary folder, where `ctl` talks to the peer. It ends at the first failure.
+fn script(peer: &ContentPeer, text: &str) -> Ran {
+    let (programs, mut bash) = (Programs::build().unwrap(), Command::new("bash"));
+    bash.args(["-ec", &format!("ctl() {{ \"$CTL\" --host \"$REST\" \"$@\"; }}\n{text}")])
+        .current_dir(peer.path(""));
+    Ran::of(bash.env("CTL", programs.ctl).env("REST", peer.peer.rest()))
 }

@@ -8,12 +8,13 @@ use cluster_testkit::{
 };
 use cluster_tests::{
     content_peer::{ContentPeer, Holder},
-    http::Connection,
+    http::{Connection, Response},
 };
 use std::{
     env, fs,
     path::{Path, PathBuf},
     process::Command,
+    time::{Duration, UNIX_EPOCH},
 };
 
 async fn name_server(test: &str) -> Option<NameServer> {
@@ -137,4 +138,84 @@ async fn the_gateway_passes_the_conformance_suite() {
         String::from_utf8_lossy(&output.stderr)
     );
     assert!(said.matches("--- PASS").count() >= 855, "{said}");
+}
+
+const REDIRECTS: &str = "/old/* /new/:splat 301
+/user/:user-id/:id /u/:user-id.html?id=:id 302
+/a/:x /b/:x/:x_y 307
+/away/* https://other.example/:splat 308
+/query /target?z=1&a=2 302
+/gone /page.html 410
+/app/* /page.html 200
+";
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs namespaces"]
+async fn sites_get_kubos_answers_where_the_suite_is_silent() {
+    KuboBinary::find_or_build(None).unwrap();
+    let Some(names) = name_server("sites_get_kubos_answers_where_the_suite_is_silent").await else { return };
+    let node = ContentPeer::start(Holder::Node, &[]).unwrap();
+    let kubo = node.add_peer(Holder::Kubo, &[]).unwrap();
+    let folder = node.path("site");
+    fs::create_dir(&folder).unwrap();
+    for (name, text) in [("index.html", "home"), ("page.html", "a page"), ("_redirects", REDIRECTS)] {
+        fs::write(folder.join(name), text).unwrap();
+        let file = fs::File::options().write(true).open(folder.join(name)).unwrap();
+        file.set_modified(UNIX_EPOCH + Duration::from_millis(1_600_000_000_500)).unwrap();
+    }
+    let site = node.add(&folder, &["--cid-version", "1", "--preserve-mtime"]).unwrap();
+    kubo.until_pinned(&site).unwrap();
+
+    let mut differences = Vec::new();
+    let mut compare = |host: &str, path: &str, more: &[(&str, &str)]| {
+        let [ours, theirs] = [&node, &kubo].map(|peer| {
+            let Response { status, body, mut headers, .. } =
+                peer.get(path, &[&[("Host", host)], more].concat()).unwrap();
+            headers.retain(|(name, _)| name == "location" || (name == "last-modified" && status < 300));
+            // Kubo leaves it to browsers to encode a space.
+            headers
+                .iter_mut()
+                .for_each(|(_, value)| *value = value.replace("%20", " ").replace("%C3%A4", "%c3%a4"));
+            (status, headers, (status < 300).then(|| String::from_utf8(body).unwrap()))
+        });
+        differences
+            .extend((ours != theirs).then(|| format!("{host}{path} {more:?}: {ours:?}, not {theirs:?}")));
+        theirs.0
+    };
+    for (host, record) in [("site", "dnslink=/ipfs/"), ("bare", "dnslink="), ("path", "/ipfs/"), ("cid", "")]
+    {
+        names.set(
+            &format!("_dnslink.{host}.example"),
+            [Record::Txt("v=spf1 -all".to_owned()), Record::Txt(format!("{record}{site}"))],
+        );
+        assert_eq!(compare(&format!("{host}.example"), "/", &[]), 200, "{record}");
+    }
+    let paths = "/old /old/ /old/a/b/ /old/a%20b/%C3%A4 /old/a+b,c;d=e@f:g /old/x?b=1&a=2 /user/ann/7 /user/ann /a/1 /away/x/y
+        /query?m=3&a=0 /gone /app/deep/link /absent";
+    paths.split_whitespace().for_each(|path| _ = compare("site.example", path, &[]));
+    let etag = node
+        .get("/page.html", &[("Host", "site.example")])
+        .unwrap()
+        .headers
+        .into_iter()
+        .find(|(name, _)| name == "etag");
+    let etag = &*etag.unwrap().1;
+    let dates = [
+        "Sun, 13 Sep 2020 12:26:39 GMT",
+        "Sun, 13 Sep 2020 12:26:40 GMT",
+        "Sunday, 13-Sep-20 12:26:41 GMT",
+        "soon",
+    ];
+    for path in ["/", "/page.html"] {
+        for date in dates {
+            compare("site.example", path, &[("If-Modified-Since", date)]);
+            compare("site.example", path, &[("If-Unmodified-Since", date)]);
+            compare("site.example", path, &[("If-Range", date), ("Range", "bytes=0-1")]);
+        }
+    }
+    for tag in [etag, "\"other\"", "*"] {
+        compare("site.example", "/page.html", &[("If-Match", tag)]);
+        compare("site.example", "/page.html", &[("If-Range", tag), ("Range", "bytes=0-1")]);
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }

@@ -7,7 +7,7 @@ impl From<&PeerInfo> for Id {
     fn from(peer: &PeerInfo) -> Self {
         let id = PeerText::from(&peer.id);
         if let Some(error) = &peer.error {
-            return Self { id, error: error.clone(), ..Self::default() };
+            return Self { id, error: error.clone(), peername: peer.peername.clone(), ..Self::default() };
         }
         let addresses = |list: &[cluster_core::Multiaddr]| Some(list.iter().map(AddrText::from).collect());
         Self {

@@ -77,6 +77,6 @@ fn a_peer_with_and_without_ipfs_and_one_that_failed() {
     let failed = line(&Id::from(&peer(Ok(ipfs), Some("dial".into()))));
     assert!(
         failed.contains(r#""addresses":null,"cluster_peers":null"#)
-            && failed.contains(r#""error":"dial","ipfs":{"addresses":null,"error":""},"peername":"""#)
+            && failed.contains(r#""error":"dial","ipfs":{"addresses":null,"error":""},"peername":"alpha""#)
     );
 }

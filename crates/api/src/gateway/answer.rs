@@ -3,9 +3,10 @@
 use super::{
     blocks::Blocks,
     car,
+    conditions::Version,
     error::GatewayError,
     file,
-    headers::{is_cached, redirect, set, set_file_name, unless_cached},
+    headers::{redirect, set, set_file_name},
     listing, page,
     request::{DOCUMENTS, Format, GatewayRequest, RAW_TYPE},
     tar,
@@ -14,7 +15,7 @@ use super::{
 use crate::server::reply::Reply;
 use cluster_unixfs::{
     cid_format::{CBOR, DAG_CBOR, DAG_JSON, DAG_PB, JSON, RAW},
-    read::{Content, ReadError, inspect},
+    read::{Content, Inspected, ReadError, inspect},
 };
 use http::{StatusCode, header};
 
@@ -48,13 +49,14 @@ async fn unixfs(
     mut target: Target,
     mut blocks: Blocks,
 ) -> Result<Reply, GatewayError> {
-    let etag = format!("\"{}\"", target.cid);
-    if is_cached(&request.head.headers, &etag) {
-        return unless_cached(&request.head.headers, &etag, || Ok(Reply::default()));
-    }
     let mut name = request.address.names.last().map(|name| String::from_utf8_lossy(name).into_owned());
-    let mut content = inspect(&target.cid, &target.block)?.content;
-    if content == Content::Folder && !request.head.uri.path().ends_with('/') {
+    let Inspected { mut content, attributes } = inspect(&target.cid, &target.block)?;
+    let version =
+        Version::tagged(format!("\"{}\"", target.cid)).dated(attributes.mtime.or(request.date_of_name()));
+    if let Some(reply) = version.short_answer(&request.head.headers) {
+        return Ok(reply);
+    }
+    if content == Content::Folder && !request.head.uri.path().ends_with('/') && !request.is_go_get() {
         // Relative links in the folder's page need the slash.
         let query = request.head.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
         return Ok(redirect(StatusCode::MOVED_PERMANENTLY, &format!("{}/{query}", request.address.url())));
@@ -73,18 +75,18 @@ async fn unixfs(
         }
     }
     let name = request.file_name.clone().or(name);
-    let mut reply = match content {
+    let reply = match content {
         Content::File(size) => {
-            file::of_dag(request, &etag, &target.cid, size, name.as_deref(), blocks).await?
+            file::of_dag(request, &version, &target.cid, size, name.as_deref(), blocks).await?
         }
-        Content::Symlink(text) => file::of_bytes(request, &etag, text.into(), "inode/symlink")?,
+        Content::Symlink(text) => file::of_bytes(request, &version, text.into(), "inode/symlink")?,
         Content::Folder => {
             return own_page(request, "DirIndex", &target, || {
                 listing::page(&request.address, &target.cid, blocks)
             });
         }
     };
-    set(&mut reply, header::ETAG, etag);
+    let mut reply = version.describe(reply);
     if request.file_name.is_some() || request.is_download {
         set_file_name(&mut reply, request.is_download, &name.unwrap_or_else(|| target.cid.to_string()));
     }
@@ -99,7 +101,7 @@ fn own_page(
     make: impl FnOnce() -> Reply,
 ) -> Result<Reply, GatewayError> {
     let etag = format!("\"{kind}-{}_CID-{}\"", page::VERSION, target.cid);
-    let mut reply = unless_cached(&request.head.headers, &etag, || Ok::<_, GatewayError>(make()))?;
+    let mut reply = Version::tagged(etag).answer(&request.head.headers, || Ok::<_, GatewayError>(make()))?;
     set(&mut reply, header::CACHE_CONTROL, page::FOR_A_WEEK);
     Ok(reply)
 }
@@ -134,10 +136,9 @@ fn block(
     (format, media_type): (&str, &str),
     name: Option<String>,
 ) -> Result<Reply, GatewayError> {
-    let etag = format!("\"{}.{format}\"", target.cid);
-    let mut reply = unless_cached(&request.head.headers, &etag, || {
-        file::of_bytes(request, &etag, target.block, media_type)
-    })?;
+    let version = Version::tagged(format!("\"{}.{format}\"", target.cid)).dated(request.date_of_name());
+    let mut reply = version
+        .answer(&request.head.headers, || file::of_bytes(request, &version, target.block, media_type))?;
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     if let Some(name) = name {
         set_file_name(&mut reply, true, &name);

@@ -2,8 +2,9 @@
 
 use super::{
     blocks::Blocks,
+    conditions::Version,
     error::GatewayError,
-    headers::{set, set_file_name, unless_cached},
+    headers::{set, set_file_name},
     request::{CAR_TYPE, CarOptions, GatewayRequest, Scope},
     target::Target,
 };
@@ -41,7 +42,7 @@ pub(super) fn answer(
     let CarOptions { scope, bytes: (first, last), repeats } = options;
     let (dups, cid) = (if repeats { "y" } else { "n" }, target.cid);
     let etag = format!("W/\"{cid}.car.{scope:?}.{first}.{last}.{dups}\"");
-    let mut reply = unless_cached(&request.head.headers, &etag, || {
+    let mut reply = Version::tagged(etag).answer(&request.head.headers, || {
         let header =
             car::car_header(&[cid]).map_err(|error| IpfsError::BadContent { cause: error.to_string() })?;
         let body = CarBody::new(target, options, blocks)?;

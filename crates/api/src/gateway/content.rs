@@ -5,6 +5,7 @@ use super::{
     address::{Address, Origin, Root},
     answer,
     blocks::Blocks,
+    conditions,
     error::GatewayError,
     file,
     headers::{cache_for, redirect, set, set_file_name},
@@ -52,7 +53,7 @@ impl Gateway {
     async fn serve(&self, request: &GatewayRequest<'_>, mut blocks: Blocks) -> Result<Reply, GatewayError> {
         let Address { origin, root, names } = &request.address;
         let (cid, path, ttl) = self.resolve(root, names).await?;
-        if request.head.uri.path().ends_with('/')
+        if (request.head.uri.path().ends_with('/') || request.is_go_get())
             && matches!(request.format, Format::Unspecified | Format::Document(_))
         {
             // A folder is answered with this file, which may be denied.
@@ -61,6 +62,10 @@ impl Gateway {
         let target = follow(&mut blocks, cid, &path).await?;
         let roots: Vec<String> = target.roots.iter().map(ToString::to_string).collect();
         let mut reply = Box::pin(answer::answer(request, target, blocks)).await?;
+        if reply.status() == StatusCode::PRECONDITION_FAILED {
+            // No cache may keep this in place of the content.
+            return Ok(reply);
+        }
         if !reply.status().is_redirection() || reply.status() == StatusCode::NOT_MODIFIED {
             let front = if *origin == Origin::Shared { String::new() } else { root.to_string() };
             set(&mut reply, "x-ipfs-path", front + request.head.uri.path());
@@ -134,8 +139,7 @@ impl Gateway {
         // With the slash, a folder is served and not redirected.
         head.uri = format!("{}/", path_of(&address.names)).parse().map_err(|_| RedirectsError::LongTarget)?;
         if status != StatusCode::OK {
-            head.headers.remove(header::RANGE);
-            head.headers.remove(header::IF_NONE_MATCH);
+            conditions::PARTIAL.iter().for_each(|name| _ = head.headers.remove(name));
         }
         let mut reply =
             self.serve(&GatewayRequest { head: &head, address, ..request.clone() }, blocks).await?;

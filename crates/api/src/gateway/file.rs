@@ -1,7 +1,8 @@
 //! Sends a file or a block, or the range of it that the request asks for.
 
 use super::{
-    blocks::Blocks, content_type, error::GatewayError, headers::set, range, request::GatewayRequest,
+    blocks::Blocks, conditions::Version, content_type, error::GatewayError, headers::set, range,
+    request::GatewayRequest,
 };
 use crate::server::reply::Reply;
 use axum::body::Body;
@@ -19,12 +20,12 @@ use std::ops::Range;
 
 pub(super) fn of_bytes(
     request: &GatewayRequest<'_>,
-    etag: &str,
+    version: &Version,
     bytes: Bytes,
     media_type: &str,
 ) -> Result<Reply, GatewayError> {
     let size = bytes.len() as u64;
-    let part = wanted(request, etag, size)?;
+    let part = wanted(request, version, size)?;
     let bytes =
         part.as_ref().map_or(bytes.clone(), |part| bytes.slice(part.start as usize..part.end as usize));
     Ok(reply(bytes.into(), part, size, media_type))
@@ -33,13 +34,13 @@ pub(super) fn of_bytes(
 /// Streams a file, one block at a time. If a later block is missing, the connection is cut, so that the client notices.
 pub(super) async fn of_dag(
     request: &GatewayRequest<'_>,
-    etag: &str,
+    version: &Version,
     root: &LongCid,
     size: u64,
     name: Option<&str>,
     blocks: Blocks,
 ) -> Result<Reply, GatewayError> {
-    let part = wanted(request, etag, size)?;
+    let part = wanted(request, version, size)?;
     let bytes = part.clone().unwrap_or(0..size);
     let (by_name, is_from_start) = (content_type::by_name(name), bytes.start == 0);
     let looked_at = if by_name.is_some() { 0 } else { size.min(content_type::LOOKED_AT as u64) };
@@ -88,9 +89,16 @@ pub(super) async fn first_bytes(pieces: &mut Pieces, count: u64) -> Result<Bytes
     Ok(first)
 }
 
-fn wanted(request: &GatewayRequest<'_>, etag: &str, size: u64) -> Result<Option<Range<u64>>, GatewayError> {
-    let is_same_content = ["", etag].contains(&request.header(header::IF_RANGE));
-    if is_same_content { range::requested(request.header(header::RANGE), size) } else { Ok(None) }
+fn wanted(
+    request: &GatewayRequest<'_>,
+    version: &Version,
+    size: u64,
+) -> Result<Option<Range<u64>>, GatewayError> {
+    if version.allows_range(&request.head.headers) {
+        range::requested(request.header(header::RANGE), size)
+    } else {
+        Ok(None)
+    }
 }
 
 fn reply(body: Body, part: Option<Range<u64>>, size: u64, media_type: &str) -> Reply {

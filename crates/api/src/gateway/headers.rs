@@ -16,6 +16,18 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 /// Those of them that must be encoded in a path, or in HTML.
 const IN_PATH: &AsciiSet = &RESERVED.remove(b'+').remove(b'=').remove(b',').remove(b'@');
 
+/// Those that cannot stand for themselves in a part of a URL's path.
+const IN_LOCATION: &AsciiSet = &IN_PATH
+    .remove(b':')
+    .remove(b';')
+    .remove(b'&')
+    .remove(b'$')
+    .remove(b'!')
+    .remove(b'*')
+    .remove(b'\'')
+    .remove(b'(')
+    .remove(b')');
+
 /// Sets a header, unless the value has characters that a header cannot have.
 pub(super) fn set(reply: &mut Reply, name: impl IntoHeaderName, value: impl AsRef<[u8]>) {
     if let Ok(value) = HeaderValue::from_bytes(value.as_ref()) {
@@ -60,24 +72,6 @@ pub(super) fn set_file_name(reply: &mut Reply, is_download: bool, name: &str) {
     );
 }
 
-/// Returns whether the header `If-None-Match` lists `etag`. Weak and strong tags count alike.
-pub(super) fn is_cached(request: &HeaderMap, etag: &str) -> bool {
-    let lists = request.get_all(header::IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
-    let mut listed = lists.flat_map(|list| list.split(',')).map(|tag| tag.trim().trim_start_matches("W/"));
-    listed.any(|tag| tag == "*" || tag == etag.trim_start_matches("W/"))
-}
-
-/// Answers with status 304 if the client has the response with `etag`, and otherwise with `fresh`.
-pub(super) fn unless_cached<E>(
-    request: &HeaderMap,
-    etag: &str,
-    fresh: impl FnOnce() -> Result<Reply, E>,
-) -> Result<Reply, E> {
-    let mut reply = if is_cached(request, etag) { empty(StatusCode::NOT_MODIFIED) } else { fresh()? };
-    set(&mut reply, header::ETAG, etag);
-    Ok(reply)
-}
-
 /// Encodes a name for a URL. The result is also safe in HTML.
 pub(super) fn encoded(name: &[u8]) -> PercentEncode<'_> {
     percent_encode(name, RESERVED)
@@ -86,4 +80,9 @@ pub(super) fn encoded(name: &[u8]) -> PercentEncode<'_> {
 /// As [`encoded`], for a name in a path.
 pub(super) fn in_path(name: &[u8]) -> PercentEncode<'_> {
     percent_encode(name, IN_PATH)
+}
+
+/// As [`in_path`], but encodes as little as possible. The result is not safe in HTML.
+pub(super) fn in_location(name: &[u8]) -> PercentEncode<'_> {
+    percent_encode(name, IN_LOCATION)
 }

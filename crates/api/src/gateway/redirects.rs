@@ -1,9 +1,8 @@
 //! The file `_redirects` of a site: what to answer for a path that does not exist (reference/gateway.md#redirects).
 
-use super::{headers::encoded, url_path::names_of};
+use super::{headers::in_location, url_path::names_of};
 use http::StatusCode;
 use percent_encoding::{CONTROLS, utf8_percent_encode};
-use std::collections::{HashMap, HashSet};
 
 pub(super) const FILE_NAME: &[u8] = b"_redirects";
 
@@ -42,14 +41,14 @@ pub(super) fn apply(file: &str, names: &[Vec<u8>]) -> Result<Option<(StatusCode,
     found.map(|rule| Ok((rule.status, rule.target(names)?))).transpose()
 }
 
-/// Adds the request's `query` to the target of a redirect. Its parameters replace those of the same name.
+/// Adds the request's `query` to the target of a redirect. As with Kubo, both keep their parameters, sorted by name.
 pub(super) fn with_query(target: &str, query: Option<&str>) -> String {
     let Some(query) = query.filter(|query| !query.is_empty()) else { return target.to_owned() };
     let (url, fragment) = target.split_at(target.find('#').unwrap_or(target.len()));
     let (path, own) = url.split_once('?').unwrap_or((url, ""));
-    let given: HashSet<_> = query.split('&').map(|pair| pair.split('=').next()).collect();
-    let kept = own.split('&').filter(|pair| !pair.is_empty() && !given.contains(&pair.split('=').next()));
-    format!("{path}?{}{fragment}", kept.chain([query]).collect::<Vec<_>>().join("&"))
+    let mut pairs = Vec::from_iter(own.split('&').chain(query.split('&')).filter(|pair| !pair.is_empty()));
+    pairs.sort_by_key(|pair| pair.split('=').next());
+    format!("{path}?{}{fragment}", pairs.join("&"))
 }
 
 impl<'a> Rule<'a> {
@@ -67,8 +66,8 @@ impl<'a> Rule<'a> {
         if !from.starts_with('/') || from.strip_suffix('*').unwrap_or(from).contains('*') {
             return Err("<from> must begin with /, and can have * only at its end");
         }
-        let is_url =
-            ["http://", "https://", "ipfs://", "ipns://"].iter().any(|scheme| to.starts_with(scheme));
+        let scheme = to.split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase());
+        let is_url = matches!(scheme.as_deref(), Some("http" | "https" | "ipfs" | "ipns"));
         if !to.starts_with('/') && !is_url {
             return Err("<to> must be a URL, or begin with /");
         }
@@ -77,27 +76,26 @@ impl<'a> Rule<'a> {
     }
 
     fn matches(&self, names: &[Vec<u8>]) -> bool {
-        (names.len() == self.from.len() || (self.has_splat && names.len() > self.from.len()))
+        (if self.has_splat { names.len() > self.from.len() } else { names.len() == self.from.len() })
             && self.from.iter().zip(names).all(|(wanted, name)| wanted.starts_with(b":") || wanted == name)
     }
 
     fn target(&self, names: &[Vec<u8>]) -> Result<String, RedirectsError> {
         // The values are encoded, so that a visitor's path cannot name another host.
         let value = |names: &[Vec<u8>]| {
-            names.iter().map(|name| encoded(name).to_string()).collect::<Vec<_>>().join("/")
+            names.iter().map(|name| in_location(name).to_string()).collect::<Vec<_>>().join("/")
         };
         let placeholders = self.from.iter().zip(names.chunks(1));
-        let mut values: HashMap<&[u8], String> = placeholders
-            .filter_map(|(wanted, name)| Some((wanted.strip_prefix(b":")?, value(name))))
-            .collect();
-        values.insert(b"splat", value(&names[self.from.len()..]));
+        let named = placeholders.filter_map(|(wanted, name)| Some((wanted.strip_prefix(b":")?, value(name))));
+        let splat = (&b"splat"[..], value(&names[self.from.len()..]));
+        let values = Vec::from_iter([splat].into_iter().chain(named).filter(|(name, _)| !name.is_empty()));
         let mut pieces = self.to.split(':');
         let mut target = pieces.next().unwrap_or_default().to_owned();
         for piece in pieces {
-            let end =
-                piece.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(piece.len());
-            match values.get(&piece.as_bytes()[..end]) {
-                Some(value) => target.extend([value, &piece[end..]]),
+            // A name may have any characters, and anything may follow it.
+            let found = values.iter().filter(|(name, _)| piece.as_bytes().starts_with(name));
+            match found.max_by_key(|(name, _)| name.len()) {
+                Some((name, value)) => target.extend([value, piece.get(name.len()..).unwrap_or_default()]),
                 None => target.extend([":", piece]),
             }
             if target.len() > MAX_TARGET {
@@ -121,17 +119,17 @@ mod tests {
         let file =
             "# old\r\n/p/:a/:ab /:ab/:a.html 302\r\n\n/out https://other.example:8443/ä\n/old/* /:splat\n";
         for (path, expected) in [
-            ("/p/1/:a/", Some("302 /%3Aa/1.html")),
+            ("/p/1/:a/", Some("302 /:a/1.html")),
             ("/p/1", None),
             ("/out", Some("301 https://other.example:8443/%C3%A4")),
             ("/out/more", None),
-            ("/old/", Some("301 /")),
+            ("/old/", None),
             ("/old//evil.example/x", Some("301 /evil.example/x")),
-            ("/old/%2F%5Cevil.example%0D%0Aa:b", Some("301 /%5Cevil.example%0D%0Aa%3Ab")),
+            ("/old/%2F%5Cevil.example%0D%0Aa:b", Some("301 /%5Cevil.example%0D%0Aa:b")),
         ] {
             assert_eq!(target(file, path).unwrap().as_deref(), expected, "{path}");
         }
-        assert_eq!(with_query("/a?x=1&y=2#top", Some("y=3")), "/a?x=1&y=3#top");
+        assert_eq!(with_query("/a?x=1&y=2#top", Some("y=3")), "/a?x=1&y=2&y=3#top");
     }
 
     #[test]

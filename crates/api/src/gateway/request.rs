@@ -1,6 +1,11 @@
 //! Reads what a request asks for: the form of the response.
 
-use super::{address::Address, error::GatewayError, headers::RECORD_TYPE};
+use super::{
+    address::{Address, Root},
+    error::GatewayError,
+    headers::RECORD_TYPE,
+};
+use cluster_unixfs::Mtime;
 use cluster_unixfs::cid_format::{CBOR, DAG_CBOR, DAG_JSON, JSON};
 use http::{HeaderName, header, request::Parts};
 use std::{collections::HashMap, ops::Range};
@@ -99,6 +104,17 @@ impl<'a> GatewayRequest<'a> {
 
     pub(super) fn header(&self, name: HeaderName) -> &str {
         text(self.head, name)
+    }
+
+    /// Returns whether `go get` asks. It gets the page of a folder without a redirect.
+    pub(super) fn is_go_get(&self) -> bool {
+        self.head.uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "go-get=1"))
+    }
+
+    /// Returns the date of content that has none of its own. What a name stands for may have changed just now.
+    pub(super) fn date_of_name(&self) -> Option<Mtime> {
+        let seconds = cluster_runtime::now().seconds().0.cast_signed();
+        matches!(self.address.root, Root::Name(_)).then_some(Mtime { seconds, nanos: 0 })
     }
 
     /// If the header `Accept` chose the format, returns a URL that gives the same response without that header.

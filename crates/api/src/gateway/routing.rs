@@ -2,8 +2,9 @@
 
 use super::{
     Gateway,
+    conditions::Version,
     error::GatewayError,
-    headers::{RECORD_TYPE, cache_for, set, unless_cached},
+    headers::{RECORD_TYPE, cache_for, set},
     request::{invalid, text},
 };
 use crate::server::{
@@ -121,7 +122,7 @@ impl Gateway {
 pub(super) fn record(head: &Parts, record: &IpnsRecord) -> Result<Reply, GatewayError> {
     let etag = format!("\"{}\"", HEXLOWER.encode(&digest(&SHA256, record.bytes()).as_ref()[..16]));
     let fresh = || Ok::<_, GatewayError>(Reply::new(record.bytes().clone().into()));
-    let mut reply = unless_cached(&head.headers, &etag, fresh)?;
+    let mut reply = Version::tagged(etag).answer(&head.headers, fresh)?;
     set(&mut reply, header::CONTENT_TYPE, RECORD_TYPE);
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(&mut reply, header::VARY, "Accept");

@@ -2,12 +2,13 @@
 
 use super::{
     blocks::Blocks,
+    conditions::Version,
     error::GatewayError,
     file::{self, Pieces},
-    headers::{is_cached, set, set_file_name},
+    headers::{set, set_file_name},
     request::{GatewayRequest, TAR_TYPE},
 };
-use crate::server::reply::{Reply, empty};
+use crate::server::reply::Reply;
 use axum::body::Body;
 use bytes::Bytes;
 use cluster_unixfs::{
@@ -15,7 +16,7 @@ use cluster_unixfs::{
     read::{Content, FolderReader, Inspected, Step, inspect},
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
-use http::{StatusCode, header};
+use http::header;
 use std::{
     collections::HashSet,
     ffi::OsStr,
@@ -44,19 +45,18 @@ pub(super) async fn answer(
     blocks: Blocks,
 ) -> Result<Reply, GatewayError> {
     // The tag is weak, because entries without a time get the current one.
-    let etag = format!("W/\"{root}.x-tar\"");
-    let mut reply = empty(StatusCode::NOT_MODIFIED);
-    if !is_cached(&request.head.headers, &etag) {
-        let mut archive = Archive::new(blocks);
-        archive.add(vec![root.to_string().into()], root).await?;
-        // A failure within the first piece still gets its status.
-        let first = archive.next_piece().await?;
-        let rest = stream::try_unfold(archive, async |mut archive| {
-            Ok::<_, GatewayError>(archive.next_piece().await?.map(|piece| (piece, archive)))
-        });
-        reply = Reply::new(Body::from_stream(stream::iter(first.map(Ok)).chain(rest)));
+    let version = Version::tagged(format!("W/\"{root}.x-tar\"")).dated(request.date_of_name());
+    if let Some(reply) = version.short_answer(&request.head.headers) {
+        return Ok(reply);
     }
-    set(&mut reply, header::ETAG, etag);
+    let mut archive = Archive::new(blocks);
+    archive.add(vec![root.to_string().into()], root).await?;
+    // A failure within the first piece still gets its status.
+    let first = archive.next_piece().await?;
+    let rest = stream::try_unfold(archive, async |mut archive| {
+        Ok::<_, GatewayError>(archive.next_piece().await?.map(|piece| (piece, archive)))
+    });
+    let mut reply = version.describe(Reply::new(Body::from_stream(stream::iter(first.map(Ok)).chain(rest))));
     set(&mut reply, header::CONTENT_TYPE, TAR_TYPE);
     set(&mut reply, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set_file_name(&mut reply, true, &request.file_name.clone().unwrap_or_else(|| format!("{root}.tar")));

@@ -26,7 +26,7 @@ type Shared = State<Arc<Service>>;
 type Answer = Result<Reply, PinningError>;
 
 pub(super) async fn list_pins(State(service): Shared, uri: Uri) -> Answer {
-    check_readable(&*service.cluster)?;
+    service.cluster.check_readable().await?;
     let query = ListQuery::parse(uri.query().unwrap_or_default())?;
     Ok(object(StatusCode::OK, &listing::list(&service, query).await?))
 }
@@ -38,7 +38,7 @@ pub(super) async fn post_pin(State(service): Shared, head: Parts, body: Bytes) -
 
 pub(super) async fn get_pin(State(service): Shared, uri: Uri) -> Answer {
     let api = &*service.cluster;
-    check_readable(api)?;
+    api.check_readable().await?;
     let pin = find(api, request_id(&uri)?).await?;
     let found = api.status(pin.key(), Scope::Cluster).await?;
     let delegates = Delegates::read(api);
@@ -81,10 +81,6 @@ async fn request(api: &dyn ClusterApi, pin: Pin, replaces: Option<Cid>, head: &P
     };
     let (pin, _) = api.pin(wish).await?;
     Ok(object(StatusCode::ACCEPTED, &describe(&pin, Status::Queued, &[], &Delegates::read(api))))
-}
-
-fn check_readable(api: &dyn ClusterApi) -> Result<(), ApiError> {
-    if api.is_readable() { Ok(()) } else { Err(ApiError::NotReady) }
 }
 
 /// Parses the request ID from `/pins/{requestid}`. This server uses a pin's CID as its request ID.

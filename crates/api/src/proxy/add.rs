@@ -11,7 +11,7 @@ use super::{
 use crate::{
     rest::{
         add::{
-            SILENCE_LIMIT,
+            SILENCE_LIMIT, announced_size,
             answer::{Reports, WHOLE_LIMIT, driven},
             multipart::Multipart,
             pieces::pieces,
@@ -51,7 +51,7 @@ pub(super) async fn add(service: &Service, head: &Parts, body: Body) -> Result<R
         None => service.import_settings.read(&service.daemon, &head.headers).await,
     };
     let AddQuery { mut wish, kept, is_streamed } = query(&arguments, &settings)?;
-    wish.by = caller(head);
+    (wish.by, wish.size) = (caller(head), announced_size(&head.headers));
     let base = CidBase::of(&arguments)?;
     if let Some(name) = arguments.text(&["pin-name"]) {
         name.clone_into(&mut wish.pin.name);

@@ -17,9 +17,10 @@ use super::{
 use crate::server::{admission::auth::caller, reply::Reply, request_body::BodyTimeout};
 use answer::{driven, streamed, whole};
 use axum::extract::{Request, State};
+use cluster_api_types::AddedOutput;
 use cluster_core::ports::add_api::AddWish;
 use cluster_runtime::now;
-use http::{HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderValue, StatusCode, header};
 use multipart::Multipart;
 use query::AddQuery;
 use std::{sync::Arc, time::Duration};
@@ -54,6 +55,12 @@ impl Uploads {
     }
 }
 
+/// Returns about how many bytes an upload has, if the client says so.
+pub(crate) fn announced_size(headers: &HeaderMap) -> Option<u64> {
+    let size = headers.get(AddedOutput::SIZE_HEADER).or(headers.get(header::CONTENT_LENGTH))?;
+    size.to_str().ok()?.parse().ok()
+}
+
 pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Request) -> Reply {
     let (head, body) = request.into_parts();
     let form = match Multipart::of(&head.headers) {
@@ -69,10 +76,11 @@ pub(crate) async fn post_add(State(api): Cluster, uploads: Uploads, request: Req
         Err(busy) => return *busy,
     };
     let pieces = pieces::pieces(body, form, BodyTimeout::of(&head.extensions).max(SILENCE_LIMIT), kept);
-    let reports = match api.add(AddWish { by: caller(&head), ..wish }, pieces) {
-        Ok(reports) => reports,
-        Err(error) => return of_api(&error),
-    };
+    let reports =
+        match api.add(AddWish { by: caller(&head), size: announced_size(&head.headers), ..wish }, pieces) {
+            Ok(reports) => reports,
+            Err(error) => return of_api(&error),
+        };
     let mut reply = if is_streamed {
         streamed(driven(reports, permit, &head.extensions)).await
     } else {

@@ -7,6 +7,7 @@ use super::{
     cluster::Cluster,
     errors,
     ndjson::{self, push_line},
+    pins,
     request::{
         conditions::parse_etag_text,
         pin_options::{self, error::PinOptionsError},
@@ -22,7 +23,9 @@ use axum::{
     Extension,
     extract::{Request, State},
 };
-use cluster_api_types::{BulkAction, BulkChange, BulkLineError, BulkOutcome, CidText, ConvertError};
+use cluster_api_types::{
+    BulkAction, BulkChange, BulkLineError, BulkOutcome, CidText, ConvertError, StoredPin,
+};
 use cluster_core::{
     ErrorChain, Pin, PinKey, PinOptions,
     access::{Caller, Scopes},
@@ -50,10 +53,11 @@ pub(crate) async fn post_changes(
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
     let (by, mut first) = (caller(&head), Vec::new());
+    let asks = head.headers.contains_key(StoredPin::HEADER);
     if !(by.scopes.allow(Scopes::PIN) && by.scopes.allow(Scopes::UNPIN)) {
         // A request that begins with nothing but refused changes is refused as a whole.
         let group = tokio::time::timeout(CONTINUE_LIMIT, lines.group()).await.unwrap_or_default();
-        first = make(&api, &by, group).await;
+        first = make(&api, &by, asks, group).await;
         if !first.is_empty() && first.iter().all(|outcome| outcome.code == StatusCode::FORBIDDEN) {
             return errors::answer(StatusCode::FORBIDDEN, &first[0].error);
         }
@@ -66,14 +70,15 @@ pub(crate) async fn post_changes(
         let (api, by) = (api.clone(), by.clone());
         async move {
             let group = lines.group().await;
-            if group.is_empty() { None } else { Some((Ok(make(&api, &by, group).await), lines)) }
+            if group.is_empty() { None } else { Some((Ok(make(&api, &by, asks, group).await), lines)) }
         }
     });
     ndjson::follow(stream::iter((!first.is_empty()).then_some(Ok(first))).chain(outcomes).boxed(), push_line)
 }
 
-/// Applies a group of changes concurrently. Changes to the same CID are applied in order.
-async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, lines: Vec<Line>) -> Vec<BulkOutcome> {
+/// Applies a group of changes concurrently. Changes to the same CID are applied in order. `asks` is that of
+/// [`pins::replace`].
+async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, asks: bool, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
     let (mut running, mut keys) = (Vec::new(), HashSet::new());
     for (number, line) in lines {
@@ -84,7 +89,7 @@ async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, lines: Vec<Line>) -> Vec<B
             outcomes.extend(join_all(running.drain(..)).await);
             keys = HashSet::from([change.key.clone()]);
         }
-        running.push(outcome(api, by, number, change));
+        running.push(outcome(api, by, asks, number, change));
     }
     outcomes.extend(join_all(running).await);
     outcomes
@@ -93,21 +98,22 @@ async fn make(api: &Arc<dyn ClusterApi>, by: &Caller, lines: Vec<Line>) -> Vec<B
 async fn outcome(
     api: &Arc<dyn ClusterApi>,
     by: &Caller,
+    asks: bool,
     line: u64,
     change: Result<Change, LineError>,
 ) -> BulkOutcome {
     let change = match change {
         Ok(change) => change,
         Err(LineError { cid, code, error }) => {
-            return BulkOutcome { line, cid, code: code.as_u16(), error, etag: None };
+            return BulkOutcome { line, cid, code: code.as_u16(), error, ..BulkOutcome::default() };
         }
     };
     let cid = change.cid.clone();
-    match change.make(&**api, by.clone()).await {
-        Ok(etag) => BulkOutcome { line, cid, code: StatusCode::OK.as_u16(), error: String::new(), etag },
+    match change.make(&**api, by.clone(), asks).await {
+        Ok(outcome) => BulkOutcome { line, cid, code: StatusCode::OK.as_u16(), ..outcome },
         Err(error) => {
             let code = error_status::status(&error).as_u16();
-            BulkOutcome { line, cid, code, error: ErrorChain(&error).to_string(), etag: None }
+            BulkOutcome { line, cid, code, error: ErrorChain(&error).to_string(), ..BulkOutcome::default() }
         }
     }
 }
@@ -201,17 +207,14 @@ impl Change {
         Ok(Self { cid: wire.cid, key: PinKey::from_cid(&cid), pin, expires_in, precondition, request_id })
     }
 
-    /// Applies the change. Returns the new pin's ETag, or `None` for an unpin.
-    async fn make(self, api: &dyn ClusterApi, by: Caller) -> Result<Option<String>, ApiError> {
+    /// Applies the change. The outcome has only what is known of the new pin.
+    async fn make(self, api: &dyn ClusterApi, by: Caller, asks: bool) -> Result<BulkOutcome, ApiError> {
         let Self { key, pin, expires_in, precondition, request_id, .. } = self;
-        match pin {
-            Some(pin) => {
-                let (_, etag) = api
-                    .pin(PinWish { pin, expires_in, precondition, request_id, replaces: None, by })
-                    .await?;
-                Ok(Some(etag.to_string()))
-            }
-            None => api.unpin(key, precondition, request_id, by).await.map(|_| None),
-        }
+        let Some(pin) = pin else {
+            return api.unpin(key, precondition, request_id, by).await.map(|_| BulkOutcome::default());
+        };
+        let wish = PinWish { pin, expires_in, precondition, request_id, replaces: None, by };
+        let (_, etag, dropped) = pins::replace(api, wish, asks).await?;
+        Ok(BulkOutcome { etag: Some(etag.to_string()), dropped, ..BulkOutcome::default() })
     }
 }

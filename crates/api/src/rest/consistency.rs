@@ -5,7 +5,7 @@ use super::{
     request::query::Query,
 };
 use axum::extract::FromRequestParts;
-use cluster_core::ports::{ClusterApi, cluster_api::ApiError};
+use cluster_core::ports::ClusterApi;
 use http::request::Parts;
 use std::sync::Arc;
 
@@ -17,15 +17,14 @@ impl FromRequestParts<Arc<dyn ClusterApi>> for Readable {
     type Rejection = RestError;
 
     async fn from_request_parts(head: &mut Parts, api: &Arc<dyn ClusterApi>) -> Result<Self, RestError> {
-        let ready = || if api.is_readable() { Ok(()) } else { Err(ApiError::NotReady) };
-        ready()?;
+        api.check_readable().await?;
         match Query::parse(head.uri.query().filter(|query| query.contains("consistency"))).get("consistency")
         {
             None | Some("" | "local") => {}
             Some("strong") => {
                 api.read_barrier().await?;
                 // The peer may have started installing a Raft snapshot meanwhile, which makes the pinset unreadable.
-                ready()?;
+                api.check_readable().await?;
             }
             Some(other) => {
                 return Err(bad_request(format!(

@@ -11,8 +11,11 @@ use crate::server::{
     reply::{Reply, empty, object},
 };
 use axum::extract::State;
-use cluster_api_types::{AuditTrail, Invitation, Pin, RemovedPin, Session, Timestamp, Token, TokenInfo};
+use cluster_api_types::{
+    AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Timestamp, Token, TokenInfo,
+};
 use cluster_core::{
+    PinKey,
     access::Scopes,
     go_duration,
     ports::{cluster_api::ApiError, operator_api::AuditQuery},
@@ -32,6 +35,7 @@ pub(crate) async fn get_session(State(api): Cluster, head: Parts) -> Answer {
         scopes: names(if by.scopes.allow(Scopes::ADMIN) { Scopes::ALL } else { by.scopes }),
         has_password: head.extensions.get::<HasPassword>().is_some(),
         gateway: api.operator()?.gateway().await.map(|address| address.to_string()).unwrap_or_default(),
+        gateway_url: api.operator()?.gateway_url().unwrap_or_default().to_owned(),
     };
     Ok(object(StatusCode::OK, &session))
 }
@@ -98,6 +102,20 @@ pub(crate) async fn list_removed(State(api): Cluster, head: Parts) -> Answer {
         page.iter().filter(|removed| removed.at.0 >= since).map(RemovedPin::from).collect()
     });
     Ok(ndjson::answer(pages.boxed(), push_line).await)
+}
+
+pub(crate) async fn list_presence(State(api): Cluster, head: Parts) -> Answer {
+    let query = Query::parse(head.uri.query());
+    let cids = query
+        .get("cids")
+        .unwrap_or_default()
+        .split(',')
+        .map(path::parse_cid)
+        .collect::<Result<Vec<_>, _>>()?;
+    let found = api.operator()?.presence(cids.iter().map(PinKey::from_cid).collect()).await?;
+    let lines =
+        cids.iter().zip(found).map(|(cid, found)| ContentPresence { cid: cid.into(), content: found.into() });
+    Ok(ndjson::answer(stream::iter([Ok(Vec::from_iter(lines))]), push_line).await)
 }
 
 pub(crate) async fn restore_pin(State(api): Cluster, head: Parts) -> Answer {

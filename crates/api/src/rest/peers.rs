@@ -25,8 +25,9 @@ pub(crate) async fn get_version() -> Reply {
     object(StatusCode::OK, &Version { version: env!("CARGO_PKG_VERSION").to_owned() })
 }
 
-pub(crate) async fn list_peers(State(api): Cluster) -> Reply {
-    let pages = api.peers().map(|peer| peer.map(|peer| vec![peer]));
+pub(crate) async fn list_peers(State(api): Cluster, request: Request) -> Reply {
+    let with_silent = Query::parse(request.uri().query()).switch("all") == Some("true");
+    let pages = api.peers(with_silent).map(|peer| peer.map(|peer| vec![peer]));
     ndjson::answer(pages, |peer, lines| push_line(&Id::from(peer), lines)).await
 }
 

@@ -18,12 +18,12 @@ use crate::server::{
     reply::{Reply, object},
 };
 use axum::extract::{Request, State};
-use cluster_api_types::{Pin, TextCache};
+use cluster_api_types::{Pin, Resolved, StoredPin, TextCache};
 use cluster_core::{
     Cid, PinKey, PinKindFilter, parse_cid,
     ports::{
         ClusterApi,
-        cluster_api::{IpfsPath, PinWish},
+        cluster_api::{ApiError, IpfsPath, PinWish},
         consensus::Etag,
     },
 };
@@ -81,14 +81,39 @@ async fn pin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
     let query = Query::parse(head.uri.query());
     let (pin, expires_in) = pin_options::pin(cid, &query, now()).map_err(bad_request)?;
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
-    let (pin, etag) = api
-        .pin(PinWish { pin, expires_in, precondition, request_id, replaces: None, by: caller(head) })
-        .await?;
+    let wish = PinWish { pin, expires_in, precondition, request_id, replaces: None, by: caller(head) };
+    let (pin, etag, dropped) = replace(api, wish, head.headers.contains_key(StoredPin::HEADER)).await?;
     let mut wire = Pin::from(&pin);
     // Empty metadata is `{}` in this response, but `null` in all others
     // (reference/rest-api.md#pin-options-in-the-query).
     wire.options.metadata.get_or_insert_default();
-    Ok(tagged(&wire, &etag))
+    Ok(tagged(&StoredPin { pin: wire, dropped }, &etag))
+}
+
+/// Pins. Also returns what an earlier pin of the CID has lost, if the client `asks`: that costs a read of the store.
+pub(super) async fn replace(
+    api: &dyn ClusterApi,
+    wish: PinWish,
+    asks: bool,
+) -> Result<(cluster_core::Pin, Etag, Vec<String>), ApiError> {
+    let before = match asks {
+        true => {
+            api.allocation(wish.pin.key()).await.ok().map(|(before, _)| (before, wish.pin.options.clone()))
+        }
+        false => None,
+    };
+    let (pin, etag) = api.pin(wish).await?;
+    let dropped = before.map(|(before, asked)| before.dropped_by(&asked, &pin.options));
+    Ok((pin, etag, dropped.unwrap_or_default()))
+}
+
+pub(crate) async fn get_resolved(State(api): Cluster, head: Parts) -> Answer {
+    let path = parse_path(Query::parse(head.uri.query()).get("path").unwrap_or_default())?;
+    Ok(object(StatusCode::OK, &Resolved { cid: (&api.resolve(path).await?).into() }))
+}
+
+fn parse_path(text: &str) -> Result<IpfsPath, RestError> {
+    IpfsPath::parse(text).map_err(|error| bad_request(format!("error parsing path: {error}")))
 }
 
 async fn unpin(api: &dyn ClusterApi, cid: Cid, head: &Parts) -> Answer {
@@ -104,7 +129,7 @@ async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, RestError> 
     if let Some(cid) = text.strip_prefix("/ipfs/").and_then(|root| parse_cid(root).ok()) {
         return Ok(cid);
     }
-    let path = IpfsPath::parse(&text).map_err(|error| bad_request(format!("error parsing path: {error}")))?;
+    let path = parse_path(&text)?;
     match path.as_cid() {
         Some(cid) => Ok(cid),
         None => Ok(api.resolve(path).await?),
@@ -112,7 +137,7 @@ async fn resolved(api: &dyn ClusterApi, head: &Parts) -> Result<Cid, RestError> 
 }
 
 /// Responds with a pin and its `ETag` header.
-fn tagged(pin: &Pin, etag: &Etag) -> Reply {
+pub(super) fn tagged(pin: &impl serde::Serialize, etag: &Etag) -> Reply {
     let mut reply = object(StatusCode::OK, pin);
     if let Some(tag) = etag_header(etag) {
         reply.headers_mut().insert(header::ETAG, tag);

@@ -3,17 +3,52 @@
 use super::{
     cluster::Cluster,
     errors::{Answer, bad_request},
+    ndjson::push_line,
+    pages,
     peers::peer_in,
-    request::query::Query,
+    request::{path, query::Query},
 };
 use crate::server::reply::{empty, object};
 use axum::extract::{Request, State};
-use cluster_api_types::{ContentHealth, Drain, RebalancePlan};
-use cluster_core::ports::repair_api::Order;
+use cluster_api_types::{ContentHealth, Drain, Pin, RebalancePlan};
+use cluster_core::{
+    PinKey,
+    ports::{
+        cluster_api::ApiError,
+        repair_api::{Figure, Order},
+    },
+};
 use http::StatusCode;
 
 pub(crate) async fn get_content_health(State(api): Cluster) -> Answer {
     Ok(object(StatusCode::OK, &ContentHealth::from(api.content_health().await?)))
+}
+
+pub(crate) async fn list_counted_pins(State(api): Cluster, request: Request) -> Answer {
+    let (head, _) = request.into_parts();
+    let figure = match &*path::segment(&head.uri, 2)? {
+        "at_factor" => Figure::AtFactor,
+        "below_factor" => Figure::BelowFactor,
+        "below_minimum" => Figure::BelowMinimum,
+        "single_copy" => Figure::SingleCopy,
+        "no_copy" => Figure::NoCopy,
+        "stuck" => Figure::Stuck,
+        _ => {
+            return Err(bad_request(
+                "expected at_factor, below_factor, below_minimum, single_copy, no_copy or stuck",
+            ));
+        }
+    };
+    let read = move |after: Option<Vec<u8>>, limit| {
+        let api = api.clone();
+        async move {
+            let after =
+                after.as_deref().map(PinKey::from_bytes).transpose().or(Err(ApiError::BadPosition))?;
+            api.counted_pins(figure, after, limit).await.map(|found| (found.pins, found.next))
+        }
+    };
+    let write = |pin: &cluster_core::Pin, lines: &mut Vec<u8>| push_line(&Pin::from(pin), lines);
+    pages::answer(&Query::parse(head.uri.query()), [figure as u8; 8], read, write).await
 }
 
 pub(crate) async fn get_drain(State(api): Cluster, request: Request) -> Answer {

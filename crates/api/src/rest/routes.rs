@@ -1,14 +1,14 @@
 //! The table of all endpoints of the REST API (reference/rest-api.md#endpoints).
 
 use super::{
-    add, bulk, cluster::Cluster, errors, events, health, history, openapi, operator, peers, pins, repairs,
-    statuses, web_page,
+    add, bulk, cluster::Cluster, editing, errors, events, health, history, openapi, operator, peers, pins,
+    repairs, statuses, web_page,
 };
 use crate::server::{
     admission::{Permission, token},
     reply::Reply,
     request_body::BodyUse::{Streamed, Whole},
-    routes::{Endpoint, delete, get, post},
+    routes::{Endpoint, delete, get, patch, post},
 };
 use axum::extract::Request;
 use cluster_core::{access::Scopes, ports::ClusterApi};
@@ -47,8 +47,10 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
             .body(Streamed),
         get("/pins/{hash}", Permission::READ, statuses::get_status).operation("getStatus"),
         post("/pins/{hash}", Permission::PIN, pins::post_pin).operation("pin"),
+        patch("/pins/{hash}", Permission::PIN, editing::patch_pin).operation("editPin").body(Whole),
         delete("/pins/{hash}", Permission::UNPIN, pins::delete_pin).operation("unpin"),
         post("/pins/{hash}/recover", Permission::PIN, statuses::recover_pin).operation("recover"),
+        get("/progress/{hash}", Permission::LOGIN, statuses::get_progress).operation("getProgress"),
         post("/pins/recover", Permission::PIN, statuses::recover_all).operation("recoverAll"),
         post("/pins/ipfs/{*path}", Permission::PIN, pins::post_path).operation("pinIpfsPath"),
         post("/pins/ipns/{*path}", Permission::PIN, pins::post_path).operation("pinIpnsPath"),
@@ -59,6 +61,8 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         post("/ipfs/gc", Permission::ADMIN, health::collect_garbage).operation("collectGarbage"),
         get("/health", Permission::Open, health::get_health).operation("getHealth"),
         get("/health/content", Permission::READ, repairs::get_content_health).operation("getContentHealth"),
+        get("/health/content/{figure}", Permission::READ, repairs::list_counted_pins)
+            .operation("listCountedPins"),
         get("/health/graph", Permission::READ, health::get_graph).operation("getGraph"),
         get("/health/crdt", Permission::READ, health::get_crdt).operation("getCrdtHealth"),
         get("/health/raft", Permission::READ, health::get_raft).operation("getRaftHealth"),
@@ -78,6 +82,9 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         get("/audit", Permission::READ, operator::get_audit).operation("getAudit"),
         get("/removed", Permission::READ, operator::list_removed).operation("listRemoved"),
         post("/removed/{hash}/restore", Permission::PIN, operator::restore_pin).operation("restore"),
+        get("/presence", Permission::AnyOf(Scopes::READ | Scopes::PIN), operator::list_presence)
+            .operation("listPresence"),
+        get("/resolve", Permission::READ, pins::get_resolved).operation("resolve"),
         get("/blocks/{hash}", Permission::READ, operator::get_block).operation("getBlock"),
     ];
     table.extend(["/ui", "/ui/", "/ui/{*file}"].map(|path| get(path, Permission::Open, web_page::get_file)));

@@ -29,6 +29,13 @@ pub(crate) async fn get_status(Readable(api): Readable, request: Request) -> Ans
     Ok(object(StatusCode::OK, &convert(&status, &mut TextCache::default())))
 }
 
+/// Whoever may make a change may wait for it, but learns nothing else of the pin.
+pub(crate) async fn get_progress(Readable(api): Readable, request: Request) -> Answer {
+    let status = api.status(pin_key(request.uri())?, Query::parse(request.uri().query()).scope()).await?;
+    let GlobalPinInfo { cid, peer_map, .. } = GlobalPinInfo::from(&status);
+    Ok(object(StatusCode::OK, &GlobalPinInfo { cid, peer_map, ..GlobalPinInfo::default() }))
+}
+
 pub(crate) async fn list_statuses(Readable(api): Readable, request: Request) -> Answer {
     let query = Query::parse(request.uri().query());
     let (scope, verbose) = (query.scope(), is_verbose(&query));

@@ -1,7 +1,7 @@
 //! Serves the files of the web page, which are in the folder `ui` (web-page.md). The page uses only the REST API.
 
 use super::errors;
-use crate::server::reply::{Reply, empty};
+use crate::server::{admission::redirect, reply::Reply};
 use http::{HeaderValue, StatusCode, Uri, header};
 
 /// The page may load nothing from elsewhere, run no inline code, and stand in no frame.
@@ -16,12 +16,7 @@ pub(crate) async fn get_file(uri: Uri) -> Reply {
     let name = match uri.path().strip_prefix("/ui/") {
         Some("") => "index.html",
         Some(name) => name,
-        None => {
-            let mut reply = empty(StatusCode::TEMPORARY_REDIRECT);
-            // Relative, because a reverse proxy may serve the API below a path.
-            reply.headers_mut().insert(header::LOCATION, HeaderValue::from_static("ui/"));
-            return reply;
-        }
+        None => return redirect::to_page(),
     };
     let Some(file) = Files::get(name) else { return errors::answer(StatusCode::NOT_FOUND, "not found") };
     let mut reply = Reply::new(file.data.into());

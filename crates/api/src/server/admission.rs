@@ -119,6 +119,20 @@ pub(super) async fn authorize(
     reply
 }
 
+/// The layer that leads a browser from `/` of the REST API to the web page. Programs get 404 there, as in Go IPFS Cluster.
+pub(super) async fn lead_to_page(
+    State(admission): State<Arc<Admission>>,
+    request: Request,
+    next: Next,
+) -> Reply {
+    let accepted = request.headers().get(header::ACCEPT).and_then(|types| types.to_str().ok());
+    let wants_page = request.method().is_safe() && accepted.is_some_and(|types| types.contains("text/html"));
+    match admission.name == ApiName::Rest && request.uri().path() == "/" && wants_page {
+        true => redirect::to_page(),
+        false => next.run(request).await,
+    }
+}
+
 /// The layer that answers preflights and paths that are not canonical, and adds the CORS headers.
 pub(super) async fn cors_and_redirects(
     State(admission): State<Arc<Admission>>,

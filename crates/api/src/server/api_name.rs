@@ -2,7 +2,7 @@
 
 /// An API that a peer serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ApiName {
+pub enum ApiName {
     /// The REST API.
     Rest,
     /// The Pinning Service API.

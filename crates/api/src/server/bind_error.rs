@@ -1,6 +1,6 @@
 //! Errors that keep a server from listening.
 
-use super::tls::error::TlsError;
+use super::{api_name::ApiName, tls::error::TlsError};
 use cluster_core::Multiaddr;
 use std::{io, path::PathBuf};
 
@@ -84,6 +84,10 @@ pub enum BindError {
 }
 
 impl BindError {
+    pub(super) fn log(name: ApiName, path: PathBuf, source: io::Error) -> Self {
+        Self::Log { setting: name.log_file_setting(), path, source }
+    }
+
     pub(super) fn io(address: &Multiaddr, source: io::Error) -> Self {
         let source = match source.kind() {
             // Drop the OS error message, so that "address in use" reads the same for TCP ports and Unix sockets.

@@ -72,6 +72,19 @@ impl Listener {
         Ok(listeners)
     }
 
+    /// Fails if `address` is of no use, or is a Unix socket that cannot be made.
+    pub(crate) fn check(address: &Multiaddr, setting: &'static str) -> Result<(), BindError> {
+        match socket_path(address).map(|path| UnixSocket::check(&path, address)) {
+            Some(Err(BindError::Io { address, source })) if source.kind() == io::ErrorKind::AddrInUse => {
+                Err(BindError::Taken { address, setting })
+            }
+            Some(checked) => checked.map(drop),
+            None => port_of(address)
+                .map(drop)
+                .ok_or_else(|| BindError::UnsupportedAddress { address: address.clone() }),
+        }
+    }
+
     /// Binds `address`, one of the API's listen addresses in `all`. An IPv6 socket is made IPv6-only if `all` contains
     /// an IPv4 address with the same port.
     #[expect(clippy::unused_async, reason = "listening needs a runtime, which only a task is sure to have")]

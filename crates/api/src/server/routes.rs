@@ -46,6 +46,14 @@ pub(crate) fn post<S: Shared, T: 'static>(
     Endpoint::new(Method::POST, path, permission, routing::post(handler))
 }
 
+pub(crate) fn patch<S: Shared, T: 'static>(
+    path: &'static str,
+    permission: Permission,
+    handler: impl Handler<T, S>,
+) -> Endpoint<S> {
+    Endpoint::new(Method::PATCH, path, permission, routing::patch(handler))
+}
+
 pub(crate) fn delete<S: Shared, T: 'static>(
     path: &'static str,
     permission: Permission,
@@ -87,7 +95,9 @@ pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Ad
         paths.entry(endpoint.path).or_default().push(endpoint);
     }
     let not_found = move || async move { error(StatusCode::NOT_FOUND, "not found") };
-    let mut router = Router::new().fallback(not_found.layer(layers(Permission::LOGIN, BodyUse::Ignored)));
+    let not_found = not_found.layer(layers(Permission::LOGIN, BodyUse::Ignored));
+    let mut router = Router::new()
+        .fallback(not_found.layer(from_fn_with_state(admission.clone(), admission::lead_to_page)));
     for (path, endpoints) in paths {
         let allowed =
             endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");

@@ -15,7 +15,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::RepoStat,
-        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -94,8 +94,12 @@ impl Pinset {
 }
 
 impl ClusterApi for Pinset {
-    fn is_readable(&self) -> bool {
-        !self.is_unready.load(Relaxed)
+    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::ready(if self.is_unready.load(Relaxed) {
+            Err(ApiError::NotReady)
+        } else {
+            Ok(())
+        }))
     }
 
     fn pin(&self, wish: PinWish) -> BoxFuture<'_, Result<(Pin, Etag), ApiError>> {
@@ -248,7 +252,7 @@ impl MembershipApi for Pinset {
         unreachable!()
     }
 
-    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+    fn peers(&self, _: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
         unreachable!()
     }
 
@@ -299,6 +303,15 @@ impl MembershipApi for Pinset {
 
 impl RepairApi for Pinset {
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
+        unreachable!()
+    }
+
+    fn counted_pins(
+        &self,
+        _: Figure,
+        _: Option<PinKey>,
+        _: usize,
+    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
         unreachable!()
     }
 

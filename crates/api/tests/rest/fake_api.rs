@@ -18,7 +18,7 @@ use cluster_core::{
         },
         consensus::{CrdtHealth, Etag, Precondition, RaftHealth, RequestId},
         ipfs_connector::{IpfsId, RepoStat},
-        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
         swarm::Traffic,
     },
 };
@@ -191,7 +191,7 @@ impl MembershipApi for FakeApi {
         Box::pin(async { peer_info(1) })
     }
 
-    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+    fn peers(&self, _: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
         match self.called("peers".to_owned()) {
             Ok(()) => stream::iter([Ok(peer_info(1)), Ok(peer_info(2))]).boxed(),
             Err(error) => stream::iter([Err(error)]).boxed(),
@@ -315,7 +315,14 @@ fn added(
         kept.push(piece);
         Ok(path.map(|path| {
             let (cid, allocations) = (CID.to_owned(), vec![peer(1)]);
-            AddReport::Added(AddedEntry { path, cid, size: 7, bytes: 0, allocations, copies: None })
+            AddReport::Added(AddedEntry {
+                path,
+                cid,
+                size: 7,
+                bytes: 0,
+                allocations,
+                ..AddedEntry::default()
+            })
         }))
     });
     reports.filter_map(|report: Result<_, ApiError>| std::future::ready(report.transpose())).boxed()
@@ -326,6 +333,15 @@ impl RepairApi for FakeApi {
         Box::pin(std::future::ready(
             self.called("content_health".to_owned()).map(|()| ContentHealth::default()),
         ))
+    }
+
+    fn counted_pins(
+        &self,
+        _: Figure,
+        _: Option<PinKey>,
+        _: usize,
+    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
+        unreachable!()
     }
 
     fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>> {
@@ -430,8 +446,12 @@ impl BrowseApi for FakeApi {
 }
 
 impl ClusterApi for FakeApi {
-    fn is_readable(&self) -> bool {
-        !self.not_ready.load(Relaxed)
+    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::ready(if self.not_ready.load(Relaxed) {
+            Err(ApiError::NotReady)
+        } else {
+            Ok(())
+        }))
     }
 
     fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -22,8 +22,12 @@ export const noAnswer = () => new ApiError(0, "The peer does not answer.");
 
 /** @param {number} code @param {string} body */
 export function errorFrom(code, body) {
+  if (code === 414 || code === 431) return new ApiError(code, "The name is too long for the address of a request.");
   try {
-    return new ApiError(code, JSON.parse(body).message);
+    const { message } = JSON.parse(body);
+    const [, needed, there] = message.match(/not enough peers.*at least: (\d+).*candidates: (\d+)/) ?? [];
+    const lack = `There are not enough peers for ${needed} copies: ${there} can take one. Lower the minimum, or add a peer.`;
+    return new ApiError(code, needed ? lack : message);
   } catch {
     return new ApiError(code, `The server answered with status ${code}.`);
   }
@@ -35,10 +39,11 @@ export function remember(authorization) {
   else sessionStorage.removeItem(STORAGE_KEY);
 }
 
-/** @returns {Record<string, string>} */
-export function credentials() {
+/** The headers of every request. @returns {Record<string, string>} */
+export function commonHeaders() {
   const authorization = sessionStorage.getItem(STORAGE_KEY);
-  return authorization ? { Authorization: authorization } : {};
+  // The peer then sends its 401 without a challenge, to which the browser would show a password prompt of its own.
+  return { "X-Requested-With": "cluster-web-page", ...(authorization && { Authorization: authorization }) };
 }
 
 /** The parameters that have a value. @param {Query} query */
@@ -56,9 +61,9 @@ export async function request(method, path, { query, headers, body, signal } = {
     method,
     body,
     signal,
-    headers: { ...credentials(), ...headers },
-    // Otherwise the browser answers a 401 with a password prompt of its own.
-    credentials: "omit",
+    headers: { ...commonHeaders(), ...headers },
+    // A proxy in front of the API may know the user by a cookie, a password or a certificate.
+    credentials: "same-origin",
     cache: "no-store",
   }).catch(() => Promise.reject(noAnswer()));
   if (response.status === 401) dispatchEvent(new Event("unauthorized"));

@@ -17,6 +17,11 @@ export const count = (value, one, many = `${one}s`) => `${number(value)} ${value
 /** @param {number} value */
 export const copies = (value) => count(value, "copy", "copies");
 
+/** @param {import("./types.js").Pin} pin */
+export function factors({ replication_factor_min: min, replication_factor_max: max }) {
+  return min < 0 ? "On every peer" : min === max ? `${min}` : `${min} to ${max}`;
+}
+
 /** @param {number} value */
 export function bytes(value) {
   const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), UNITS.length - 1);
@@ -44,6 +49,14 @@ export function localTime(time) {
   const date = new Date(time);
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
+
+/** Shows line breaks, control characters and marks of direction as escapes, as cluster-ctl does. @param {string} text */
+export const plain = (text) =>
+  text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (letter) =>
+    letter < " " && "\n\r\t".includes(letter)
+      ? JSON.stringify(letter).slice(1, -1)
+      : `\\u{${letter.charCodeAt(0).toString(16)}}`,
+  );
 
 /** CIDs and peer IDs begin alike, so the end is kept. @param {string} id */
 export const shortId = (id) => (id.length > 18 ? `${id.slice(0, 8)}…${id.slice(-7)}` : id);

@@ -4,7 +4,17 @@ import { hasCode, list, object } from "./api.js";
 import { looksLikeCid } from "./format.js";
 
 /** @import { Pin, PinStatus } from "./types.js" */
-/** @typedef {{cid: string, name: string, created: string, status?: PinStatus}} Row */
+/** @typedef {{cid: string, name: string, created: string}} Row */
+
+/** The figures of the overview. Each is also a filter. */
+export const FIGURES = {
+  at_factor: "Fully replicated",
+  below_factor: "Under-replicated",
+  below_minimum: "Below their minimum",
+  single_copy: "With a single copy",
+  no_copy: "With no copy",
+  stuck: "Stuck",
+};
 
 const PAGE_SIZE = 25;
 /** The peer examines a limited number of pins for each request. Rare matches are looked for this long. */
@@ -13,7 +23,8 @@ const SEARCH_MS = 1000;
 /** @param {Pin | PinStatus} pin @returns {Row} */
 function rowOf(pin) {
   const { cid, name } = pin;
-  return "peer_map" in pin ? { cid, name, created: pin.created, status: pin } : { cid, name, created: pin.timestamp };
+  // A filtered status has only the peers that match, so it cannot tell how many copies there are.
+  return { cid, name, created: "peer_map" in pin ? pin.created : pin.timestamp };
 }
 
 /**
@@ -30,7 +41,8 @@ export async function readPage({ search, filter, cursor }, signal) {
     }
   }
   // The pinset is local and answers at once, whereas statuses wait for the slowest peer.
-  const path = filter ? "pins" : "allocations";
+  const isFigure = Object.hasOwn(FIGURES, filter);
+  const path = isFigure ? `health/content/${filter}` : filter ? "pins" : "allocations";
   // Each kind of search has an index of its own. Sorting its results by time would mean reading all pins instead.
   const order = !search && !filter && "newest";
   const deadline = performance.now() + SEARCH_MS;
@@ -38,10 +50,10 @@ export async function readPage({ search, filter, cursor }, signal) {
   let next = cursor;
   do {
     const limit = PAGE_SIZE - rows.length;
-    const query = { "name-prefix": search, order, filter, limit, cursor: next };
+    const query = { ...(!isFigure && { "name-prefix": search, order, filter }), limit, cursor: next };
     /** @type {{items: (Pin | PinStatus)[], next: string}} */
     const page = await list(path, { query, signal });
-    rows.push(...page.items.map(rowOf));
+    rows.push(...page.items.filter(({ name }) => name.startsWith(search)).map(rowOf));
     next = page.next;
   } while (next && rows.length < PAGE_SIZE && performance.now() < deadline);
   return { rows, next };

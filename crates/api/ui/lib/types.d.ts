@@ -11,6 +11,7 @@ export interface Session {
   scopes: Scope[];
   has_password: boolean;
   gateway: string;
+  gateway_url: string;
 }
 export interface Pin {
   cid: string;
@@ -48,6 +49,11 @@ export interface Removed {
 export interface Added {
   cid: string;
   size: number;
+  kept?: boolean;
+}
+export interface Presence {
+  cid: string;
+  content: "whole" | "partial" | "gone" | "unknown";
 }
 export interface Member {
   id: string;
@@ -94,6 +100,8 @@ export interface Totals {
   statuses: Record<string, number> | null;
 }
 export interface Drain {
+  draining: boolean;
+  silent: boolean;
   pins_left: number;
   bytes_left: number;
   seconds_left: number | null;

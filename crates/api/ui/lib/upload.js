@@ -1,6 +1,6 @@
 // Collects the files that a user picks or drops, and sends them to POST /add.
 
-import { ApiError, credentials, errorFrom, noAnswer, urlOf } from "./api.js";
+import { ApiError, commonHeaders, errorFrom, noAnswer, urlOf } from "./api.js";
 
 /** @import { Added, Query } from "./types.js" */
 /** @typedef {{path: string, content: Blob}} Entry */
@@ -8,6 +8,12 @@ import { ApiError, credentials, errorFrom, noAnswer, urlOf } from "./api.js";
 /** @param {Iterable<File>} files @returns {Entry[]} */
 export const pickedEntries = (files) =>
   [...files].map((file) => ({ path: file.webkitRelativePath || file.name, content: file }));
+
+/** @param {string} path @returns {Entry} */
+const emptyFolder = (path) => ({ path, content: new Blob([], { type: "application/x-directory" }) });
+
+/** @param {string} path */
+const folderOf = (path) => path.slice(0, Math.max(path.lastIndexOf("/"), 0));
 
 /** @param {FileSystemEntry} entry @returns {Promise<Entry[]>} */
 async function walk(entry) {
@@ -23,13 +29,34 @@ async function walk(entry) {
   for (let children = await batch(); children.length; children = await batch()) {
     found.push(await Promise.all(children.map(walk)));
   }
-  return found.length ? found.flat(2) : [{ path, content: new Blob([], { type: "application/x-directory" }) }];
+  return found.length ? found.flat(2) : [emptyFolder(path)];
 }
 
 /** Must be called during the drop event: the browser empties the list afterwards. @param {DataTransfer} drop */
 export async function droppedEntries(drop) {
   const roots = [...drop.items].flatMap((item) => item.webkitGetAsEntry() ?? []);
   return roots.length ? (await Promise.all(roots.map(walk))).flat() : pickedEntries(drop.files);
+}
+
+/**
+ * The hidden file or folder that `path` is, or lies in; empty if there is none. What the user has picked by itself is
+ * not hidden. @param {string} path
+ */
+const hiddenPart = (path) => path.match(/^.+?\/\.[^/]*/s)?.[0] ?? "";
+
+/** The outermost hidden files and folders. @param {Entry[]} entries */
+export const hiddenIn = (entries) => [...new Set(entries.map(({ path }) => hiddenPart(path)))].filter(Boolean).sort();
+
+/** Leaves out what is hidden and not among `taken`. @param {Entry[]} entries @param {string[]} taken */
+export function without(entries, taken) {
+  const wanted = new Set(["", ...taken]);
+  const kept = entries.filter(({ path }) => wanted.has(hiddenPart(path)));
+  // A folder that has only hidden entries stays, as with cluster-ctl.
+  const emptied = new Set(hiddenIn(entries).map(folderOf));
+  for (const path of [...kept.map(({ path }) => path), ...emptied]) {
+    for (let folder = folderOf(path); folder; folder = folderOf(folder)) emptied.delete(folder);
+  }
+  return [...kept, ...[...emptied].map(emptyFolder)];
 }
 
 /** The names of the outermost files and folders. @param {Entry[]} entries */
@@ -50,11 +77,16 @@ export function upload(entries, options, onProgress, signal) {
     form.append("file", content, encodeURIComponent(path));
   }
   // Without a stream, every failure is an HTTP status.
-  const query = { ...options, "wrap-with-directory": rootsOf(entries).length > 1, "stream-channels": "false" };
+  const query = {
+    ...options,
+    "wrap-with-directory": rootsOf(entries).length > 1,
+    "stream-channels": "false",
+    "keep-pin": true,
+  };
   return new Promise((resolve, reject) => {
     const xhr = new XMLHttpRequest();
     xhr.open("POST", urlOf("add", query));
-    for (const [name, value] of Object.entries(credentials())) xhr.setRequestHeader(name, value);
+    for (const [name, value] of Object.entries(commonHeaders())) xhr.setRequestHeader(name, value);
     xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
     xhr.onload = () =>
       xhr.status === 200 ? resolve(xhr.responseText) : reject(errorFrom(xhr.status, xhr.responseText));

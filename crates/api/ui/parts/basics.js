@@ -1,6 +1,6 @@
 // Small pieces that most views use.
 
-import { isTime, relative, shortId } from "../lib/format.js";
+import { isTime, plain, relative, shortId } from "../lib/format.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 
@@ -25,8 +25,8 @@ export const icon = (name) =>
 /** @param {{label: string, tone: Tone}} state */
 export const badge = ({ label, tone }) => h("span", { class: `badge ${tone}` }, label);
 
-/** Text that somebody else chose. `bdi` keeps its direction marks from reordering what surrounds it. @param {string} text */
-export const foreign = (text) => h("bdi", null, text);
+/** Text that somebody else chose. `bdi` keeps Arabic or Hebrew letters from reordering what surrounds it. @param {string} text */
+export const foreign = (text) => h("bdi", null, plain(text));
 
 /** @param {string} id */
 export const identifier = (id) => h("code", { class: "id", title: id }, shortId(id));
@@ -46,7 +46,7 @@ export const hint = (text) => h("p", { class: "muted" }, text);
 export const warning = (text) => h("p", { class: "note warn" }, text);
 
 /** @param {Error | undefined} error */
-export const failure = (error) => error && h("p", { class: "note bad", role: "alert" }, error.message);
+export const failure = (error) => error && h("p", { class: "note bad", role: "alert" }, plain(error.message));
 
 /** @param {string} title @param {Children} advice @param {Children} [action] */
 export const empty = (title, advice, action) =>

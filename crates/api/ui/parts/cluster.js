@@ -68,9 +68,11 @@ export function AuditGaps({ audit }) {
  * @param {{cid: string, filename?: string}} props
  */
 export function GatewayLink({ cid, filename }) {
-  const port = useApp().session.gateway.match(/\/tcp\/(\d+)/)?.[1];
-  if (!port) return null;
-  const url = new URL(`http://${location.hostname}:${port}/ipfs/${cid}`);
+  const { gateway, gateway_url } = useApp().session;
+  const port = gateway.match(/\/tcp\/(\d+)/)?.[1];
+  if (!gateway_url && !port) return null;
+  const url = new URL(`${gateway_url || `http://${location.hostname}:${port}`}/ipfs/${cid}`);
+  if (url.origin === location.origin) return null;
   if (filename) url.searchParams.set("filename", filename);
   return h("a", { class: "button", href: url.href, target: "_blank", rel: "noopener noreferrer" }, "Open in gateway");
 }

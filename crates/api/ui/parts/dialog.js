@@ -1,6 +1,7 @@
 // A button that opens a modal dialog. The browser keeps the focus inside, and gives it back afterwards.
 
 import { useApp } from "../lib/context.js";
+import { plain } from "../lib/format.js";
 import { useLayoutEffect, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 
@@ -8,13 +9,13 @@ import { Fragment, h } from "../vendor/preact.js";
 /** @typedef {{title: string, content: (close: () => void) => Children}} DialogProps */
 
 /** @param {DialogProps & {onClose: () => void}} props */
-function Dialog({ title, content, onClose }) {
+export function Dialog({ title, content, onClose }) {
   const ref = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useLayoutEffect(() => ref.current?.showModal(), []);
   return h(
     "dialog",
-    { ref, onClose, "aria-label": title },
-    h("h2", null, title),
+    { ref, onClose, "aria-label": plain(title) },
+    h("h2", null, plain(title)),
     content(() => ref.current?.close()),
   );
 }

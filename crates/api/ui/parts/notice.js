@@ -1,5 +1,6 @@
 // The outcome of the last action, at the foot of the window.
 
+import { plain } from "../lib/format.js";
 import { useEffect } from "../vendor/hooks.js";
 import { h } from "../vendor/preact.js";
 import { Action } from "./forms.js";
@@ -22,7 +23,7 @@ export function NoticeBar({ notice, dismiss }) {
     h(
       "div",
       { class: notice.failed ? "notice failed" : "notice" },
-      h("span", null, notice.text),
+      h("span", null, plain(notice.text)),
       undo && h(Action, { label: "Undo", run: () => undo().then(() => ({ text: "Undone." })) }),
       h("button", { type: "button", onClick: dismiss }, "Dismiss"),
     );

@@ -1,17 +1,21 @@
 // Uploads files and folders, and pins them.
 
+import { object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count } from "../lib/format.js";
-import { droppedEntries, pickedEntries, rootsOf, sizeOf, upload } from "../lib/upload.js";
-import { Copyable, card, foreign, heading, hint, icon } from "../parts/basics.js";
+import { bytes, count, factors } from "../lib/format.js";
+import { droppedEntries, hiddenIn, pickedEntries, rootsOf, sizeOf, upload, without } from "../lib/upload.js";
+import { Copyable, card, foreign, heading, hint, icon, warning } from "../parts/basics.js";
 import { GatewayLink } from "../parts/cluster.js";
 import { Form } from "../parts/forms.js";
-import { useEffect, useRef, useState } from "../vendor/hooks.js";
+import { useEffect, useMemo, useRef, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
-import { NewPinButton, optionFields, optionsFrom } from "./pin-forms.js";
+import { editFrom, NewPinButton, optionFields, optionsFrom } from "./pin-forms.js";
 
+/** @import { Children, Pin } from "../lib/types.js" */
 /** @import { Entry } from "../lib/upload.js" */
-/** @typedef {{cid: string, name: string, size: number, filename?: string}} Result */
+/** @typedef {{cid: string, name: string, size: number, filename?: string, note?: string}} Result */
+
+const MOST_HIDDEN = 200;
 
 /** @param {{onEntries: (entries: Entry[]) => void}} props */
 function DropZone({ onEntries }) {
@@ -44,9 +48,62 @@ function DropZone({ onEntries }) {
   );
 }
 
-/** @param {{entries: Entry[], onEnd: (result?: Result) => void}} props */
-function Upload({ entries, onEnd }) {
+/** @param {{hidden: string[], taken: string[], onChange: (taken: string[]) => void}} props */
+function HiddenFiles({ hidden, taken, onChange }) {
+  /** @param {Children} label @param {string[]} paths */
+  function box(label, paths) {
+    const checked = paths.every((path) => taken.includes(path));
+    const toggle = () =>
+      onChange(checked ? taken.filter((path) => !paths.includes(path)) : [...new Set([...taken, ...paths])]);
+    return h(
+      "label",
+      { class: "check" },
+      h("input", { type: "checkbox", checked, onChange: toggle }),
+      h("span", null, label),
+    );
+  }
+  const left = count(hidden.length - taken.length, "hidden file or folder is", "hidden files or folders are");
+  return h(
+    "div",
+    { class: "stack", role: "group", "aria-label": "Hidden files" },
+    warning(
+      `${left} left out. They often hold secrets. Tick those that you want to add, such as .well-known of a website.`,
+    ),
+    h(
+      "div",
+      { class: "hidden-files stack" },
+      hidden.length > 1 && box(h("strong", null, "Add all of them"), hidden),
+      hidden.slice(0, MOST_HIDDEN).map((path) => box(foreign(path), [path])),
+      hidden.length > MOST_HIDDEN && hint(`And ${count(hidden.length - MOST_HIDDEN, "other")}.`),
+    ),
+  );
+}
+
+/**
+ * The content was pinned before, and the upload has kept that pin. This changes only what the user has typed.
+ * @param {string} cid @param {object} edit @returns {Promise<{name?: string, note: string}>}
+ */
+async function editKept(cid, edit) {
+  try {
+    /** @type {Pin} */
+    const pin = await object("PATCH", `pins/${cid}`, { body: JSON.stringify(edit) });
+    return {
+      name: pin.name,
+      note: `It was pinned already, and has kept the options that you did not change. Copies: ${factors(pin)}.`,
+    };
+  } catch (error) {
+    return {
+      note: `It was pinned already, and its options could not be changed: ${/** @type {Error} */ (error).message}`,
+    };
+  }
+}
+
+/** @param {{picked: Entry[], onEnd: (result?: Result) => void}} props */
+function Upload({ picked, onEnd }) {
   const { notify } = useApp();
+  const [taken, setTaken] = useState(/** @type {string[]} */ ([]));
+  const hidden = useMemo(() => hiddenIn(picked), [picked]);
+  const entries = useMemo(() => without(picked, taken), [picked, taken]);
   const [share, setShare] = useState(/** @type {number | undefined} */ (undefined));
   const stop = useRef(new AbortController());
   const sending = share !== undefined;
@@ -60,15 +117,17 @@ function Upload({ entries, onEnd }) {
 
   const roots = rootsOf(entries);
   const size = sizeOf(entries);
+  const offered = (roots.length === 1 && roots[0]) || "";
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
     setShare(0);
     try {
-      const { cid } = await upload(entries, optionsFrom(value), setShare, stop.current.signal);
-      const name = value("name");
+      const { cid, kept } = await upload(entries, optionsFrom(value), setShare, stop.current.signal);
+      const { name = value("name"), note = "" } = kept ? await editKept(cid, editFrom(value, offered)) : {};
       onEnd({
         cid,
         name,
+        note,
         size,
         filename: entries.length === 1 && entries[0]?.path === roots[0] ? roots[0] : undefined,
       });
@@ -99,7 +158,8 @@ function Upload({ entries, onEnd }) {
     h(
       Form,
       { submit: "Add and pin", onSubmit, onCancel },
-      optionFields(undefined, roots.length === 1 ? roots[0] : ""),
+      optionFields(undefined, offered),
+      hidden.length > 0 && !sending && h(HiddenFiles, { hidden, taken, onChange: setTaken }),
       progress,
     ),
   );
@@ -114,11 +174,12 @@ export function Add() {
     setEntries([]);
     if (result) setResults((old) => [result, ...old.filter(({ cid }) => cid !== result.cid)]);
   }
-  const added = results.map(({ cid, name, size, filename }) =>
+  const added = results.map(({ cid, name, size, filename, note }) =>
     h(
       "li",
       { key: cid, class: "stack" },
       h("p", null, h("strong", null, foreign(name || "Without a name")), ` · ${bytes(size)}`),
+      note && hint(foreign(note)),
       h(Copyable, { label: "CID", text: cid }),
       h(
         "div",
@@ -132,7 +193,7 @@ export function Add() {
     Fragment,
     null,
     heading("Add", h(NewPinButton, null)),
-    entries.length ? h(Upload, { entries, onEnd }) : h(DropZone, { onEntries: setEntries }),
+    entries.length ? h(Upload, { picked: entries, onEnd }) : h(DropZone, { onEntries: setEntries }),
     added.length > 0 && card("Added", h("ul", { class: "results" }, added)),
   );
 }

@@ -4,7 +4,9 @@ import { object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, copies, count, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
-import { readPage } from "../lib/pin-pages.js";
+import { FIGURES, readPage } from "../lib/pin-pages.js";
+import { linkTo } from "../lib/route.js";
+import { judge } from "../lib/verdict.js";
 import { card, empty, facts, foreign, hint, icon, loaded, pinLink, table, warning, when } from "../parts/basics.js";
 import { byName, fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
@@ -13,35 +15,6 @@ import { h } from "../vendor/preact.js";
 /** @import { Health, Tone, Totals } from "../lib/types.js" */
 
 const NEWEST_PINS = 4;
-
-/** @param {Health} health @returns {{tone: Tone, title: string, reason: string}} */
-function judge({ safe, not_known, survives_losses, at_factor, below_factor, below_minimum, single_copy }) {
-  if (not_known && !below_minimum)
-    return { tone: "warn", title: "It is not known whether your content is safe", reason: `The cause: ${not_known}.` };
-  if (!safe) {
-    const reason = below_minimum
-      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum. New pins count until their content has arrived.`
-      : "See the problems below.";
-    return { tone: "bad", title: "Your content is not safe", reason };
-  }
-  const survives = survives_losses
-    ? `It survives the loss of ${count(survives_losses, "peer", "peers")}.`
-    : `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy.`;
-  if (below_factor) {
-    const reason = `Every pin has its minimum, but ${count(below_factor, "pin is", "pins are")} below the replication factor. ${survives}`;
-    return { tone: "warn", title: "Your content is safe, but copies are missing", reason };
-  }
-  if (!at_factor)
-    return {
-      tone: "plain",
-      title: "Nothing is pinned yet",
-      reason: "Add files or pin a CID, and the cluster will keep copies of them.",
-    };
-  const reason = `${at_factor === 1 ? "The only pin has all its" : `All ${number(at_factor)} pins have all their`} copies. ${survives}`;
-  return survives_losses
-    ? { tone: "good", title: "Your content is safe", reason }
-    : { tone: "warn", title: "One lost peer can lose content", reason };
-}
 
 /** @param {Health} health */
 function verdict(health) {
@@ -58,17 +31,22 @@ function verdict(health) {
 
 /** @param {Health} health */
 function figures(health) {
-  /** @type {[string, number, Tone][]} */
+  /** @type {[keyof typeof FIGURES, Tone][]} */
   const all = [
-    ["Fully replicated", health.at_factor, "good"],
-    ["Under-replicated", health.below_factor, "warn"],
-    ["Below their minimum", health.below_minimum, "bad"],
-    ["With a single copy", health.single_copy, "warn"],
-    ["With no copy", health.no_copy, "bad"],
-    ["Stuck", health.stuck, "bad"],
+    ["at_factor", "good"],
+    ["below_factor", "warn"],
+    ["below_minimum", "bad"],
+    ["single_copy", "warn"],
+    ["no_copy", "bad"],
+    ["stuck", "bad"],
   ];
-  const tiles = all.map(([label, value, tone]) =>
-    h("div", { class: value ? tone : "plain" }, h("dt", null, label), h("dd", null, number(value))),
+  const tiles = all.map(([filter, tone]) =>
+    h(
+      "div",
+      { class: health[filter] ? tone : "plain" },
+      h("dt", null, h("a", { href: linkTo("pins", { filter }) }, FIGURES[filter])),
+      h("dd", null, number(health[filter])),
+    ),
   );
   return h("dl", { class: "figures" }, tiles);
 }
@@ -133,6 +111,8 @@ export function Overview() {
           Pins: ({ pins }) => number(pins),
           Fill: (peer) => fill(peer),
         }),
+        peers.some(({ up, retired }) => !up && !retired) &&
+          hint(["If a peer is gone for good, retire it under ", h("a", { href: "#/peers" }, "Peers"), "."]),
         peers.length === 1 &&
           hint(["One peer can keep only one copy. Invite another under ", h("a", { href: "#/peers" }, "Peers"), "."]),
       ),

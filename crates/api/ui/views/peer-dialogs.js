@@ -37,14 +37,14 @@ export function DrainProgress({ peer, close }) {
   );
   return closable(
     close,
-    loaded(drain, ({ safe_to_switch_off, not_known, pins_left, bytes_left, seconds_left, problems }) => {
+    loaded(drain, ({ silent, safe_to_switch_off, not_known, pins_left, bytes_left, seconds_left, problems }) => {
       if (safe_to_switch_off)
         return [h("p", { class: "note good" }, "This peer is safe to switch off."), problemList(problems)];
       if (not_known) return [warning(`It is not known whether this peer can go: ${not_known}.`), problemList(problems)];
       const time = seconds_left ? `, ${duration(seconds_left)}` : "";
       return [
         warning(
-          `Keep this peer running. ${count(pins_left, "pin is", "pins are")} left: about ${bytes(bytes_left)}${time}.`,
+          `${silent ? "This peer does not answer." : "Keep this peer running."} ${count(pins_left, "pin is", "pins are")} left: about ${bytes(bytes_left)}${time}.`,
         ),
         problemList(problems),
       ];
@@ -89,11 +89,12 @@ export function Invite({ close }) {
   if (invitation) {
     return closable(
       close,
-      warning("The word in this command is a secret. Whoever has it can join the cluster."),
-      h("p", null, "Run this on the new machine:"),
+      warning("This word is a secret. Whoever has it can join the cluster."),
+      h(Copyable, { label: "invitation", text: invitation.word }),
+      h("p", null, "Run this on the new machine, and paste the word when it asks:"),
       h(Copyable, {
         label: "commands",
-        text: `cluster-service init --ipfs embedded --join ${invitation.word}\ncluster-service daemon`,
+        text: "cluster-service init --ipfs embedded --join - && cluster-service daemon",
       }),
       invitation.notes?.map(hint),
     );
@@ -108,7 +109,7 @@ export function Invite({ close }) {
     h(
       "p",
       null,
-      "You get a command to run on another machine. It joins as a trusted peer, which holds copies and may change the pinset.",
+      "You get a word with which another machine joins as a trusted peer, which holds copies and may change the pinset.",
     ),
     checkbox("Follower only.", "follower", "It holds copies, but cannot change the pinset."),
     hint(

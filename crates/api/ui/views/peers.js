@@ -6,17 +6,24 @@ import { bytes, copies, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { failure, foreign, heading, hint, identifier, loaded, table } from "../parts/basics.js";
 import { byName, fill, peerBadge, peerName } from "../parts/cluster.js";
-import { DialogButton } from "../parts/dialog.js";
+import { Dialog, DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
+import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 import { DrainProgress, Invite, Rebalance, StartDrain } from "./peer-dialogs.js";
+import { Retire } from "./retire.js";
 
 /** @import { Member, PeerContent } from "../lib/types.js" */
 
-/** @param {{peer: PeerContent}} props */
-function PeerActions({ peer }) {
+/** @param {{peer: PeerContent, retire: () => void}} props */
+function PeerActions({ peer, retire }) {
   const { may } = useApp();
   const name = peerName(peer);
+  const stop = () => request("DELETE", `peers/${peer.peer}/drain`).then(() => ({ text: `${name} takes pins again.` }));
+  const end = may("admin") && peer.draining && h(Action, { label: "End drain", run: stop });
+  if (peer.retired) return null;
+  if (!peer.up && may("admin"))
+    return h("div", { class: "actions" }, h("button", { type: "button", onClick: retire }, "Retire"), end);
   if (!peer.draining) {
     return may("admin")
       ? h(DialogButton, {
@@ -27,7 +34,6 @@ function PeerActions({ peer }) {
         })
       : null;
   }
-  const stop = () => request("DELETE", `peers/${peer.peer}/drain`).then(() => ({ text: `${name} takes pins again.` }));
   return h(
     "div",
     { class: "actions" },
@@ -36,11 +42,11 @@ function PeerActions({ peer }) {
       title: `Drain of ${name}`,
       content: (close) => h(DrainProgress, { peer, close }),
     }),
-    may("admin") && h(Action, { label: "End drain", run: stop }),
+    end,
   );
 }
 
-/** A follower has no figures of the content, but knows the members. @param {Member} member @returns {PeerContent} */
+/** A follower has no figures of the content, and nobody has them of a silent peer without pins. @param {Member} member @returns {PeerContent} */
 function withoutFigures({ id, peername, error }) {
   return { peer: id, peername, up: !error, draining: false, retired: false, pins: Number.NaN, bytes: 0, capacity: 0 };
 }
@@ -51,11 +57,15 @@ export function Peers() {
   const members = useLoad(
     "",
     tick,
-    async (signal) => /** @type {Member[]} */ ((await list("peers", { signal })).items),
+    async (signal) => /** @type {Member[]} */ ((await list("peers", { query: { all: true }, signal })).items),
   );
   /** @param {PeerContent} peer */
   const memberOf = ({ peer }) => members.data?.find(({ id }) => id === peer);
-  const known = health.data?.peers ?? (health.error && members.data?.map(withoutFigures));
+  const counted = health.data?.peers ?? [];
+  const others = (members.data ?? []).filter(({ id }) => counted.every(({ peer }) => peer !== id));
+  const known = (health.data || (health.error && members.data)) && [...counted, ...others.map(withoutFigures)];
+  // The dialog is not part of the peer's row, which goes when the peer does.
+  const [retiring, setRetiring] = useState(/** @type {PeerContent | undefined} */ (undefined));
 
   const stop = () => request("DELETE", "rebalance").then(() => ({ text: "The rebalance is stopped." }));
   const rebalance = health.data?.rebalancing
@@ -77,13 +87,13 @@ export function Peers() {
       Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
       State: (peer) => {
         const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
-        return [peerBadge(peer), error && h("p", { class: "detail" }, error)];
+        return [peerBadge(peer), error && h("p", { class: "detail" }, foreign(error))];
       },
       Version: (peer) => memberOf(peer)?.version || "–",
       Pins: ({ pins }) => (Number.isNaN(pins) ? "–" : number(pins)),
       Fill: (peer) => fill(peer),
       ...((may("admin") || peers.some(({ draining }) => draining)) && {
-        Actions: (peer) => h(PeerActions, { peer }),
+        Actions: (peer) => h(PeerActions, { peer, retire: () => setRetiring(peer) }),
       }),
     }),
     peers.length === 1 &&
@@ -96,5 +106,11 @@ export function Peers() {
     heading("Peers", may("admin") && rebalance, may("admin") && invite),
     failure(health.error ?? members.error),
     h("div", { class: "card" }, loaded({ data: known }, show)),
+    retiring &&
+      h(Dialog, {
+        title: `Retire ${peerName(retiring)}`,
+        content: (close) => h(Retire, { peer: retiring, close }),
+        onClose: () => setRetiring(undefined),
+      }),
   );
 }

@@ -1,6 +1,6 @@
 // Making and editing a pin.
 
-import { ApiError, hasCode, object } from "../lib/api.js";
+import { hasCode, object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { isTime, localTime } from "../lib/format.js";
 import { hint } from "../parts/basics.js";
@@ -43,6 +43,18 @@ export function optionsFrom(value) {
     "replication-min": value("min") || value("max"),
     "replication-max": value("max") || value("min"),
     "expire-at": value("expires") && new Date(value("expires")).toISOString(),
+  };
+}
+
+/** What was typed into `optionFields`, as an edit. @param {Values} value @param {string} offered the name that the form began with */
+export function editFrom(value, offered) {
+  const options = optionsFrom(value);
+  return {
+    // An input drops line breaks.
+    name: options.name === offered.replace(/[\r\n]/g, "") ? undefined : options.name,
+    replication_factor_min: Number(options["replication-min"]) || undefined,
+    replication_factor_max: Number(options["replication-max"]) || undefined,
+    expire_at: options["expire-at"] || undefined,
   };
 }
 
@@ -89,27 +101,24 @@ export function EditPin(props) {
   const [{ pin, tag }] = useState(props);
   /** @param {Values} value */
   async function onSubmit(value) {
-    const options = optionsFrom(value);
-    // A local time is ambiguous when clocks go back, so an untouched expiry is passed on as it was.
-    const sameExpiry = Date.parse(value("expires")) === Date.parse(expiryOf(pin));
-    const { cid, mode, metadata, origins, shard_size } = pin;
-    const change = {
-      cid,
-      mode,
-      metadata,
-      origins,
-      shard_size,
-      name: options.name,
-      replication_factor_min: Number(options["replication-min"]),
-      replication_factor_max: Number(options["replication-max"]),
-      expire_at: sameExpiry ? pin.expire_at : options["expire-at"] || undefined,
-      if_match: tag,
+    const edit = editFrom(value, pin.name);
+    // A local time is ambiguous when clocks go back, so an untouched expiry is not sent.
+    const isSame = Date.parse(value("expires")) === Date.parse(expiryOf(pin));
+    const { replication_factor_min = 0, replication_factor_max = 0, expire_at = null } = edit;
+    const whole = {
+      ...edit,
+      replication_factor_min,
+      replication_factor_max,
+      expire_at: isSame ? undefined : expire_at,
     };
-    // The bulk route takes the options in the body. Metadata can be too large for a URL.
-    /** @type {{code: number, error?: string}} */
-    const { code, error } = await object("POST", "pins", { body: `${JSON.stringify(change)}\n` });
-    if (code === 412) throw new Error("Somebody else has changed this pin meanwhile. Cancel, and edit it again.");
-    if (error) throw new ApiError(code, error);
+    await object("PATCH", `pins/${pin.cid}`, {
+      body: JSON.stringify(whole),
+      headers: { "If-Match": `"${tag}"` },
+    }).catch((error) => {
+      throw hasCode(error, 412)
+        ? new Error("Somebody else has changed this pin meanwhile. Cancel, and edit it again.")
+        : error;
+    });
     props.close();
   }
   return h(

@@ -2,7 +2,7 @@
 
 import { hasCode, object, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
-import { bytes, count } from "../lib/format.js";
+import { bytes, count, factors } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { stateOf, summarize } from "../lib/status.js";
 import { badge, Copyable, card, empty, facts, foreign, heading, hint, loaded, table, when } from "../parts/basics.js";
@@ -29,7 +29,6 @@ async function readPin(cid, signal) {
 
 /** @param {Pin} pin @param {PinStatus | undefined} status */
 function options(pin, status) {
-  const { replication_factor_min: min, replication_factor_max: max } = pin;
   const size = Object.values(status?.peer_map ?? {}).find((copy) => copy.size)?.size;
   const metadata = Object.entries(pin.metadata ?? {});
   return h(
@@ -40,7 +39,7 @@ function options(pin, status) {
       facts([
         ["Status", status ? badge(summarize(status).state) : "…"],
         ["Size", size ? bytes(size) : "Not known yet"],
-        ["Copies", min < 0 ? "On every peer" : min === max ? min : `${min} to ${max}`],
+        ["Copies", factors(pin)],
         ["Mode", pin.mode],
         ["Changed", when(pin.timestamp)],
         ["Expires", when(pin.expire_at)],

@@ -2,10 +2,10 @@
 
 import { useApp } from "../lib/context.js";
 import { useLoad } from "../lib/load.js";
-import { readPage, readStatuses } from "../lib/pin-pages.js";
+import { FIGURES, readPage, readStatuses } from "../lib/pin-pages.js";
 import { linkTo } from "../lib/route.js";
 import { summarize } from "../lib/status.js";
-import { badge, empty, failure, heading, identifier, loaded, pinLink, table, when } from "../parts/basics.js";
+import { badge, empty, failure, heading, hint, identifier, loaded, pinLink, table, when } from "../parts/basics.js";
 import { choice, field } from "../parts/forms.js";
 import { useEffect, useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
@@ -20,14 +20,15 @@ const FILTERS = {
   pinning: "Pinning",
   queued: "Queued",
   pinned: "Pinned",
+  ...FIGURES,
 };
 
 /** @param {{rows: Row[]}} props */
 function PinTable({ rows }) {
-  const cids = rows.flatMap(({ cid, status }) => (status ? [] : [cid])).join(",");
+  const cids = rows.map(({ cid }) => cid).join(",");
   const statuses = useLoad(cids, useApp().tick, (signal) => readStatuses(cids, signal));
   const summaries = rows.map((row) => {
-    const status = row.status ?? statuses.data?.find(({ cid }) => cid === row.cid);
+    const status = statuses.data?.find(({ cid }) => cid === row.cid);
     return { ...row, summary: status && summarize(status) };
   });
   return h(
@@ -56,8 +57,9 @@ function Pages({ search, filter }) {
   function nothing() {
     if (next) return empty("No match so far", "Only a part of the pinset has been searched. Choose Next to search on.");
     if (cursor) return empty("No further pins", "This is the end of the list.");
-    if (search || filter)
+    if (search)
       return empty("No pin matches", "Search for the beginning of a name, with its capitals, or for a whole CID.");
+    if (filter) return empty("No pin matches", "No pin has this status now.");
     return empty(
       "No pins yet",
       "Add files, or pin a CID that the peers can fetch.",
@@ -82,6 +84,7 @@ function Pages({ search, filter }) {
   return h(
     "div",
     { class: "card" },
+    filter === "stuck" && hint("These pins wait for repairs. Those that no peer can help are among them."),
     loaded(page, ({ rows }) => (rows.length ? h(PinTable, { rows }) : nothing())),
     (cursor || next) && pager,
   );

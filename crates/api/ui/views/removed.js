@@ -3,12 +3,12 @@
 import { list, request } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { useLoad } from "../lib/load.js";
-import { empty, heading, identifier, loaded, pinLink, table, warning, when } from "../parts/basics.js";
+import { badge, empty, heading, identifier, loaded, pinLink, table, warning, when } from "../parts/basics.js";
 import { Action, choice } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
 import { Fragment, h } from "../vendor/preact.js";
 
-/** @import { Removed } from "../lib/types.js" */
+/** @import { Presence, Removed, Tone } from "../lib/types.js" */
 
 const MOST = 200;
 const PERIODS = { "": "Any time", "10m": "Last 10 minutes", "1h": "Last hour", "24h": "Last 24 hours" };
@@ -16,15 +16,52 @@ const PERIODS = { "": "Any time", "10m": "Last 10 minutes", "1h": "Last hour", "
 /** @param {string} cid */
 export const restore = (cid) => request("POST", `removed/${cid}/restore`);
 
+/** How many CIDs one URL takes. */
+const AT_ONCE = 32;
+
+/** @type {Record<Presence["content"], {label: string, tone: Tone}>} */
+const CONTENT = {
+  whole: { label: "Still there", tone: "good" },
+  partial: { label: "Partly gone", tone: "bad" },
+  gone: { label: "Gone", tone: "bad" },
+  unknown: { label: "Not known", tone: "warn" },
+};
+
+/** @param {string[]} cids @param {AbortSignal} [signal] */
+async function readPresence(cids, signal) {
+  /** @type {Presence[]} */
+  const found = [];
+  for (let at = 0; at < cids.length; at += AT_ONCE) {
+    found.push(...(await list("presence", { query: { cids: cids.slice(at, at + AT_ONCE).join(",") }, signal })).items);
+  }
+  return new Map(found.map(({ cid, content }) => [cid, content]));
+}
+
 /** @param {{cid: string}} props */
 export function RestoreButton({ cid }) {
-  return h(Action, { label: "Restore", run: () => restore(cid).then(() => ({ text: "The pin is restored." })) });
+  async function run() {
+    await restore(cid);
+    const content = (await readPresence([cid]).catch(() => undefined))?.get(cid) ?? "unknown";
+    if (content === "whole") return { text: "The pin is restored, and its content is still there." };
+    const state = content === "unknown" ? "may be gone" : `is ${CONTENT[content].label.toLowerCase()}`;
+    return {
+      text: `The pin is restored, but its content ${state}. Add it again, unless other IPFS nodes have it.`,
+      failed: true,
+    };
+  }
+  return h(Action, { label: "Restore", run });
 }
 
 export function RemovedPins() {
   const { may, tick } = useApp();
   const [since, setSince] = useState("");
   const removed = useLoad(since, tick, (signal) => list("removed", { query: { since }, signal }, MOST));
+  const cids = (removed.data?.items ?? []).map(({ pin }) => pin.cid);
+  // The peers walk through all blocks for this, so it is read again only when the list has changed.
+  const presence = useLoad(cids.join(), 0, (signal) => readPresence(cids, signal));
+  /** @param {Removed} removed */
+  const content = ({ pin }) =>
+    presence.data || presence.error ? badge(CONTENT[presence.data?.get(pin.cid) ?? "unknown"]) : "…";
 
   /** @param {{items: Removed[], more: boolean}} found */
   function show({ items, more }) {
@@ -40,6 +77,7 @@ export function RemovedPins() {
         {
           Name: ({ pin }) => pinLink(pin),
           CID: ({ pin }) => identifier(pin.cid),
+          Content: content,
           Unpinned: ({ removed_at }) => when(removed_at),
           "Last chance": ({ restorable_until }) => when(restorable_until),
           ...(may("pin") && { Actions: ({ pin }) => h(RestoreButton, { cid: pin.cid }) }),

@@ -5,6 +5,7 @@ use crate::store::{Result, Upload};
 use cluster_core::ports::{
     BoxStream,
     content::{ContentBlock, UploadMessage, UploadRoots},
+    ipfs_connector::IpfsError,
 };
 use cluster_unixfs::cid_format::shorten;
 use futures_util::{StreamExt, TryStreamExt, stream::FuturesUnordered};
@@ -34,6 +35,9 @@ impl Node {
                 tokio::select! {
                     message = messages.next() => {
                         let Some(message) = message else { break };
+                        if let UploadMessage::Size(total) = message {
+                            upload.expect(total);
+                        }
                         bytes += message.size();
                         batch.extend(roots.note(message));
                     }
@@ -56,9 +60,9 @@ impl Node {
     /// Stores a batch, and collects garbage if it needs the space.
     async fn store_batch(&self, upload: Arc<Upload>, batch: Arc<[ContentBlock]>) -> Result<()> {
         loop {
-            let (upload, batch, public) = (upload.clone(), batch.clone(), self.public_host());
+            let (storing, batch, public) = (upload.clone(), batch.clone(), self.public_host());
             let put = self.write(move |store| {
-                let need = store.put(&upload, &batch)?;
+                let need = store.put(&storing, &batch)?;
                 if let Some(host) = public.filter(|_| need.is_none()) {
                     host.on_stored(&batch.iter().filter_map(|block| shorten(&block.cid)).collect::<Vec<_>>());
                 }
@@ -67,11 +71,15 @@ impl Node {
             let Some(need) = put.await? else {
                 return Ok(());
             };
-            let turn = self.turn_to_collect().await;
-            match self.run(turn, move |store, cancel| store.make_room(need, cancel)).await {
+            let (turn, upload) = (self.turn_to_collect().await, upload.clone());
+            let room = self.run(turn, move |store, cancel| {
+                store.check_rest(&upload, need, cancel).and_then(|()| store.make_room(need, cancel))
+            });
+            match room.await {
                 // Another upload may be first to take the room.
                 Ok(true) => continue,
                 Ok(false) => {}
+                Err(error @ IpfsError::TooLarge { .. }) => return Err(error),
                 Err(error) => tracing::warn!(target: "node", %error, "cannot make room for new content"),
             }
             return Err(self.store.no_space());

@@ -68,10 +68,7 @@ impl BlockStore {
         cluster_runtime::make_private_folder(&folder).map_err(|error| file_failed(&folder, &error))?;
         let index = open_index().map_err(index_failed)?;
         let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).map_err(index_failed)?;
-        if format.as_deref().is_some_and(|format| !matches!(format, [1..=FORMAT_NUMBER])) {
-            let cause = format!("a newer release wrote {}: install that release", config.folder.display());
-            return Err(IpfsError::Storage { cause });
-        }
+        check_format(&*index, &config.folder)?;
         if let Ok(cause) = fs::read_to_string(index_folder.join(CONDEMNED)) {
             return Err(IpfsError::Storage { cause });
         }
@@ -100,6 +97,19 @@ impl BlockStore {
             false => store.catch_up().and_then(|()| store.look_for_short_packs()).map(|()| store),
         }
     }
+}
+
+/// Checks the index of the node in `folder`. A damaged one passes, because it is built again.
+///
+/// # Errors
+/// When a newer release wrote it.
+pub fn check_format(index: &dyn Datastore, folder: &Path) -> Result<()> {
+    let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).unwrap_or_default();
+    if format.as_deref().is_some_and(|format| !matches!(format, [1..=FORMAT_NUMBER])) {
+        let cause = format!("a newer release wrote {}: install that release", folder.display());
+        return Err(IpfsError::Storage { cause });
+    }
+    Ok(())
 }
 
 /// Finds damage to a small index now, which would otherwise show only when a row is needed.

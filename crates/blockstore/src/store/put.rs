@@ -15,6 +15,7 @@ impl BlockStore {
     pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<Option<Need>> {
         verify(blocks)?;
         self.check_folder()?;
+        self.check_size(upload)?;
         let mut seen = HashSet::new();
         let stored = blocks
             .iter()
@@ -37,7 +38,8 @@ impl BlockStore {
             }
         }
         let bytes = new.iter().map(|(_, head, data)| (head.len() + data.len()) as u64).sum();
-        let need = Need { blocks: keyed.len() as u64, bytes };
+        let given = blocks.iter().map(|block| block.data.len() as u64).sum();
+        let need = Need { blocks: keyed.len() as u64, bytes, given };
         if self.space.shortfall(&*self.index, need)? > 0 {
             // A full node must still get back what it has lost: until then it may not be able to collect garbage.
             let is_repair =
@@ -46,6 +48,7 @@ impl BlockStore {
                 return Ok(Some(need));
             }
         }
+        upload.forecast.lock().add(need);
         // The upload's row lists the stored blocks too.
         self.space.add_index_rows(keyed.len() - new.len());
         let mut batch = upload.rows_of_batch(keyed.iter().map(|(key, _)| key.as_slice()));

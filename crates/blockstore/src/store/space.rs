@@ -39,6 +39,8 @@ pub(crate) struct Need {
     pub(super) blocks: u64,
     /// Bytes of the blocks that are not stored yet.
     pub(super) bytes: u64,
+    /// Bytes of all its blocks.
+    pub(super) given: u64,
 }
 
 pub(super) struct Space {
@@ -113,7 +115,7 @@ impl Space {
     }
 
     /// Returns what is used, and what uploads may use at most.
-    fn used_and_limit(&self) -> Result<(u64, u64)> {
+    pub(super) fn used_and_limit(&self) -> Result<(u64, u64)> {
         let (used, (_, available)) = (self.used(), disk(&self.folder)?);
         // A collection must always be able to copy one pack, and to write its changes to the index.
         let reserve = self.largest_pack.load(Relaxed).max(self.pack_size) + self.pack_size;

@@ -124,7 +124,7 @@ impl BlockStore {
         run_if(&self.due.has_uncounted, || self.count_pins(cancel).map(drop))?;
         if self.space.is_overdrawn()? && self.collectable_bytes()? >= self.space.pack_size() / 4 {
             // An upload would have to wait for this, and the pinset may share the disk.
-            let made = self.make_room(Need { blocks: 0, bytes: 0 }, cancel);
+            let made = self.make_room(Need { blocks: 0, bytes: 0, given: 0 }, cancel);
             // The pins that were found broken must be reported first, because they may be why it fails.
             if self.due.broken.lock().is_empty() {
                 made?;

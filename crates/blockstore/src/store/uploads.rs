@@ -1,7 +1,9 @@
 //! Protects the blocks of an upload from collections, also across restarts, until a pin holds them or they are released.
 
 use super::{
-    BlockStore, Result, all_rows, index_failed,
+    BlockStore, Result, all_rows,
+    forecast::Forecast,
+    index_failed,
     ledger::Use,
     marks::Marks,
     pages,
@@ -44,6 +46,7 @@ pub(crate) struct Upload {
     number: u64,
     batches: AtomicU64,
     is_complete: AtomicBool,
+    pub(super) forecast: Mutex<Forecast>,
     running: Arc<Mutex<HashSet<u64>>>,
     aborted: Arc<Mutex<Vec<u64>>>,
 }
@@ -90,7 +93,8 @@ impl BlockStore {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
         self.uploads.running.lock().insert(number);
         let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
-        Upload { number, batches: AtomicU64::default(), is_complete: false.into(), running, aborted }
+        let (batches, forecast) = Default::default();
+        Upload { number, batches, is_complete: false.into(), forecast, running, aborted }
     }
 
     /// Makes the upload durable, and notes its last root. A pin of that root releases it, if it holds all its blocks.
@@ -127,11 +131,11 @@ impl BlockStore {
     }
 
     /// Releases the aborted uploads. No pin will come for them, and they may have taken all space. What was fetched for a
-    /// pin stays, because that pin reaches it.
+    /// pin stays, because that pin reaches it. The rest counts as the oldest garbage: nobody will want it back.
     pub(super) fn release_aborted(&self) {
         let aborted = std::mem::take(&mut *self.uploads.aborted.lock());
         for upload in aborted {
-            if let Err(error) = self.release(upload) {
+            if let Err(error) = self.release_as_of(upload, 1) {
                 tracing::warn!(target: "node", %error, "cannot free the blocks of an aborted upload now; trying again in an hour");
             }
         }
@@ -142,9 +146,13 @@ impl BlockStore {
     }
 
     pub(crate) fn release(&self, upload: u64) -> Result<()> {
+        self.release_as_of(upload, self.due.stamp())
+    }
+
+    fn release_as_of(&self, upload: u64, stamp: u64) -> Result<()> {
         let mut batch = Batch::new();
         self.add_release(upload, &mut batch)?;
-        let (mut blocks, stamp) = (Marks::default(), self.due.stamp());
+        let mut blocks = Marks::default();
         self.visit_uploaded(batches_of(upload), |key| {
             self.locate(key).map(|location| location.into_iter().for_each(|at| _ = blocks.insert(at.place())))
         })?;

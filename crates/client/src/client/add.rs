@@ -84,6 +84,22 @@ impl Client {
     where
         S: Stream<Item = io::Result<AddPiece>> + Send + 'static,
     {
+        self.add_of_size(options, None, pieces).await
+    }
+
+    /// Like [`Client::add`]. With the `size` of all files together, a peer can refuse early what does not fit.
+    ///
+    /// # Errors
+    /// As [`Client::add`].
+    pub async fn add_of_size<S>(
+        &self,
+        options: &AddOptions,
+        size: Option<u64>,
+        pieces: S,
+    ) -> Result<Lines<AddedOutput>, ClientError>
+    where
+        S: Stream<Item = io::Result<AddPiece>> + Send + 'static,
+    {
         let host = self.answering_host().await?;
         let query = options.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
@@ -92,6 +108,9 @@ impl Client {
         let content_type = HeaderValue::try_from(form.content_type()).map_err(http::Error::from)?;
         let mut request = self.request(&call)?.map(|_| Box::pin(form) as UploadBody);
         request.headers_mut().insert(header::CONTENT_TYPE, content_type);
+        if let Some(size) = size {
+            request.headers_mut().insert(AddedOutput::SIZE_HEADER, size.into());
+        }
         let response = self.connector.upload(&host, request).await;
         let response = response.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
         Ok(Answer::read(&host, &call, response).await?.into_lines())
@@ -99,7 +118,13 @@ impl Client {
 
     /// Finds the first reachable host. This also catches invalid credentials before the upload starts.
     async fn answering_host(&self) -> Result<crate::Host, ClientError> {
-        self.send(Call::new(Method::GET, "/version")).await.map(|answer| answer.host)
+        let call = Call::new(Method::GET, "/version");
+        let (host, response) = self.exchange(&call).await?;
+        match Answer::read(host, &call, response).await {
+            // A token may be allowed to add, and not to read.
+            Err(error) if error.code() != 403 => Err(error),
+            _ => Ok(host.clone()),
+        }
     }
 }
 

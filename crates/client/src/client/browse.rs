@@ -156,6 +156,22 @@ impl Client {
     /// # Errors
     /// [`ClientError`] when the whole request fails. If a single change fails, its outcome says why.
     pub async fn change(&self, changes: &[BulkChange]) -> Result<Lines<BulkOutcome>, ClientError> {
+        self.send_changes(changes, false).await
+    }
+
+    /// Like [`Client::change`]. The outcome of a pin that replaces another also names the options that it has lost.
+    ///
+    /// # Errors
+    /// As [`Client::change`].
+    pub async fn replace_pins(&self, changes: &[BulkChange]) -> Result<Lines<BulkOutcome>, ClientError> {
+        self.send_changes(changes, true).await
+    }
+
+    async fn send_changes(
+        &self,
+        changes: &[BulkChange],
+        reports_dropped: bool,
+    ) -> Result<Lines<BulkOutcome>, ClientError> {
         let mut body = Vec::new();
         for change in changes {
             let start = body.len();
@@ -164,7 +180,7 @@ impl Client {
                 body.truncate(start);
             }
         }
-        self.stream(Call { body: body.into(), ..Call::new(Method::POST, "/pins") }).await
+        self.stream(Call { body: body.into(), reports_dropped, ..Call::new(Method::POST, "/pins") }).await
     }
 }
 

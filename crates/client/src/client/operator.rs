@@ -3,7 +3,9 @@
 use super::{Answer, Call, Client};
 use crate::{Cid, ClientError, Lines, lines::read_whole};
 use bytes::Bytes;
-use cluster_api_types::{AuditTrail, Invitation, Pin, RemovedPin, Session, Token, TokenInfo};
+use cluster_api_types::{
+    AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Token, TokenInfo,
+};
 use http::Method;
 use std::fmt::Display;
 
@@ -96,6 +98,15 @@ impl Client {
     /// [`ClientError`]; code 404 if there is no such removed pin, 412 if it is pinned.
     pub async fn restore(&self, cid: &Cid) -> Result<Pin, ClientError> {
         self.object(Call::new(Method::POST, &format!("/removed/{cid}/restore"))).await
+    }
+
+    /// Says whether the running peers still have the content of these pins, which may be removed ones (`GET /presence`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 431 for more than about 100 CIDs.
+    pub async fn presence(&self, cids: &[Cid]) -> Result<Lines<ContentPresence>, ClientError> {
+        let list = Vec::from_iter(cids.iter().map(Cid::to_string)).join(",");
+        self.stream(Call::new(Method::GET, "/presence").query([("cids", list.as_str())])).await
     }
 
     /// Reads a block from the cluster (`GET /blocks/{hash}`). Its CID may be longer than a [`Cid`].

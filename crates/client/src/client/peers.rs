@@ -30,6 +30,14 @@ impl Client {
         self.stream(Call::new(Method::GET, "/peers")).await
     }
 
+    /// Like [`Client::peers`], and also lists the peers that have fallen silent, each with an error (`GET /peers?all=true`).
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn all_peers(&self) -> Result<Lines<Id>, ClientError> {
+        self.stream(Call::new(Method::GET, "/peers").query([("all", "true")])).await
+    }
+
     /// Adds a member and returns its identity (`POST /peers`). Addresses may end in `/p2p/<peer>`. Go servers ignore
     /// `addresses`.
     ///

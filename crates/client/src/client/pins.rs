@@ -2,7 +2,7 @@
 
 use super::{Call, Client};
 use crate::{Cid, ClientError, IpfsPath, Lines, Scope};
-use cluster_api_types::{GlobalPinInfo, Pin, PinOptions};
+use cluster_api_types::{GlobalPinInfo, Pin, PinEdit, PinOptions, Resolved, StoredPin};
 use http::Method;
 
 impl Client {
@@ -12,9 +12,42 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn pin(&self, path: &IpfsPath, options: &PinOptions) -> Result<Pin, ClientError> {
-        let query = options.to_query();
-        let call = Call::new(Method::POST, &format!("/pins{}", path.as_str()));
-        self.object(call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str())))).await
+        self.object(pinning(path, options)).await
+    }
+
+    /// Like [`Client::pin`]. If that replaces a pin, the result also names the options that it has lost.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn replace_pin(&self, path: &IpfsPath, options: &PinOptions) -> Result<StoredPin, ClientError> {
+        self.object(Call { reports_dropped: true, ..pinning(path, options) }).await
+    }
+
+    /// Changes some options of a pin, and keeps the others (`PATCH /pins/{cid}`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 when there is no such pin, 405 from a Go peer.
+    pub async fn edit_pin(&self, cid: &Cid, edit: &PinEdit) -> Result<Pin, ClientError> {
+        self.object(Call::new(Method::PATCH, &format!("/pins/{cid}")).json(edit)).await
+    }
+
+    /// Has the peer find the CID to which a path leads (`GET /resolve`).
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a Go peer.
+    pub async fn resolve(&self, path: &IpfsPath) -> Result<Resolved, ClientError> {
+        self.object(Call::new(Method::GET, "/resolve").query([("path", path.as_str())])).await
+    }
+
+    /// Like [`Client::status`], but a token without the scope `read` gets the statuses too, without the pin's options.
+    pub(crate) async fn progress(&self, cid: &Cid, scope: Scope) -> Result<GlobalPinInfo, ClientError> {
+        match self.status(cid, scope).await {
+            Err(refusal) if refusal.code() == 403 => {
+                let call = Call::new(Method::GET, &format!("/progress/{cid}")).query(local(scope));
+                self.object(call).await.map_err(|error| if error.code() == 404 { refusal } else { error })
+            }
+            status => status,
+        }
     }
 
     /// Removes a pin and returns it as it was (`DELETE /pins/…`).
@@ -83,6 +116,12 @@ impl Client {
     pub async fn recover_all(&self, scope: Scope) -> Result<Lines<GlobalPinInfo>, ClientError> {
         self.stream(Call::new(Method::POST, "/pins/recover").query(local(scope))).await
     }
+}
+
+fn pinning(path: &IpfsPath, options: &PinOptions) -> Call {
+    let query = options.to_query();
+    let call = Call::new(Method::POST, &format!("/pins{}", path.as_str()));
+    call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str())))
 }
 
 /// Yields the query parameter `(key, value)`, or nothing if `value` is empty.

@@ -3,10 +3,10 @@
 use super::Adding;
 use cid::Cid;
 use cluster_core::{
-    PeerId, Pin, PinDepth, PinKey,
+    PeerId, Pin, PinKey,
     access::{Caller, Scopes},
     ports::{
-        add_api::AddWish,
+        add_api::{AddWish, AddedEntry},
         cluster_api::ApiError,
         consensus::{Operation, OperationKind, Precondition},
     },
@@ -14,18 +14,21 @@ use cluster_core::{
 
 impl Adding {
     /// Pins the upload's roots with the options in `wish`, on the peers that received the blocks. On failure, rolls
-    /// back the pins made so far, except for roots that were already pinned before the upload.
+    /// back the pins made so far, except for roots that were already pinned before the upload. Notes in `report` what
+    /// has become of such pins.
     pub(super) async fn pin_roots(
         &self,
         roots: &[Cid],
         wish: &AddWish,
         allocations: &[PeerId],
+        report: &mut AddedEntry,
     ) -> Result<(), ApiError> {
         let mut new: Vec<PinKey> = Vec::new();
         for root in roots {
             let key = PinKey::from_cid(root);
-            let was_pinned = roots.len() == 1 || self.pinset.pin_of(key.clone()).await?.is_some();
-            if let Err(error) = self.pin_root(*root, wish, allocations).await {
+            let before = self.pinset.pin_of(key.clone()).await?.map(|(pin, _)| pin);
+            let pinned = self.pin_root(*root, wish, allocations, before.as_ref()).await;
+            if let Err(error) = pinned {
                 for key in new {
                     // Whoever may add may take back a pin that this upload has made.
                     let by = Caller { scopes: Scopes::UNPIN, ..wish.by.clone() };
@@ -38,19 +41,33 @@ impl Adding {
                 }
                 return Err(error);
             }
-            new.extend((!was_pinned).then_some(key));
+            match (before, pinned) {
+                (Some(_), _) if wish.keeps_pin => report.is_kept = true,
+                (Some(before), Ok(pin)) => report.dropped.extend(before.dropped_by(&wish.pin, &pin.options)),
+                _ => new.push(key),
+            }
         }
         Ok(())
     }
 
-    async fn pin_root(&self, root: Cid, wish: &AddWish, allocations: &[PeerId]) -> Result<(), ApiError> {
-        let mut pin = Pin::new(root);
-        pin.options = wish.pin.clone();
+    async fn pin_root(
+        &self,
+        root: Cid,
+        wish: &AddWish,
+        allocations: &[PeerId],
+        before: Option<&Pin>,
+    ) -> Result<Pin, ApiError> {
+        let (mut pin, mut expires_in) = (Pin::new(root), None);
+        match before.filter(|_| wish.keeps_pin) {
+            // Without allocations, its running holders stay, and silent ones are replaced.
+            Some(before) => pin.options = before.options.clone(),
+            None => {
+                (pin.options, pin.allocations, expires_in) =
+                    (wish.pin.clone(), allocations.to_vec(), wish.expires_in)
+            }
+        }
         pin.options.pin_update = None;
-        pin.depth = PinDepth::RECURSIVE;
-        pin.allocations = allocations.to_vec();
-        let kind = OperationKind::Pin(Box::new(pin));
-        let operation = Operation { expires_in: wish.expires_in, ..Operation::new(kind) };
-        self.pinning.submit_for(&wish.by, "add", operation).await.map(drop)
+        let operation = Operation { expires_in, ..Operation::new(OperationKind::Pin(Box::new(pin))) };
+        Ok(self.pinning.submit_for(&wish.by, "add", operation).await?.0)
     }
 }

@@ -217,7 +217,10 @@ impl Upload {
     async fn deliver(&mut self, message: UploadMessage) -> Result<(), ApiError> {
         if self.delivery.is_none() {
             let destinations = self.destinations()?.clone();
-            self.delivery = Some(Delivery::start(&self.adding.roster, &destinations));
+            let delivery = self.delivery.insert(Delivery::start(&self.adding.roster, &destinations));
+            if let Some(size) = self.wish.size.filter(|size| *size > 0) {
+                delivery.send(&UploadMessage::Size(size)).await?;
+            }
         }
         let (Some(delivery), Some(destinations)) = (&mut self.delivery, &self.destinations) else {
             return Ok(());
@@ -248,7 +251,7 @@ impl Upload {
     ) -> Result<(), ApiError> {
         let allocations =
             if self.wish.only_hash { Vec::new() } else { self.destinations()?.allocations.clone() };
-        let entry = AddedEntry { path, cid, size, bytes, allocations, copies: None };
+        let entry = AddedEntry { path, cid, size, bytes, allocations, ..AddedEntry::default() };
         match self.last.replace(entry) {
             Some(before) => self.report(AddReport::Added(before)).await,
             None => Ok(()),
@@ -291,7 +294,7 @@ impl Upload {
         }
         if let Some(roots) = pinned.filter(|_| !self.wish.no_pin) {
             let allocations = if destinations.everywhere { &[][..] } else { &destinations.allocations };
-            self.adding.pin_roots(&roots, &self.wish, allocations).await?;
+            self.adding.pin_roots(&roots, &self.wish, allocations, &mut last).await?;
         }
         last.copies = Some(copies);
         self.report(AddReport::Added(last)).await

@@ -25,6 +25,8 @@ pub enum Inquiry {
     Surplus(Option<Vec<Root>>),
     /// Answered with whether one of these blocks can be read.
     Intact(Vec<String>),
+    /// Answered with how much of each the IPFS daemon has, pinned or not.
+    Presence(Vec<Root>),
     /// Answered with the uploads that have no pin yet.
     Uploads,
     /// Answered with the daemon's pins that are not in the pinset.

@@ -40,8 +40,8 @@ impl ClusterApi for Peer {
         Ok(&self.operator)
     }
 
-    fn is_readable(&self) -> bool {
-        self.pinset.is_readable()
+    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(self.pinset.check_readable())
     }
 
     fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>> {

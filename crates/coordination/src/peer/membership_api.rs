@@ -18,8 +18,11 @@ impl MembershipApi for Peer {
         Box::pin(self.health.describe())
     }
 
-    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
-        Box::pin(self.health.describe_members().map(Ok))
+    fn peers(&self, with_silent: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
+        match with_silent {
+            true => Box::pin(self.health.describe_all(self.pinset.clone())),
+            false => Box::pin(self.health.describe_members().map(Ok)),
+        }
     }
 
     fn add_peer(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> BoxFuture<'_, Result<PeerInfo, ApiError>> {

@@ -2,17 +2,27 @@
 
 use super::Peer;
 use cluster_core::{
-    PeerId,
+    PeerId, PinKey,
+    pinset::search::FoundPins,
     ports::{
         BoxFuture, RepairApi,
         cluster_api::ApiError,
-        repair_api::{ContentHealth, Drain, Order, RebalancePlan},
+        repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
     },
 };
 
 impl RepairApi for Peer {
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>> {
         Box::pin(self.repairs.content_health())
+    }
+
+    fn counted_pins(
+        &self,
+        figure: Figure,
+        after: Option<PinKey>,
+        limit: usize,
+    ) -> BoxFuture<'_, Result<FoundPins, ApiError>> {
+        Box::pin(self.repairs.counted_pins(figure, after, limit))
     }
 
     fn order(&self, order: Order) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -1,7 +1,7 @@
 //! Answers "is my content safe?" (reference/copies.md#is-the-content-safe). The counts by holder set say how many copies
 //! each pin has if all running peers are complete. Only the copies that are not complete are then listed, and taken off.
 
-use super::{Repairs, survey::Answers};
+use super::{Repairs, living::Living, survey::Answers};
 use crate::{
     contact::Changes,
     gather::{Source, merge},
@@ -23,43 +23,13 @@ use cluster_core::{
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, HashMap},
     sync::Arc,
     time::Duration,
 };
 
 /// How long a peer is given to hear of the latest pins.
 const CATCHING_UP: Duration = Duration::from_secs(1);
-
-/// The IPFS daemon of each running peer.
-struct Living(BTreeMap<PeerId, PeerId>);
-
-impl Living {
-    /// Returns the set that stands for pins on every peer.
-    fn everywhere(&self) -> HolderSet {
-        HolderSet { peers: self.0.keys().copied().collect(), min: 1, max: self.0.len().max(1) }
-    }
-
-    /// Counts the copies of a pin, without those on the peers that are `lacking` it.
-    fn copies(&self, set: &HolderSet, lacking: &[PeerId]) -> usize {
-        let holders = set.peers.iter().filter(|peer| !lacking.contains(peer));
-        BTreeSet::from_iter(holders.filter_map(|peer| self.0.get(peer))).len()
-    }
-
-    fn count(&self, census: &mut Census, pins: i64, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) {
-        let (allocated, wanted) = (self.copies(set, lacking), set.peers.len().clamp(set.min, set.max));
-        let with_surplus = HolderSet { peers: [&set.peers, surplus].concat(), ..*set };
-        // Surplus copies beyond the factor are about to go.
-        let surplus = self.copies(&with_surplus, lacking).min(wanted).saturating_sub(allocated);
-        census.count(pins, (allocated, surplus), (set.min, wanted));
-    }
-
-    /// Moves one pin from among those that are complete on all their running holders.
-    fn correct(&self, census: &mut Census, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) {
-        self.count(census, -1, set, &[], &[]);
-        self.count(census, 1, set, lacking, surplus);
-    }
-}
 
 /// The peers that have a complete surplus copy of a pin.
 type Surplus = BTreeMap<PinKey, Vec<PeerId>>;
@@ -71,7 +41,7 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 
 impl Repairs {
     pub(crate) async fn content_health(&self) -> Result<ContentHealth, ApiError> {
-        self.require_overview("judge the copies")?;
+        self.require_overview("judge the copies").await?;
         let may_be_behind = self.contact.catch_up(Changes::Sent).await.err();
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);

@@ -102,7 +102,7 @@ impl Repairs {
     }
 
     pub(crate) async fn drain(&self, peer: PeerId) -> Result<Drain, ApiError> {
-        self.require_overview("report on a drain")?;
+        self.require_overview("report on a drain").await?;
         let counters = self.counters().await?;
         let situation = self.situation(&counters);
         self.require_known(&situation, peer)?;

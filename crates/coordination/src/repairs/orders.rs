@@ -22,17 +22,17 @@ const PAGE: usize = 512;
 
 impl Repairs {
     /// Fails unless this peer can know the state of the whole cluster.
-    pub(super) fn require_overview(&self, what: &'static str) -> Result<(), ApiError> {
+    pub(super) async fn require_overview(&self, what: &'static str) -> Result<(), ApiError> {
         if self.roster.is_follower {
             let cause =
                 "this peer is a follower, to which other peers do not report; ask a trusted peer".to_owned();
             return Err(ApiError::Impossible { what, cause });
         }
-        if self.pinset.is_readable() { Ok(()) } else { Err(ApiError::NotReady) }
+        self.pinset.check_readable().await
     }
 
     pub(crate) async fn order(&self, order: Order) -> Result<(), ApiError> {
-        self.require_overview("direct the planner")?;
+        self.require_overview("direct the planner").await?;
         let situation = self.situation(&self.counters().await?);
         match order {
             Order::Drain(peer) => self.begin_drain(self.require_known(&situation, peer)?).await,
@@ -66,7 +66,7 @@ impl Repairs {
     }
 
     pub(crate) async fn plan_rebalance(&self) -> Result<RebalancePlan, ApiError> {
-        self.require_overview("rebalance")?;
+        self.require_overview("rebalance").await?;
         let (counters, situation, answers) = self.once_measured().await?;
         let (mut balance, mut plan) = (self.begin_balance(&situation, &answers)?, RebalancePlan::default());
         // Nothing moves, so a later pass would come across the same copies again.

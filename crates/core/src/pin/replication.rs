@@ -9,6 +9,17 @@ pub struct ReplicationFactors {
     pub max: i32,
 }
 
+impl std::fmt::Display for ReplicationFactors {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match (self.min, self.max) {
+            (_, ..=0) => out.write_str("on every peer"),
+            (1, 1) => out.write_str("1 copy"),
+            (min, max) if min == max => write!(out, "{min} copies"),
+            (min, max) => write!(out, "{min} to {max} copies"),
+        }
+    }
+}
+
 /// The validated form of [`ReplicationFactors`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicationPolicy {

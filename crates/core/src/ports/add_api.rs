@@ -31,6 +31,10 @@ pub struct AddWish {
     pub wrap: bool,
     /// Whether to report how much of each file was read.
     pub progress: bool,
+    /// Whether a root that is pinned already keeps its options.
+    pub keeps_pin: bool,
+    /// About how many bytes the upload has, if the client has said so.
+    pub size: Option<u64>,
     /// Who adds.
     pub by: Caller,
 }
@@ -134,7 +138,7 @@ pub enum AddReport {
 }
 
 /// A file, symlink, folder or CAR file that was added to IPFS.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AddedEntry {
     /// Path in the upload; empty for the wrapping directory ([`AddWish::wrap`]).
     pub path: Vec<u8>,
@@ -148,6 +152,10 @@ pub struct AddedEntry {
     pub allocations: Vec<PeerId>,
     /// How many peers in `allocations` received every block. Only set for the root.
     pub copies: Option<usize>,
+    /// Whether the root was pinned already, and has kept its options.
+    pub is_kept: bool,
+    /// The options that an earlier pin of the root had, and this one lacks.
+    pub dropped: Vec<String>,
 }
 
 /// Adds content to the cluster.

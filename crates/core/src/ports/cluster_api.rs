@@ -84,8 +84,8 @@ pub trait MembershipApi: Send + Sync + 'static {
     fn id(&self) -> BoxFuture<'_, PeerInfo>;
 
     /// Streams each member's [`PeerInfo`] as it arrives. A member that does not respond within 15 s is reported with an
-    /// error.
-    fn peers(&self) -> BoxStream<'static, Result<PeerInfo, ApiError>>;
+    /// error. `with_silent` adds the peers that are no members any more because they have fallen silent.
+    fn peers(&self, with_silent: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>>;
 
     /// Adds a peer: stores its addresses, connects to it, and undoes any earlier `peers rm --forget`. Returns the added
     /// peer's [`PeerInfo`].
@@ -145,8 +145,8 @@ pub trait ClusterApi: MembershipApi + BrowseApi + AddApi + RepairApi {
         Err(ApiError::Unsupported { what: "this request" })
     }
 
-    /// Returns whether the pinset of this peer can be read now.
-    fn is_readable(&self) -> bool;
+    /// Fails with [`ApiError::NotReady`] unless the pinset of this peer can be read. Just after the start, it waits for that.
+    fn check_readable(&self) -> BoxFuture<'_, Result<(), ApiError>>;
 
     /// Waits until a read on this peer sees every change that any peer acknowledged before this call.
     fn read_barrier(&self) -> BoxFuture<'_, Result<(), ApiError>>;

@@ -36,6 +36,8 @@ pub enum UploadMessage {
         /// Whether other uploads may bring more of its blocks, as with CAR files.
         is_partial: bool,
     },
+    /// About how many bytes the whole upload has. It comes first, if the client has said so.
+    Size(u64),
 }
 
 impl UploadMessage {
@@ -64,6 +66,7 @@ impl UploadRoots {
                 self.named.push(cid);
                 None
             }
+            UploadMessage::Size(_) => None,
         }
     }
 

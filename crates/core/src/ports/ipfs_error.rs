@@ -120,6 +120,17 @@ pub enum IpfsError {
         /// Bytes that it may use.
         limit: u64,
     },
+    /// The rest of an upload cannot fit, even if all garbage is collected.
+    #[error(
+        "no space for more content: the upload needs about {needed} more bytes, and the node has room for {room}. Unpin \
+         content, raise ipfs_connector.embedded.storage_max, or free space on the disk"
+    )]
+    TooLarge {
+        /// Bytes that are still to be stored.
+        needed: u64,
+        /// Bytes that are free, or garbage.
+        room: u64,
+    },
     /// The files of the embedded node cannot be read or written.
     #[error("the embedded IPFS node failed: {cause}")]
     Storage {
@@ -141,9 +152,11 @@ impl IpfsError {
             Self::Api { .. } | Self::BadAnswer { .. } | Self::Record { .. } | Self::Storage { .. } => {
                 ErrorKind::Internal
             }
-            Self::MissingBlock(_) | Self::NobodyHas(_) | Self::Damaged { .. } | Self::NoSpace { .. } => {
-                ErrorKind::Unavailable
-            }
+            Self::MissingBlock(_)
+            | Self::NobodyHas(_)
+            | Self::Damaged { .. }
+            | Self::NoSpace { .. }
+            | Self::TooLarge { .. } => ErrorKind::Unavailable,
             Self::Http { .. } | Self::Unreachable { .. } | Self::Unresolved { .. } => ErrorKind::Unavailable,
             Self::Timeout { .. } | Self::Stalled { .. } => ErrorKind::Timeout,
             Self::NoBlocks | Self::BadContent { .. } | Self::NeedsKubo(_) => ErrorKind::Invalid,

@@ -66,6 +66,20 @@ pub struct AuditTrail {
     pub missing: Vec<PeerId>,
 }
 
+/// How much of a pin's content the running peers still have, pinned or not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Presence {
+    /// Nobody has its root.
+    Gone,
+    /// Each peer lacks some of its blocks.
+    Partial,
+    /// A peer that may have it has not said so, or has not looked at all blocks in time.
+    Unknown,
+    /// A peer has all its blocks.
+    Whole,
+}
+
 /// The result of inviting.
 pub struct Invited {
     /// The word for the newcomer.
@@ -120,9 +134,15 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Pins a removed pin again, as it was.
     fn restore(&self, key: PinKey, by: Caller) -> BoxFuture<'_, Result<Pin, ApiError>>;
 
+    /// Looks for the blocks of these pins, which may be removed ones. Answers in the same order.
+    fn presence(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Vec<Presence>, ApiError>>;
+
     /// Reads a block from this peer, or else from another.
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>>;
 
     /// Returns where the gateway of this peer, or that of its Kubo, listens.
     fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>>;
+
+    /// Returns the URL under which browsers reach a gateway, if the operator has named one.
+    fn gateway_url(&self) -> Option<&str>;
 }

@@ -23,6 +23,6 @@ pub struct PeerInfo {
     pub peername: String,
     /// The identity of the peer's IPFS daemon, or the error from querying the daemon.
     pub ipfs: Result<IpfsId, String>,
-    /// The error message if the cluster peer could not be queried. When set, the only other valid field is `id`.
+    /// The error message if the cluster peer could not be queried. When set, only `id` and `peername` are valid.
     pub error: Option<String>,
 }

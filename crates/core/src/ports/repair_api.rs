@@ -1,7 +1,7 @@
 //! API operations on the copies of content: their health, drains, and rebalancing (reference/copies.md).
 
 use super::{BoxFuture, api_error::ApiError};
-use crate::{Cid, PeerId, planner::Census};
+use crate::{Cid, PeerId, PinKey, pinset::search::FoundPins, planner::Census};
 use std::time::Duration;
 
 /// Something that keeps pins from having their copies.
@@ -68,6 +68,23 @@ pub struct ContentHealth {
     pub peers: Vec<PeerContent>,
 }
 
+/// A count of [`ContentHealth`], whose pins can be listed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Figure {
+    /// Pins with all the living copies that they should have.
+    AtFactor,
+    /// All other pins.
+    BelowFactor,
+    /// Pins with fewer living copies than their minimum.
+    BelowMinimum,
+    /// Pins with exactly one living copy.
+    SingleCopy,
+    /// Pins without a living copy.
+    NoCopy,
+    /// Pins that wait for the planner. It only counts those that it cannot help, and they are among these.
+    Stuck,
+}
+
 /// How far the drain of a peer is.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Drain {
@@ -123,6 +140,14 @@ pub enum Order {
 pub trait RepairApi: Send + Sync + 'static {
     /// Counts the living copies. The cost follows the peers and the incomplete copies, not the pinset.
     fn content_health(&self) -> BoxFuture<'_, Result<ContentHealth, ApiError>>;
+
+    /// Lists up to `limit` of the pins that a figure counts, in key order. A page may be empty although another follows.
+    fn counted_pins(
+        &self,
+        figure: Figure,
+        after: Option<PinKey>,
+        limit: usize,
+    ) -> BoxFuture<'_, Result<FoundPins, ApiError>>;
 
     /// Stores an order for the whole cluster. Repeating an order changes nothing.
     ///

@@ -2,7 +2,7 @@
 
 use crate::{
     daemon::DaemonError,
-    init::{InitError, PromptError},
+    init::{InitError, JoinError, PromptError},
 };
 use cluster_config::{ConfigError, ConvertError, IdentityError, LockError, OpenApiError};
 use cluster_core::ports::ipfs_connector::IpfsError;
@@ -59,6 +59,9 @@ pub enum CommandError {
         /// What is wrong with the address.
         reason: String,
     },
+    /// The file that `init --join` has left is not valid.
+    #[error("joining: {0}")]
+    JoinFile(JoinError),
     /// The stored state cannot be used or changed.
     #[error("{doing}: {error}")]
     State {

@@ -5,9 +5,9 @@ use super::{
     consensus::{OpenedConsensus, RunningConsensus},
     drops::Drops,
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
-    forgotten_file::ForgottenFile,
+    inputs::Inputs,
     joining::Bootstrap,
-    listen, names, node_pins,
+    listen, node_pins,
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
@@ -28,7 +28,7 @@ use cluster_core::{
     tracker::InFlight,
     trust::TrustSet,
 };
-use cluster_names::{DenylistFolder, PublicRouting, Resolver};
+use cluster_names::{DenylistFolders, PublicRouting, Resolver};
 use cluster_net::{Swarm, SwarmParts, Trusted};
 use cluster_runtime::{Feed, Tasks, WorkerThread};
 use cluster_state::OpenedState;
@@ -54,7 +54,7 @@ pub(super) struct Assembly {
     gateways: Vec<Arc<dyn ContentSource>>,
     routing: Option<Arc<dyn PublicRouting>>,
     names: Resolver,
-    pub(super) denylists: DenylistFolder,
+    pub(super) denylists: DenylistFolders,
     pub(super) watch: IpfsWatch,
     pub(super) in_flight: InFlight,
     pub(super) board: MetricsBoard,
@@ -95,15 +95,14 @@ impl Assembly {
     ) -> Result<(Self, WorkerParts), DaemonError> {
         let config = &prepared.config;
         let id = prepared.identity.id();
-        let (forgotten_file, forgotten) = ForgottenFile::open(&prepared.base)
-            .map_err(|cause| DaemonError::Forgotten { path: ForgottenFile::path(&prepared.base), cause })?;
+        let Inputs { forgotten: (forgotten_file, forgotten), denylists, names, gateways } =
+            Inputs::read(&prepared.base, config, id).map_err(|mut errors| errors.remove(0))?;
         let trust = settings::trust(&config.consensus, &bootstrap.trusted_peers());
         if config.consensus.crdt().is_some() {
             bootstrap.warn_of_untrusted(&trust);
         }
         let trust = Arc::new(TrustSet::new(id, trust, forgotten, Box::new(forgotten_file)));
 
-        let denylists = DenylistFolder::open(prepared.base.join(&config.cluster.denylist_folder))?;
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::all_rows(&*view));
@@ -135,12 +134,12 @@ impl Assembly {
         };
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
         let registry = Registry::new();
-        let content = OpenedContent::open(prepared, denylists.denylist(), &registry).await?;
+        let content = OpenedContent::open(prepared, denylists.denylist(), gateways, &registry).await?;
         if content.public.is_some() {
             informers.report_public_node();
         }
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
-        let names = names::resolver(&prepared.config, &prepared.base, routing.clone())?;
+        let names = names.resolver(routing.clone());
         if let Some(node) = &content.node {
             node_pins::await_next_second(node).await;
         }
@@ -236,7 +235,7 @@ impl Assembly {
             servers.pinning = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         if let Some(proxy) = &config.ipfsproxy {
-            let (settings, limits) = listen::proxy_config(proxy, prepared);
+            let (settings, limits) = listen::proxy_config(proxy, base, config, prepared.identity.id());
             let server = HttpServer::bind_proxy(settings, self.peer.clone()).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }

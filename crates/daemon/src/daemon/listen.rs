@@ -5,7 +5,8 @@ use cluster_api::{
     ByteStream, ConnectionLimits, CorsRules, Credentials, HttpServer, HttpStreams,
     ProxyConfig as ProxySettings, ServerConfig, TlsFiles,
 };
-use cluster_config::{GatewayConfig, HttpApiConfig, HttpLimits, Prepared, ProxyConfig, SecretText};
+use cluster_config::{Config, GatewayConfig, HttpApiConfig, HttpLimits, ProxyConfig, SecretText};
+use cluster_core::PeerId;
 use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
 use cluster_runtime::Tasks;
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
@@ -59,8 +60,13 @@ pub(super) fn server_config(api: &HttpApiConfig, base: &Path) -> (ServerConfig, 
 }
 
 /// Makes the settings and limits of the IPFS proxy.
-pub(super) fn proxy_config(proxy: &ProxyConfig, prepared: &Prepared) -> (ProxySettings, ConnectionLimits) {
-    let ipfs = &prepared.config.ipfshttp;
+pub(super) fn proxy_config(
+    proxy: &ProxyConfig,
+    base: &Path,
+    config: &Config,
+    peer: PeerId,
+) -> (ProxySettings, ConnectionLimits) {
+    let ipfs = &config.ipfshttp;
     // `api_secret` belongs to the IPFS daemon configured in `ipfshttp`. Do not leak it if the proxy forwards to a
     // different daemon.
     let secret = ipfs.api_secret.as_ref().filter(|_| ipfs.node_multiaddress == proxy.node_multiaddress);
@@ -71,17 +77,17 @@ pub(super) fn proxy_config(proxy: &ProxyConfig, prepared: &Prepared) -> (ProxySe
             read_header_timeout: head_timeout(&proxy.limits),
             max_header_bytes: proxy.limits.max_header_bytes,
             credentials: credentials(proxy.basic_auth_credentials.as_ref()),
-            log_file: proxy.log_file.as_ref().map(|file| prepared.base.join(file)),
+            log_file: proxy.log_file.as_ref().map(|file| base.join(file)),
             headers: BTreeMap::new(),
             cors: CorsRules::default(),
         },
-        node: prepared.config.embedded.is_none().then(|| proxy.node_multiaddress.clone()),
+        node: config.embedded.is_none().then(|| proxy.node_multiaddress.clone()),
         node_https: proxy.node_https,
         node_authorization: secret.map(|(_, secret)| secret.header()),
         copied_headers: proxy.extract_headers_extra.clone(),
         copied_headers_path: proxy.extract_headers_path.clone(),
         copied_headers_ttl: proxy.extract_headers_ttl,
-        peer: prepared.identity.id(),
+        peer,
     };
     (settings, connection_limits(&proxy.limits))
 }
@@ -134,7 +140,7 @@ fn connection_limits(limits: &HttpLimits) -> ConnectionLimits {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_config::{Config, ConfigFormat, Environment};
+    use cluster_config::{ConfigFormat, Environment};
 
     #[test]
     fn the_api_gets_what_is_configured() {

@@ -7,17 +7,23 @@ use cluster_names::{Dns, NameSources, PublicRouting, RecordStore, Resolver, TxtR
 use std::{path::Path, sync::Arc};
 
 /// The folder of the IPNS records, below the peer's.
-const RECORDS_FOLDER: &str = "ipns-records";
+pub(crate) const RECORDS_FOLDER: &str = "ipns-records";
 
-pub(super) fn resolver(
-    config: &Config,
-    base: &Path,
-    public: Option<Arc<dyn PublicRouting>>,
-) -> Result<Resolver, DaemonError> {
-    let path = base.join(RECORDS_FOLDER);
-    let records = RecordStore::open(path.clone()).map_err(|cause| DaemonError::Records { path, cause })?;
-    let fixed = config.fixed_links.parse()?;
-    Ok(Resolver::new(NameSources { records, fixed, dns: Arc::new(SystemDns), public }))
+/// The sources that the peer has by itself.
+pub(super) struct Stored(NameSources);
+
+impl Stored {
+    pub(super) fn read(config: &Config, base: &Path) -> Result<Self, DaemonError> {
+        let path = base.join(RECORDS_FOLDER);
+        let records =
+            RecordStore::open(path.clone()).map_err(|cause| DaemonError::Records { path, cause })?;
+        let fixed = config.fixed_links.parse()?;
+        Ok(Self(NameSources { records, fixed, dns: Arc::new(SystemDns), public: None }))
+    }
+
+    pub(super) fn resolver(self, public: Option<Arc<dyn PublicRouting>>) -> Resolver {
+        Resolver::new(NameSources { public, ..self.0 })
+    }
 }
 
 struct SystemDns;

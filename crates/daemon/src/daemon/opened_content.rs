@@ -5,7 +5,7 @@ use cluster_blockstore::Node;
 use cluster_config::Prepared;
 use cluster_content::{ContentPeers, FetchingConnector, Strangers};
 use cluster_core::ports::{ContentSource, Datastore, IpfsConnector};
-use cluster_kubo::{KuboMetrics, TrustlessGateway};
+use cluster_kubo::KuboMetrics;
 use cluster_names::Denylist;
 use cluster_net::{Swarm, Trusted};
 use cluster_state::content;
@@ -23,16 +23,13 @@ impl OpenedContent {
     pub(super) async fn open(
         prepared: &Prepared,
         denylist: Denylist,
+        gateways: Vec<Arc<dyn ContentSource>>,
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
             let kubo = content::kubo(prepared)?.with_metrics(KuboMetrics::register(registry)?);
-            return Ok(Self { own: Arc::new(kubo), node: None, public: None, gateways: Vec::new() });
+            return Ok(Self { own: Arc::new(kubo), node: None, public: None, gateways });
         };
-        let mut gateways: Vec<Arc<dyn ContentSource>> = Vec::new();
-        for url in &embedded.gateways {
-            gateways.push(Arc::new(TrustlessGateway::new(url.clone()).map_err(DaemonError::Gateways)?));
-        }
         let node = content::node(prepared, embedded).map_err(|error| {
             let folder = prepared.base.join(&embedded.folder);
             if is_read_only(&folder) {

@@ -19,7 +19,7 @@ use std::{num::NonZeroU64, path::Path, sync::Arc};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// The folder of the keys to announce, below the peer's.
-const KEYS_FOLDER: &str = "announced";
+pub(crate) const KEYS_FOLDER: &str = "announced";
 
 /// Memory for the caches and buffers of their store, in bytes.
 const KEYS_MEMORY: u64 = 16 << 20;

@@ -55,7 +55,7 @@ async fn read(file: PublicFile<'_>, config: &Config, base: &Path) -> Result<Vec<
     };
     _ = timeout(JOIN_LIMIT, joined).await;
     let (root, path) = if file.namespace == "ipns" {
-        let resolver = names::resolver(config, base, Some(Arc::new(network.clone())))?;
+        let resolver = names::Stored::read(config, base)?.resolver(Some(Arc::new(network.clone())));
         let Resolved { root, path, .. } = resolver.resolve(&file.root.parse()?, file.path.as_bytes()).await?;
         (root, path)
     } else {

@@ -69,9 +69,11 @@ impl RunningPeer {
         let id = prepared.identity.id();
         tracing::info!(target: "cluster", version = env!("CARGO_PKG_VERSION"), peer = %id, "peer started");
         metrics_endpoint::serve(assembly.registry.clone(), &prepared.config.metrics, &serving, &tasks).await;
+        let page = servers.rest.as_ref().and_then(web_page);
         serve("rest", servers.rest, &serving, |scheme, address| {
             tracing::info!(target: "restapi", "REST API ({scheme}): {address}");
         });
+        page.inspect(|url| tracing::info!(target: "restapi", "Web page: {url}"));
         serve("pinning", servers.pinning, &serving, |scheme, address| {
             tracing::info!(target: "pinsvcapi", "Pinning Service API ({scheme}): {address}");
         });
@@ -157,6 +159,15 @@ impl RunningPeer {
         orderly &= tokio::task::spawn_blocking(|| drop(traces)).await.is_ok();
         if orderly { Ok(membership) } else { Err(DaemonError::Stop { limit: STOP_LIMIT }) }
     }
+}
+
+/// Returns the URL under which a browser on this machine gets the web page.
+fn web_page(rest: &HttpServer) -> Option<String> {
+    let (scheme, address) = (if rest.is_secure() { "https" } else { "http" }, *rest.local_addrs().first()?);
+    Some(match address.ip().is_unspecified() {
+        true => format!("{scheme}://localhost:{}/ui/", address.port()),
+        false => format!("{scheme}://{address}/ui/"),
+    })
 }
 
 /// Serves the gateway on a thread of its own, so that no number of its requests delays the peer's other work.

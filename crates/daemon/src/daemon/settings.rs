@@ -112,6 +112,7 @@ pub(super) fn peer(prepared: &Prepared, scratch: std::path::PathBuf, joins: bool
                 .gateway
                 .as_ref()
                 .and_then(|gateway| gateway.listen_multiaddress.first().cloned()),
+            gateway_url: cluster.gateway_url.clone(),
         },
     }
 }
@@ -124,6 +125,8 @@ pub(crate) fn shared(config: &Config) -> PeerSettings {
         cluster_name: config.consensus.crdt().map(|crdt| crdt.cluster_name.clone()),
         replication: (config.cluster.replication_factor_min, config.cluster.replication_factor_max),
         allocate_by: config.allocator.allocate_by.clone(),
+        protected_apis: config.apis_with_password(true),
+        open_apis: config.apis_with_password(false),
         ..PeerSettings::default()
     }
 }

@@ -76,6 +76,22 @@ impl Report {
                 config.ipfsproxy.as_ref().map(|api| &api.listen_multiaddress),
             ),
             ("api.gateway.listen_multiaddress", config.gateway.as_ref().map(|api| &api.listen_multiaddress)),
+            (
+                "api.restapi.libp2p_listen_multiaddress",
+                config.restapi.as_ref().map(|api| &api.libp2p_listen_multiaddress),
+            ),
+            (
+                "api.pinsvcapi.libp2p_listen_multiaddress",
+                config.pinsvcapi.as_ref().map(|api| &api.libp2p_listen_multiaddress),
+            ),
+            (
+                "ipfs_connector.embedded.public_listen_multiaddress",
+                config
+                    .embedded
+                    .as_ref()
+                    .filter(|node| node.public)
+                    .map(|node| &node.public_listen_multiaddress),
+            ),
         ];
         // They stay open until all are tried, so that two settings with one port are found too.
         let mut bound = Vec::new();

@@ -8,7 +8,7 @@ use crate::{
 };
 use cluster_config::Config;
 use cluster_coordination::{PeerSettings, Question};
-use cluster_core::{Multiaddr, PeerId, go_duration};
+use cluster_core::{Multiaddr, PeerId, go_duration, text::plain};
 use cluster_runtime::now;
 use futures_util::{StreamExt, future::join_all, stream};
 use multiaddr::Protocol;
@@ -47,6 +47,7 @@ impl Report {
         let mut known = known_peers(base, config, command_line);
         let mut twins = self.twins_among(config, own, known.remove(&own).unwrap_or_default()).await;
         let (ours, mut silent) = (shared(config), 0);
+        let mut others = Vec::new();
         let mut answers = stream::iter(known).map(ask).buffered(VISITS_AT_ONCE);
         while let Some((peer, answer)) = answers.next().await {
             *(if answer.is_ok() { &mut self.peers_reached } else { &mut silent }) += 1;
@@ -54,7 +55,8 @@ impl Report {
                 Ok(None) => {}
                 Ok(Some((apart, theirs))) => {
                     self.compare(own, &ours, (peer, &theirs), Duration::from_millis(apart));
-                    twins.extend(theirs.twins);
+                    twins.extend(theirs.twins.iter().cloned());
+                    others.push(theirs);
                 }
                 Err(error @ VisitError::OtherSecret(_)) => self.found(
                     "secret",
@@ -68,6 +70,7 @@ impl Report {
                 ),
             }
         }
+        self.compare_passwords(config, &ours, &others);
         for twin in twins {
             self.found(
                 "identity",
@@ -82,6 +85,28 @@ impl Report {
                 format!("the replication factor cannot be met: each pin needs {min} peers, and this peer knows of {peers}"),
                 "add peers with `cluster-ctl peers invite`, or lower cluster.replication_factor_min",
             );
+        }
+    }
+
+    /// A password guards the pinset only if every peer that may change it has one.
+    fn compare_passwords(&mut self, config: &Config, ours: &PeerSettings, others: &[PeerSettings]) {
+        let mut writers = [ours].into_iter().chain(others).filter(|peer| !peer.follower);
+        let Some(protected) = writers.find(|peer| !peer.protected_apis.is_empty()) else { return };
+        let protected = format!("the peer {:?}", protected.peername);
+        if !ours.follower && ours.protected_apis.is_empty() {
+            self.check_passwords(config, &protected);
+        }
+        for peer in others.iter().filter(|peer| !peer.follower) {
+            for section in peer.open_apis.iter().map(|section| plain(section)) {
+                self.found(
+                    "open-api",
+                    format!(
+                        "{protected} has a password, but {section} of the peer {:?} has none",
+                        peer.peername
+                    ),
+                    format!("set {section}.basic_auth_credentials on that peer"),
+                );
+            }
         }
     }
 

@@ -5,6 +5,7 @@ use cluster_config::{Environment, Identity, Lookup, Prepared};
 use cluster_core::{
     pinset::read,
     ports::datastore::{Cursor, Tree},
+    text::plain,
 };
 use cluster_state::{BesideGo, OpenedState, StateError};
 use std::io::Write;
@@ -18,7 +19,7 @@ const PAGE: usize = 4096;
 /// Formats the line for one pin.
 pub fn line(status: &str, cid: &str, name: &str, error: &str) -> String {
     let error = if error.is_empty() { String::new() } else { format!(" ({error})") };
-    format!("{status:<20} {cid} {name}{error}\n")
+    format!("{status:<20} {cid} {}{}\n", plain(name), plain(&error))
 }
 
 /// Lists the pins in a stopped follower's store. Does not create a store if the follower has never run.

@@ -52,6 +52,9 @@ pub enum InitError {
     /// The invitation does not work.
     #[error("joining: {0}")]
     Join(#[from] super::join::JoinError),
+    /// The users and passwords cannot be read.
+    #[error("reading --credentials-file: {0}")]
+    Credentials(String),
     /// No secret was entered.
     #[error("reading cluster secret: {0}")]
     AskSecret(#[source] PromptError),

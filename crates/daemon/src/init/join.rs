@@ -6,17 +6,14 @@ use crate::visiting::{VisitError, visit};
 use cluster_config::{Config, ConsensusConfig, ConsensusKind, TrustedPeers};
 use cluster_coordination::{PeerSettings, Question};
 use cluster_core::{
-    ClusterSecret, Multiaddr, PeerId,
+    ClusterSecret, Multiaddr, Named, PeerId,
     invitation::{Invitation, WordError},
     ports::rpc::CallError,
-    text,
 };
 use std::{
-    fs,
-    io::{self, IsTerminal, Read},
+    fs, io,
     path::{Path, PathBuf},
 };
-use zeroize::Zeroizing;
 
 /// While this file is in the base folder, the peer starts as with `--bootstrap` and the address in it.
 pub(crate) const FILE: &str = "join-through";
@@ -37,12 +34,15 @@ pub enum JoinError {
     /// The word is wrong.
     #[error(transparent)]
     Word(#[from] WordError),
-    /// Its file or standard input cannot be read.
+    /// Its file cannot be read, or nothing was typed.
     #[error("cannot read the invitation: {0}")]
-    Read(#[from] io::Error),
-    /// Nothing was typed.
-    #[error(transparent)]
-    Prompt(#[from] PromptError),
+    Read(#[from] PromptError),
+    /// The peer cannot be visited from this process.
+    #[error("cannot start threads: {0}")]
+    Runtime(#[from] io::Error),
+    /// The address of the peer that invited was not kept.
+    #[error("{} cannot be read, or has no address that ends in /p2p/<peer ID>: correct it, or remove it", .0.display())]
+    File(PathBuf),
     /// The peer that invited does not answer.
     #[error(
         "the invitation is from the peer {0}, but {1}. Check that it runs, and that no firewall is in the way. If it is \
@@ -65,16 +65,23 @@ pub(super) struct Welcome {
 
 impl JoinArgument {
     pub(super) fn read(&self) -> Result<Invitation, JoinError> {
-        let mut bytes = Zeroizing::new(Vec::new());
-        match Path::new(&self.0) {
-            _ if self.0 == "-" && io::stdin().is_terminal() => {
-                return Ok(Invitation::read(&prompt::hidden_on_terminal("Paste the invitation: ")?)?);
-            }
-            _ if self.0 == "-" => io::stdin().read_to_end(&mut bytes)?,
-            path if path.exists() => fs::File::open(path)?.read_to_end(&mut bytes)?,
-            _ => return Ok(Invitation::read(&self.0)?),
-        };
-        Ok(Invitation::read(&text::decode(&bytes).map_err(|_| WordError::NoInvitation)?)?)
+        let path = Path::new(&self.0);
+        if self.0 != "-" && !path.exists() {
+            return Ok(Invitation::read(&self.0)?);
+        }
+        let is_complete =
+            |text: &str| !matches!(Invitation::read(text), Err(WordError::Damaged | WordError::NoInvitation));
+        Ok(Invitation::read(&prompt::secret_from(path, "Paste the invitation: ", is_complete)?)?)
+    }
+}
+
+/// Returns the address in the [`FILE`] of `base`, if there is one.
+pub(crate) fn address(base: &Path) -> Result<Option<Multiaddr>, JoinError> {
+    let path = base.join(FILE);
+    match fs::read_to_string(&path).map(|text| text.trim().parse()) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Ok(Ok(address)) if Named::by(&address).is_some() => Ok(Some(address)),
+        _ => Err(JoinError::File(path)),
     }
 }
 
@@ -111,8 +118,16 @@ impl Welcome {
         }
     }
 
-    pub(super) fn report(&self) {
+    pub(super) fn report(&self, config: &Config) {
         let role = if self.is_follower { "follow" } else { "join" };
         eprintln!("`cluster-service daemon` will {role} the cluster of {:?}.", self.settings.peername);
+        let is_open = config.apis_with_password(true).is_empty();
+        if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
+            eprintln!(
+                "warning: that peer's API has a password, but passwords are not handed on, and this peer has none: anybody \
+                 on this machine can unpin. Set basic_auth_credentials in api.restapi, api.pinsvcapi and api.ipfsproxy, as \
+                 `init --credentials-file` does"
+            );
+        }
     }
 }

@@ -1,11 +1,19 @@
 //! Asks questions at the terminal (reference/cluster-service.md#init, reference/cluster-service.md#state).
 
-use rustix::termios::{LocalModes, OptionalActions, isatty, tcgetattr, tcsetattr};
-use std::io::{self, BufRead, Write};
+use super::hidden_input;
+use cluster_core::text;
+use std::{
+    fs::File,
+    io::{self, BufRead, IsTerminal, Read, Write},
+    path::Path,
+};
 use zeroize::Zeroizing;
 
 /// Number of unrecognised answers after which a prompt assumes "no".
 const ATTEMPTS: usize = 3;
+
+/// No invitation or file of passwords is larger, even inside a mail.
+const LARGEST: u64 = 1 << 20;
 
 /// Why a prompt did not get an answer.
 #[derive(Debug, thiserror::Error)]
@@ -53,51 +61,34 @@ pub fn confirm_on_terminal(question: &str) -> Result<bool, PromptError> {
 
 /// Prompts for the cluster secret on standard input, with terminal echo disabled.
 pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
-    hidden_on_terminal("Enter cluster secret (32-byte hex string): ")
-}
-
-/// Reads a line without showing it.
-pub(super) fn hidden_on_terminal(prompt: &str) -> Result<Zeroizing<String>, PromptError> {
-    let mut output = io::stdout().lock();
-    write!(output, "{prompt}")?;
-    output.flush()?;
+    let prompt = "Enter cluster secret (32-byte hex string): ";
     let mut line = Zeroizing::new(String::new());
-    let hidden = EchoOff::begin();
-    let read = io::stdin().lock().read_line(&mut line)?;
-    if hidden.is_some() {
-        writeln!(output)?;
-    }
-    drop(hidden);
-    let interrupted = line.contains('\u{3}');
-    if read == 0 || interrupted {
-        return Err(PromptError::NoSecret);
-    }
-    Ok(Zeroizing::new(line.trim().to_owned()))
-}
-
-/// A guard that disables terminal echo until it is dropped.
-struct EchoOff(rustix::termios::Termios);
-
-impl EchoOff {
-    fn begin() -> Option<Self> {
-        let stdin = io::stdin();
-        if !isatty(&stdin) {
-            return None;
+    if io::stdin().is_terminal() {
+        line = hidden_input::read(prompt, |_| true)?.ok_or(PromptError::NoSecret)?;
+    } else {
+        write!(io::stdout(), "{prompt}").and_then(|()| io::stdout().flush())?;
+        if io::stdin().read_line(&mut line)? == 0 {
+            return Err(PromptError::NoSecret);
         }
-        let before = tcgetattr(&stdin).ok()?;
-        let mut quiet = before.clone();
-        // Clear `ISIG` so that Ctrl-C is read as a character. Otherwise it would kill the process before the terminal's
-        // settings are restored.
-        quiet.local_modes.remove(LocalModes::ECHO | LocalModes::ISIG);
-        tcsetattr(&stdin, OptionalActions::Flush, &quiet).ok()?;
-        Some(Self(before))
     }
+    Ok(Zeroizing::new(line.split_whitespace().collect()))
 }
 
-impl Drop for EchoOff {
-    fn drop(&mut self) {
-        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
-    }
+/// Reads a file, or with `-` standard input. At a terminal it asks, and reads until the text `is_complete`.
+pub(super) fn secret_from(
+    file: &Path,
+    prompt: &str,
+    is_complete: impl Fn(&str) -> bool,
+) -> Result<Zeroizing<String>, PromptError> {
+    let mut bytes = Zeroizing::new(Vec::new());
+    match file.to_str() {
+        Some("-") if io::stdin().is_terminal() => {
+            return hidden_input::read(prompt, is_complete)?.ok_or(PromptError::NoSecret);
+        }
+        Some("-") => io::stdin().take(LARGEST).read_to_end(&mut bytes)?,
+        _ => File::open(file)?.take(LARGEST).read_to_end(&mut bytes)?,
+    };
+    Ok(Zeroizing::new(text::decode_lossy(&bytes).map_err(io::Error::other)?.into_owned()))
 }
 
 #[cfg(test)]

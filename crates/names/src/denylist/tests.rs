@@ -50,21 +50,76 @@ fn hashed_rules_match_in_all_forms() {
 }
 
 #[test]
-fn changed_files_apply_and_a_broken_one_changes_nothing() {
+fn a_list_is_read_as_people_save_it() {
+    let (one, two) = (format!("/ipfs/{}", cid(1)), format!("/ipfs/{}", cid(2)));
+    let published = format!(
+        "version: 1\nname: Bad things\ndescription: |\n  Two lines\n  of text\nhints:\n  a: b\n---\n{two}\n"
+    );
+    let utf16 =
+        |text: &str| Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes));
+    for bytes in [
+        format!("{one}\n{published}").into_bytes(),
+        format!("{one}{published}").into_bytes(),
+        format!("{published}{published}{one}").into_bytes(),
+        format!("\u{feff}{one}\r\n\u{feff}{published}").into_bytes(),
+        format!("---\n{one}\r{two} reason:law # since May\r").into_bytes(),
+        format!("  \"{one}\",\nipfs://{}\n", cid(2)).into_bytes(),
+        format!("{}\n/ipld/{}\n", cid(1), cid(2)).into_bytes(),
+        utf16(&format!("{one}\r\n{published}")),
+        [format!("{one}\n").into_bytes(), utf16(&format!("{two}\r\n"))].concat(),
+        [b"# Gr\xfc\xdfe\n", format!("{one}\n{two}").as_bytes()].concat(),
+    ] {
+        let ((rules, notes), shown) = (file::read(&bytes).unwrap(), String::from_utf8_lossy(&bytes));
+        let denies = |number| rules.denies(&Root::Block(cid(number).hash().to_bytes()), 0x70, b"");
+        assert_eq!(([1, 2, 3].map(denies), notes), ([Some(true), Some(true), None], Vec::new()), "{shown}");
+    }
+}
+
+#[test]
+fn a_line_that_may_be_misread_gets_a_note() {
+    let one = format!("/ipfs/{}", cid(1));
+    for (line, note) in [
+        (format!("{one}/my file.txt"), "only its first word"),
+        (format!("{one} {one}"), "only its first word"),
+        (format!("{one}{one}"), "two rules"),
+        (format!("{one}x"), "no rule"),
+        (format!("https://gateway.example{one}"), "no rule"),
+        (one[1..].to_owned(), "in all content"),
+        ("/ipfs/bafkqaaa".to_owned(), "empty"),
+    ] {
+        // A header after it changes nothing.
+        for text in [format!("#\n{line}"), format!("#\n{line}\nname: x\n---\n")] {
+            let (_, notes) = file::read(text.as_bytes()).unwrap();
+            assert!(
+                matches!(&notes[..], [only] if only.starts_with("line 2 ") && only.contains(note)),
+                "{text}: {notes:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn changed_files_apply_and_a_broken_one_keeps_its_rules() {
     let base = tempfile::tempdir().unwrap();
-    let path = base.path().join("lists");
-    let mut folder = DenylistFolder::open(path.clone()).unwrap();
-    let list = folder.denylist();
+    let (own, of_kubo) = (base.path().join("lists"), vec![base.path().join("kubo")]);
+    let mut folders = DenylistFolders::open(&own, of_kubo.clone()).unwrap();
+    let list = folders.denylist();
     let mut after = |name: &str, text: String| {
-        fs::create_dir_all(&path).unwrap();
-        fs::write(path.join(name), text).unwrap();
-        (folder.refresh().is_ok(), [1, 2].map(|number| list.denies_block(&cid(number))))
+        let path = base.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+        folders.refresh();
+        (folders.warnings().len(), [1, 2, 3].map(|number| list.denies_block(&cid(number))))
     };
     let both = format!("version: 1\nname: x\n---\r\n/ipfs/{}\r\n/ipfs/{}", cid(1), cid(2));
-    assert_eq!(after("a.txt", both.clone()), (true, [false, false]));
-    assert_eq!(after("a.deny", both), (true, [true, true]));
-    assert_eq!(after("b.deny", format!("!/ipfs/{}\n", cid(1))), (true, [false, true]));
-    assert_eq!(after("a.deny", "version: 2\n---\n".into()), (false, [false, true]));
-    assert_eq!(after("a.deny", "x".repeat(3 << 20)), (false, [false, true]));
-    assert_eq!(after("a.deny", String::new()), (true, [false, false]));
+    assert_eq!(after("lists/a.deny.txt", both.clone()), (1, [false, false, false]));
+    fs::remove_file(own.join("a.deny.txt")).unwrap();
+    std::os::unix::fs::symlink("ann@machine.4711", own.join(".#a.deny")).unwrap();
+    assert_eq!(after("lists/a.deny", both), (0, [true, true, false]));
+    assert_eq!(after("lists/b/c.deny", format!("!/ipfs/{}\n", cid(1))), (0, [false, true, false]));
+    assert_eq!(after("lists/a.deny", "version: 2\n---\n".into()), (1, [false, true, false]));
+    assert!(DenylistFolders::open(&own, of_kubo).is_err());
+    assert_eq!(after("kubo/x.deny", format!("/ipfs/{}\n/ipfs/{}", cid(1), cid(3))), (1, [false, true, true]));
+    assert_eq!(after("lists/a.deny", "x".repeat(3 << 20)), (1, [false, true, true]));
+    assert_eq!(after("lists/a.deny", String::new()), (0, [false, false, true]));
 }

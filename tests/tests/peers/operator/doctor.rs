@@ -108,3 +108,36 @@ fn each_seeded_mistake_is_found_and_nothing_else() {
     second.peer.start().unwrap();
     assert_eq!(findings(&first, r#""$@""#), "kubo-full,trust");
 }
+
+#[test]
+#[ignore = "needs namespaces"]
+fn whatever_stops_a_start_is_found() {
+    let mut peer = ContentPeer::start(Node, &[]).unwrap();
+    peer.peer.stop().unwrap();
+    let stranger = "rm identity.json; $1 -c other init --ipfs embedded; mv other/identity.json .;";
+    for (mistake, expected) in [
+        ("chmod a-w .;", "not-writable"),
+        ("chmod -R a-w store;", "not-writable"),
+        ("chmod -R a-w blocks;", "not-writable"),
+        ("rm -r blocks; ln -s unmounted blocks;", "not-writable"),
+        (": >cluster.lock; chmod 0 cluster.lock;", "not-writable"),
+        ("export CLUSTER_RESTAPI_SSLCERTFILE=cert.pem CLUSTER_RESTAPI_SSLKEYFILE=key.pem;", "start"),
+        ("export CLUSTER_IPFSPROXY_LOGFILE=missing/log;", "start"),
+        ("export CLUSTER_LISTENMULTIADDRESS=/ip4/127.0.0.1/udp/1/quic;", "start"),
+        ("export IPFS_NS_MAP=nonsense;", "start"),
+        ("mkdir denylists; : >denylists/own.deny; chmod 0 denylists/own.deny;", "start"),
+        ("echo nobody >forgotten_peers;", "start"),
+        ("echo nowhere >join-through;", "start"),
+        ("echo 99 >store/CURRENT;", "store"),
+        (stranger, "store"),
+    ] {
+        // Without capabilities, permissions hold for root too. A start that succeeds is ended, and fails the test.
+        let script = format!(
+            r#"copy=$(mktemp -d $BASE.XXXX); trap 'chmod -R u+w $copy' EXIT; cp -a $BASE/. $copy; cd $copy; export IPFS_CLUSTER_PATH=$copy
+            {mistake} user='setpriv --bounding-set=-all --inh-caps=-all'
+            $user "$@"; found=$?; $user timeout 60 $1 daemon >&2; [ $? = 1 ] && exit $found; exit 9"#
+        );
+        assert_eq!(findings(&peer, &script), expected, "{mistake}");
+    }
+    assert_eq!(findings(&peer, r#""$@""#), "");
+}

@@ -1,6 +1,6 @@
 //! `cluster-ctl get`.
 
-use super::{Ran, ctl};
+use super::{Ran, ctl, script};
 use cluster_testkit::service::Programs;
 use cluster_tests::{
     content_peer::{
@@ -13,6 +13,7 @@ use std::{
     fs,
     io::{Read, Write},
     net::TcpListener,
+    os::unix::process::ExitStatusExt,
     process::Command,
 };
 
@@ -31,7 +32,8 @@ fn content_comes_back_through_a_peer_that_does_not_hold_it() {
     let get = |arguments: &[&str]| ctl(&other.peer, &[&["get"], arguments].concat());
     get(&["-o", &path("back"), &cid]).ok();
     Ran::of(Command::new("diff").args(["-r", "--no-dereference", &path("site"), &path("back")])).ok();
-    get(&["-o", &path("back"), "--force", &cid]).fails_with("not empty");
+    get(&["-o", &path("back"), &cid]).fails_with("--force");
+    get(&["-o", &path("back"), "--force", &cid]).ok();
     assert_eq!(get(&["-o", "-", &format!("/ipfs/{cid}/a b/100% + é.txt")]).ok(), "text");
 
     let large = format!("{cid}/large");
@@ -97,4 +99,76 @@ fn a_wrong_block_is_noticed() {
     get.current_dir(&folder).args(["--host", &host, "get", &made_up_cid(1).unwrap().to_string()]);
     Ran::of(&mut get).fails_with("does not match");
     assert!(fs::read_dir(&folder).unwrap().next().is_none());
+}
+
+#[test]
+fn modes_times_and_places_are_those_of_kubo() {
+    let peer = ContentPeer::start(Kubo, &[]).unwrap();
+    let make = "mkdir -p home/{private,done}; echo a >home/private/note; echo b >home/done/report; echo c >home/old
+        touch -d '2020-01-02 03:04:05.25' home/*/* home/private home/done; touch -d 1965-01-01 home/old; touch -d 2021-01-01 home
+        chmod 700 home/private; chmod 555 home/done; chmod 750 home; ctl add -rQ --cid-version 1 --preserve-mode --preserve-mtime home";
+    let cid = script(&peer, make).ok();
+    peer.kubo.as_ref().unwrap().ipfs(&["get", "-o", peer.path("kubo").to_str().unwrap(), &cid]).unwrap();
+    let run = |text: &str| script(&peer, &text.replace("CID", &cid));
+    let listed = |folder: &str| run(&format!("cd {folder}; find . -printf '%p %m %T+\\n' | sort")).ok();
+    for (get, folder) in [
+        ("ctl get -o new CID", "new"),
+        ("mkdir here; cd here; ctl get -o . ipfs://CID", "here"),
+        ("ctl get -o a/b/c 'https://gateway.example/ipfs/CID/?filename=x'", "a/b/c"),
+        ("ctl get https://CID.ipfs.gateway.example", "CID"),
+    ] {
+        run(get).ok();
+        assert_eq!(listed(folder), listed("kubo"), "{get}");
+    }
+    assert_eq!(
+        run("mkdir into; ctl get -o into CID/old; ctl get -o made/ CID/old; cat into/old made/old").ok(),
+        "c\nc"
+    );
+    assert_eq!(
+        run("mkdir -p full/done; echo d >full/done/mine; ctl get -o full CID; cat full/done/*").ok(),
+        "d\nb"
+    );
+    assert_eq!(run("mkfifo pipe; cat pipe & ctl get --force -o pipe CID/old; wait; test -p pipe").ok(), "c");
+
+    run("ln -s into/old link; ctl get --force -o link CID/done/report").fails_with("no ordinary file");
+    run("mkdir trap; ln -s ../into trap/private; ctl get --force -o trap CID").fails_with("no ordinary file");
+    run("ctl get -o into/old/below CID").fails_with("cannot write");
+    assert_eq!(run("test -L link; ls -A trap into | xargs; chmod -R u+w .").ok(), "into: old trap: private");
+}
+
+#[test]
+fn an_interrupted_download_leaves_nothing_behind() {
+    let peer = ContentPeer::start(Node, &[]).unwrap();
+    let cid = script(&peer, "mkdir downloads; head -c 1M /dev/urandom >film; ctl add -Q film").ok();
+    let root = peer.rest("GET", &format!("/blocks/{cid}")).unwrap().body;
+    // This server has the root, and never answers for another block.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (host, asked) = (listener.local_addr().unwrap().to_string(), cid.clone());
+    std::thread::spawn(move || {
+        let mut waiting = Vec::new();
+        for mut stream in listener.incoming().flatten() {
+            let mut head = [0; 4096];
+            if stream.read(&mut head).is_ok() && String::from_utf8_lossy(&head).contains(&asked) {
+                let head =
+                    format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", root.len());
+                _ = stream.write_all(&[head.as_bytes(), &root].concat());
+            }
+            waiting.push(stream);
+        }
+    });
+    let left = || script(&peer, "cd downloads; find . -mindepth 1 | sort").ok();
+    for (signal, number, target) in [("TERM", 15, "new/film"), ("KILL", 9, "film")] {
+        let mut get = Command::new(Programs::build().unwrap().ctl);
+        let mut get = get
+            .current_dir(peer.path("downloads"))
+            .args(["-l", &host, "get", "-o", target, &cid])
+            .spawn()
+            .unwrap();
+        peer.until("it writes", || Ok(left().contains("/1"))).unwrap();
+        script(&peer, &format!("kill -{signal} {}", get.id())).ok();
+        assert_eq!(get.wait().unwrap().signal(), Some(number));
+        assert!(left().is_empty() == (signal == "TERM") && !left().contains("/."), "{}", left());
+    }
+    script(&peer, &format!("ctl get -o downloads/film {cid}; cmp film downloads/film")).ok();
+    assert_eq!(left(), "./film");
 }

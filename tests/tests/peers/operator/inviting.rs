@@ -9,7 +9,12 @@ use cluster_tests::{
     content_peer::{ContentPeer, Holder::Node},
     one_peer::identity_cid,
 };
-use std::fs;
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+use std::{
+    fs::{self, File},
+    io::{Read, Write},
+    process::Command,
+};
 
 fn init(host: &ContentPeer, name: &str, word: &str) -> anyhow::Result<Service> {
     let gateway = loopback(free_ports::<1>()?[0]);
@@ -90,4 +95,27 @@ fn a_follower_cannot_write_and_a_later_member_is_trusted_by_all() {
     for peer in [&host.peer, &early, &late] {
         ctl(peer, &["pin", "ls", &own]).fails_with("404");
     }
+}
+
+#[test]
+fn a_mail_that_is_pasted_at_the_prompt_is_read_to_its_end() {
+    let host = ContentPeer::start(Node, &[]).unwrap();
+    let word = host.ctl(&["peers", "invite"]).unwrap();
+    let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
+    grantpt(&keyboard).and_then(|()| unlockpt(&keyboard)).unwrap();
+    let name = ptsname(&keyboard, Vec::new()).unwrap().into_string().unwrap();
+    let (mut keyboard, mut terminal) =
+        (File::from(keyboard), File::options().read(true).write(true).open(name).unwrap());
+    let mut init = Command::new(Programs::build().unwrap().service);
+    init.arg("-c").arg(host.path("pasted")).args(["init", "--ipfs", "embedded", "--join", "-"]);
+    let mut init =
+        init.stdin(terminal.try_clone().unwrap()).stdout(terminal.try_clone().unwrap()).spawn().unwrap();
+    assert!(keyboard.read(&mut [0; 100]).unwrap() > 0);
+    let lines = word.as_bytes().chunks(72).map(|line| format!("> {}\r\n", str::from_utf8(line).unwrap()));
+    keyboard.write_all(format!("Ann wrote:\n\n{}\nRegards\n", String::from_iter(lines)).as_bytes()).unwrap();
+    assert!(init.wait().unwrap().success() && host.path("pasted/identity.json").exists());
+
+    let mut for_the_shell = [0; 5];
+    keyboard.write_all(b"next\n").and_then(|()| terminal.read_exact(&mut for_the_shell)).unwrap();
+    assert_eq!(&for_the_shell, b"next\n");
 }

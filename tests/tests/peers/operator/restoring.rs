@@ -1,10 +1,14 @@
 //! `pin restore` and `pin ls --removed`.
 
-use super::ctl;
+use super::{ctl, script};
 use crate::copies::{MIB, put};
 use cluster_client::api_types::{Pin, RemovedPin, Timestamp, core::UnixMillis};
+use cluster_testkit::kubo::write_random;
 use cluster_tests::{
-    content_peer::{ContentPeer, Holder::Node},
+    content_peer::{
+        ContentPeer,
+        Holder::{self, Kubo, Node},
+    },
     one_peer::identity_cid,
 };
 
@@ -68,4 +72,41 @@ fn a_wild_script_is_undone_with_the_merkle_crdt() {
 #[test]
 fn a_wild_script_is_undone_with_raft() {
     a_wild_script_is_undone("raft");
+}
+
+fn removed_pins_say_whether_their_content_is_still_there(holder: Holder) {
+    let peer = ContentPeer::start(holder, &[]).unwrap();
+    let add_and_unpin = |name| {
+        write_random(&peer.path("file"), 1 << 20).unwrap();
+        // Blocks that are added through the cluster stay protected in Kubo for a while.
+        let cid = match &peer.kubo {
+            Some(kubo) => kubo.add(&peer.path("file")),
+            None => peer.add(&peer.path("file"), &[]),
+        };
+        script(
+            &peer,
+            &format!(
+                "echo {} >{name}; ctl pin add --wait $(<{name}); ctl pin rm --wait $(<{name})",
+                cid.unwrap()
+            ),
+        )
+        .ok()
+    };
+    add_and_unpin("gone");
+    let is_gone = || script(&peer, "ctl ipfs gc; ctl pin ls --removed").ok().ends_with("Content: GONE");
+    peer.until("it is collected", || Ok(is_gone())).unwrap();
+    add_and_unpin("kept");
+    assert!(script(&peer, "ctl pin ls --removed $(<kept)").ok().ends_with("Content: still there"));
+    assert!(script(&peer, "ctl pin restore $(<kept)").err.contains("its content is still there"));
+    assert!(script(&peer, "ctl pin restore --since 1h").err.contains("its content is gone"));
+}
+
+#[test]
+fn removed_pins_say_whether_the_node_still_has_their_content() {
+    removed_pins_say_whether_their_content_is_still_there(Node);
+}
+
+#[test]
+fn removed_pins_say_whether_kubo_still_has_their_content() {
+    removed_pins_say_whether_their_content_is_still_there(Kubo);
 }

@@ -1,6 +1,6 @@
 //! Tokens, their scopes, and the audit log.
 
-use super::ctl;
+use super::{ctl, script};
 use cluster_tests::{
     content_peer::{
         ContentPeer,
@@ -114,6 +114,39 @@ fn a_token_that_may_not_unpin_finds_no_other_road() {
     assert_eq!(peer.ctl(&["pin", "ls", &cid]).unwrap(), before);
     with_token(&["pin", "add", "--name", "renamed", &cid]).ok();
     with_token(&["pin", "add", &other.to_string()]).ok();
+}
+
+#[test]
+fn every_command_works_with_the_least_scope_that_the_manual_gives() {
+    let peer = ContentPeer::start(Node, &[("CLUSTER_PEERNAME", "first")]).unwrap();
+    let _second = peer.add_peer(Node, &[("CLUSTER_PEERNAME", "second")]).unwrap();
+    let cid = script(&peer, "echo text >file; ctl add -Q --no-pin file").ok();
+    let manual =
+        include_str!("../../../../docs/reference/cluster-ctl.md").split_once("\n## Scopes\n").unwrap().1;
+    let rows = manual
+        .split("\n## ")
+        .next()
+        .unwrap()
+        .lines()
+        .filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
+    let scopes = Vec::from_iter(rows.map(|(scopes, commands)| (create(&peer, scopes), commands)));
+    let commands = "add | --wait file; pin add | --wait CID; pin add | --from <(echo CID); pin edit | --wait --name a CID
+        pin update | --wait CID bafkqaaa; recover |; recover | CID; id |; version |; peers ls | --all; pin ls |; status | CID
+        get | CID; watch | --no-follow; totals |; audit |; history |; health | content; health | graph; health | metrics
+        health | alerts; health | crdt; health | bandwidth; rebalance --dry-run |; pin rm | --wait CID; pin ls | --removed
+        pin restore | CID; pin rm | bafkqaaa; pin restore --since | 1h; token | create --scope read new; token | ls
+        token | revoke new; peers invite |; peers drain | --wait second; peers undrain | second; peers add | second
+        repair | pause; repair | resume; rebalance | --wait; history prune | --dry-run; ipfs gc |
+        peers rm | --forget second";
+    for (command, arguments) in commands.split([';', '\n']).map(|line| line.split_once('|').unwrap()) {
+        let (token, _) = scopes
+            .iter()
+            .find(|(_, listed)| listed.contains(&format!("`{}`", command.trim())))
+            .expect(command);
+        let ran =
+            script(&peer, &format!("CLUSTER_TOKEN={token} ctl {command} {}", arguments.replace("CID", &cid)));
+        assert_eq!(ran.code, 0, "{command}{arguments}: {ran:?}");
+    }
 }
 
 fn tokens_and_audit_span_the_cluster(consensus: &'static str) {

@@ -131,6 +131,8 @@ fn output(report: &AddReport) -> AddedOutput {
             size: entry.size,
             allocations: Some(entry.allocations.iter().map(PeerText::from).collect()),
             copies: entry.copies,
+            kept: entry.is_kept,
+            dropped: entry.dropped.clone(),
         },
     }
 }

@@ -36,6 +36,10 @@ pub(crate) enum MultipartError {
     NoBoundary,
     #[error("the headers of one part of the multipart upload are longer than {HEAD_LIMIT} bytes")]
     LongHead,
+    #[error(
+        "malformed multipart upload: its first {HEAD_LIMIT} bytes do not have the boundary that Content-Type names"
+    )]
+    NoPart,
     #[error("malformed multipart upload: a boundary line has extra text")]
     Boundary,
     #[error("the multipart upload is incomplete: its closing boundary is missing")]
@@ -44,8 +48,8 @@ pub(crate) enum MultipartError {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Before the first boundary.
-    Preamble,
+    /// Before the first boundary, after so many bytes.
+    Preamble(usize),
     /// Directly after a boundary, before the end of its line.
     Line {
         is_first: bool,
@@ -85,7 +89,7 @@ impl Multipart {
     pub(crate) fn new(boundary: &[u8]) -> Self {
         // Seed the buffer with a newline, so that the delimiter also matches a boundary at the very start of the body.
         let buffer = Bytes::from_static(b"\n");
-        Self { delimiter: delimiter(b"\n", boundary), buffer, state: State::Preamble }
+        Self { delimiter: delimiter(b"\n", boundary), buffer, state: State::Preamble(0) }
     }
 
     pub(crate) fn push(&mut self, bytes: Bytes) {
@@ -106,13 +110,17 @@ impl Multipart {
     pub(crate) fn next(&mut self) -> Result<Option<MultipartEvent>, MultipartError> {
         loop {
             match self.state {
-                State::Preamble => match self.find_delimiter() {
+                State::Preamble(skipped) => match self.find_delimiter() {
+                    Found::At(more) | Found::Not { free: more } if skipped + more > HEAD_LIMIT => {
+                        return Err(MultipartError::NoPart);
+                    }
                     Found::At(at) => {
                         self.buffer.advance(at + self.delimiter.needle().len());
                         self.state = State::Line { is_first: true };
                     }
                     Found::Not { free } => {
                         self.buffer.advance(free);
+                        self.state = State::Preamble(skipped + free);
                         return Ok(None);
                     }
                 },

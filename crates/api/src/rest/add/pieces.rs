@@ -32,8 +32,15 @@ pub(crate) fn pieces(
     silence: Duration,
     kept: KeptAttributes,
 ) -> BoxStream<'static, Result<AddPiece, AddInputError>> {
-    let reader =
-        Reader { body, form, silence, kept, part: Part::Ignored, trickle: Trickle::default(), pause: None };
+    let reader = Reader {
+        body,
+        form,
+        silence,
+        kept,
+        part: Part::Ignored(0),
+        trickle: Trickle::default(),
+        pause: None,
+    };
     stream::unfold(Some(reader), |reader| async move {
         let mut reader = reader?;
         match reader.next().await {
@@ -64,8 +71,8 @@ enum Part {
         attributes: EntryAttributes,
         target: Vec<u8>,
     },
-    /// The current part describes a folder, so its body is ignored.
-    Ignored,
+    /// The current part describes a folder, so its body is ignored. It has had so many bytes.
+    Ignored(usize),
 }
 
 impl Reader {
@@ -85,11 +92,14 @@ impl Reader {
                         return Err(AddInputError::Malformed(text));
                     }
                     Part::Symlink { target, .. } => target.extend_from_slice(&bytes),
-                    Part::Ignored => {}
+                    Part::Ignored(length) if *length + bytes.len() > TARGET_LIMIT => {
+                        return Err(AddInputError::Malformed("the part of a folder has content".to_owned()));
+                    }
+                    Part::Ignored(length) => *length += bytes.len(),
                 },
                 Some(MultipartEvent::PartEnd) => {
                     if let Part::Symlink { path, attributes, target } =
-                        std::mem::replace(&mut self.part, Part::Ignored)
+                        std::mem::replace(&mut self.part, Part::Ignored(0))
                     {
                         return Ok(Some(AddPiece::Symlink { path, target, attributes }));
                     }
@@ -108,7 +118,7 @@ impl Reader {
         };
         let (part, piece) = match kind {
             PartKind::File => (Part::File, Some(AddPiece::File { path, attributes })),
-            PartKind::Folder => (Part::Ignored, Some(AddPiece::Folder { path, attributes })),
+            PartKind::Folder => (Part::Ignored(0), Some(AddPiece::Folder { path, attributes })),
             PartKind::Symlink => (Part::Symlink { path, attributes, target: Vec::new() }, None),
         };
         self.part = part;

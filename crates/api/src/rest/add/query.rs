@@ -115,7 +115,8 @@ impl AddQuery {
                 only_hash,
                 wrap,
                 progress,
-                by: Default::default(),
+                keeps_pin: switch("keep-pin")?.unwrap_or(false),
+                ..AddWish::default()
             },
             kept: KeptAttributes {
                 mode: switch("preserve-mode")?.unwrap_or(false),

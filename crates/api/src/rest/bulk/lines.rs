@@ -25,6 +25,8 @@ pub(super) type Line = (u64, Result<Vec<u8>, ReadError>);
 pub(super) enum ReadError {
     #[error("the line is longer than {MAX_LINE} bytes; nothing after it was read")]
     TooLong,
+    #[error("more than {MAX_LINE} bytes of empty lines follow each other; nothing after them was read")]
+    Blank,
     /// The client disconnected, paused for too long, or sent a malformed body.
     #[error("the request was interrupted: {0}; its remaining lines were not processed")]
     Broken(String),
@@ -36,7 +38,7 @@ impl ReadError {
     /// Returns the HTTP status code to report for this error in the line's outcome.
     pub(super) fn status(&self) -> StatusCode {
         match self {
-            Self::TooLong | Self::Broken(_) => StatusCode::BAD_REQUEST,
+            Self::TooLong | Self::Blank | Self::Broken(_) => StatusCode::BAD_REQUEST,
             Self::Stopping => StatusCode::SERVICE_UNAVAILABLE,
         }
     }
@@ -51,6 +53,8 @@ pub(super) struct Lines {
     /// How many bytes at the start of the buffer were already searched for a line ending.
     scanned: usize,
     number: u64,
+    /// The bytes of the empty lines since the last other one.
+    blank: usize,
     ended: bool,
     unread: Option<ReadError>,
 }
@@ -64,6 +68,7 @@ impl Lines {
             buffer: BytesMut::new(),
             scanned: 0,
             number: 0,
+            blank: 0,
             ended: false,
             unread: None,
         }
@@ -115,8 +120,13 @@ impl Lines {
             if let Some(line) = self.take() {
                 self.number += 1;
                 if line.trim_ascii().is_empty() {
+                    self.blank += line.len() + 1;
+                    if self.blank > MAX_LINE {
+                        self.give_up(ReadError::Blank);
+                    }
                     continue;
                 }
+                self.blank = 0;
                 return Some((self.number, Ok(line)));
             }
             if self.ended {

@@ -7,8 +7,9 @@ use super::{
 };
 use cluster_api_types::{
     AddedOutput, Alert, AuditTrail, BandwidthByProtocol, BulkChange, BulkOutcome, ConnectGraph,
-    ContentHealth, CrdtHealth, Drain, Event, GlobalPinInfo, GlobalRepoGc, History, Id, Invitation, Metric,
-    PeerAddBody, Pin, RaftHealth, RebalancePlan, RemovedPin, Session, Token, TokenInfo, Totals, Version,
+    ContentHealth, ContentPresence, CrdtHealth, Drain, Event, GlobalPinInfo, GlobalRepoGc, History, Id,
+    Invitation, Metric, PeerAddBody, Pin, PinEdit, RaftHealth, RebalancePlan, RemovedPin, Resolved, Session,
+    StoredPin, Token, TokenInfo, Totals, Version,
 };
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value, json};
@@ -16,7 +17,8 @@ use serde_json::{Map, Value, json};
 const ETAG: (&str, &str) = ("ETag", "Tag of the pin. It changes with every change of the pin.");
 const NEXT_CURSOR: (&str, &str) = ("X-Next-Cursor", "The cursor of the next page. Missing on the last page.");
 
-const PIN_OPTIONS: [Parameter; 15] = [
+const PIN_OPTIONS: [Parameter; 16] = [
+    REPORT_DROPPED,
     PIN_NAME,
     MODE,
     REPLICATION,
@@ -68,7 +70,7 @@ fn peers() -> Vec<Operation> {
     vec![
         operation("getId", "Get information about the peer").json::<Id>("The peer."),
         operation("getVersion", "Get the version").json::<Version>("The version."),
-        operation("listPeers", "List the members").lines::<Id>("The members."),
+        operation("listPeers", "List the members").takes(&[ALL_PEERS]).lines::<Id>("The members."),
         operation("addPeer", "Add a member")
             .body("The peer.", body_of::<PeerAddBody>("application/json"))
             .json::<Id>("Information about the new member.")
@@ -99,7 +101,7 @@ fn pins() -> Vec<Operation> {
     };
     let pin = |id, summary, target| {
         let pin = operation(id, summary).takes(&[target]).takes(&PIN_OPTIONS);
-        pin.json::<Pin>("The pin. It is stored durably.").header(ETAG).fails(&[404, 412, 422, 501])
+        pin.json::<StoredPin>("The pin. It is stored durably.").header(ETAG).fails(&[404, 412, 422, 501])
     };
     let unpin = |id, summary, target| {
         let unpin = operation(id, summary).takes(&[target, IF_MATCH, IDEMPOTENCY_KEY]);
@@ -113,6 +115,8 @@ fn pins() -> Vec<Operation> {
                 WRAP_WITH_DIRECTORY,
                 ONLY_HASH,
                 NO_PIN,
+                KEEP_PIN,
+                UPLOAD_SIZE,
                 ADD_PIN,
                 STREAM_CHANNELS,
                 ADD_PROGRESS,
@@ -168,6 +172,7 @@ fn pins() -> Vec<Operation> {
             .header(NEXT_CURSOR)
             .fails(&[501]),
         operation("change", "Make many changes")
+            .takes(&[REPORT_DROPPED])
             .body(
                 "One JSON object per line. Read the answer while you send.",
                 body_of::<BulkChange>("application/x-ndjson"),
@@ -184,6 +189,18 @@ fn pins() -> Vec<Operation> {
             .takes(&[CID, LOCAL, CONSISTENCY, VERBOSE])
             .json::<GlobalPinInfo>("The status.")
             .fails(&[501]),
+        operation("getProgress", "Get the status of one CID, without the options of its pin")
+            .takes(&[CID, LOCAL])
+            .json::<GlobalPinInfo>("The status."),
+        operation("resolve", "Find the CID at the end of a path")
+            .takes(&[WHOLE_PATH])
+            .json::<Resolved>("The CID."),
+        operation("editPin", "Change some options of a pin")
+            .takes(&[CID, IF_MATCH])
+            .body("The options to change.", body_of::<PinEdit>("application/json"))
+            .json::<Pin>("The pin. It is stored durably.")
+            .header(ETAG)
+            .fails(&[404, 412]),
         pin("pin", "Pin a CID", CID),
         pin("pinIpfsPath", "Pin the content at a path under /ipfs", PATH),
         pin("pinIpnsPath", "Pin the content at a path under /ipns", PATH),
@@ -247,6 +264,11 @@ fn copies() -> Vec<Operation> {
         operation("getContentHealth", "Count the living copies of all pins")
             .json::<ContentHealth>("The counts, also if the content is not safe.")
             .fails(&[412]),
+        operation("listCountedPins", "List the pins that a figure counts")
+            .takes(&[FIGURE, LIMIT, PAGE_CURSOR])
+            .lines::<Pin>("The pins.")
+            .header(NEXT_CURSOR)
+            .fails(&[412]),
         operation("getDrain", "See how far the drain of a peer is")
             .takes(&[PEER])
             .json::<Drain>("The progress.")
@@ -278,6 +300,9 @@ fn copies() -> Vec<Operation> {
             .takes(&[SINCE])
             .lines::<RemovedPin>("The pins.")
             .fails(&[404, 412]),
+        operation("listPresence", "Look whether the content of pins is still there")
+            .takes(&[ROOTS])
+            .lines::<ContentPresence>("One line for each CID, in their order."),
         operation("restore", "Restore a removed pin")
             .takes(&[CID])
             .json::<Pin>("The pin.")

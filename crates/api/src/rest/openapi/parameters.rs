@@ -233,3 +233,28 @@ pub(super) const AUDIT_LIMIT: Parameter =
 pub(super) const DRY_RUN: Parameter = query("dry-run", Flag, "Only find out whether it would be refused.");
 pub(super) const FORCE_PRUNE: Parameter =
     query("force", Flag, "Do not wait for trusted peers that are away or behind.");
+pub(super) const ALL_PEERS: Parameter =
+    query("all", Text, "With the exact value \"true\", peers that have fallen silent are listed too.");
+pub(super) const KEEP_PIN: Parameter =
+    query("keep-pin", Flag, "A root that is pinned already keeps its options.");
+pub(super) const UPLOAD_SIZE: Parameter = header(
+    "X-Upload-Size",
+    Number(Some(0), None),
+    "About how many bytes the upload has, if it has no Content-Length.",
+);
+pub(super) const REPORT_DROPPED: Parameter = header(
+    "X-Report-Dropped",
+    Text,
+    "With any value, the answer names the options that a replaced pin has lost.",
+);
+pub(super) const FIGURE: Parameter = path(
+    "figure",
+    OneOf(&["at_factor", "below_factor", "below_minimum", "single_copy", "no_copy", "stuck"]),
+    "A count of /health/content.",
+);
+pub(super) const ROOTS: Parameter =
+    Parameter { is_required: true, ..query("cids", Text, "Comma-separated list of CIDs.") };
+pub(super) const WHOLE_PATH: Parameter = Parameter {
+    is_required: true,
+    ..query("path", Text, "A path that begins with /ipfs/, /ipns/ or /ipld/.")
+};

@@ -19,6 +19,9 @@ const BASIC: &str = "Basic realm=\"Restricted IPFS Cluster API\"";
 const BEARER: &str = "Bearer realm=\"Restricted IPFS Cluster API\"";
 const BAD_TOKEN: &str = "Bearer realm=\"Restricted IPFS Cluster API\", error=\"invalid_token\"";
 
+/// What the web page calls itself in the header `X-Requested-With`.
+const WEB_PAGE: &str = "cluster-web-page";
+
 /// Is among the extensions of a request to an API that has users.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct HasPassword;
@@ -89,7 +92,11 @@ fn cluster_token(headers: &HeaderMap) -> Option<String> {
 }
 
 fn check(credentials: &Credentials, headers: &HeaderMap, error: ErrorForm) -> Result<String, Box<Reply>> {
-    let refuse = |message, challenges| refuse(error(StatusCode::UNAUTHORIZED, message), challenges);
+    // The web page has a form of its own. For the scheme Basic, the browser would put its prompt before that.
+    let is_web_page = headers.get("x-requested-with").is_some_and(|value| value == WEB_PAGE);
+    let refuse = |message, challenges: &[&'static str]| {
+        refuse(error(StatusCode::UNAUTHORIZED, message), if is_web_page { &[BEARER] } else { challenges })
+    };
     let given = headers.get(header::AUTHORIZATION).and_then(|v| v.to_str().ok()).unwrap_or_default();
     let (scheme, value) = given.split_once(' ').unwrap_or((given, ""));
     if scheme.eq_ignore_ascii_case("basic")

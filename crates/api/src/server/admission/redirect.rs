@@ -47,6 +47,14 @@ fn cleaned(path: &str) -> Option<String> {
     Some(format!("/{}{end}", clean.join("/")))
 }
 
+/// Leads from `/` or `/ui` to the web page.
+pub(crate) fn to_page() -> Reply {
+    let mut reply = empty(StatusCode::TEMPORARY_REDIRECT);
+    // Relative, because a reverse proxy may serve the API below a path.
+    reply.headers_mut().insert(header::LOCATION, HeaderValue::from_static("ui/"));
+    reply
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

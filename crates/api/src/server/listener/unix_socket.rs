@@ -1,6 +1,6 @@
 //! Listens on Unix sockets and cleans up their socket files.
 
-use crate::server::bind_error::BindError;
+use crate::server::{bind_error::BindError, checking::check_writable};
 use cluster_core::Multiaddr;
 use std::{
     fs, io,
@@ -29,25 +29,32 @@ impl UnixSocket {
     /// Listens on a path. If a crashed process left its socket's file there, replaces the file.
     pub(super) fn bind(path: PathBuf, address: &Multiaddr) -> Result<Self, BindError> {
         let io = |source| BindError::io(address, source);
-        if path.as_os_str().len() > LONGEST_PATH {
-            return Err(BindError::LongPath { path });
-        }
-        match fs::symlink_metadata(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(io(error)),
-            Ok(metadata) if !metadata.file_type().is_socket() => return Err(BindError::NotASocket { path }),
-            Ok(_) => match StdUnixStream::connect(&path) {
-                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
-                    fs::remove_file(&path).map_err(io)?;
-                }
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(io(error)),
-                Ok(_) => return Err(io(io::ErrorKind::AddrInUse.into())),
-            },
+        if Self::check(&path, address)? {
+            fs::remove_file(&path).map_err(io)?;
         }
         let listener = UnixListener::bind(&path).map_err(io)?;
         let file = file_id(&path);
         Ok(Self { listener, path, file })
+    }
+
+    /// Fails unless a socket can be made at `path`. Returns whether one that nobody listens on is in the way.
+    pub(super) fn check(path: &Path, address: &Multiaddr) -> Result<bool, BindError> {
+        let io = |source| BindError::io(address, source);
+        if path.as_os_str().len() > LONGEST_PATH {
+            return Err(BindError::LongPath { path: path.to_owned() });
+        }
+        match fs::symlink_metadata(path) {
+            Err(_) => check_writable(path).map(|()| false).map_err(io),
+            Ok(metadata) if !metadata.file_type().is_socket() => {
+                Err(BindError::NotASocket { path: path.to_owned() })
+            }
+            Ok(_) => match StdUnixStream::connect(path) {
+                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Ok(true),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+                Err(error) => Err(io(error)),
+                Ok(_) => Err(io(io::ErrorKind::AddrInUse.into())),
+            },
+        }
     }
 }
 

@@ -20,6 +20,7 @@ struct Fields<'a> {
     c: Raw<'a>,
     s: IgnoredAny,
     root: Number,
+    total: Number,
 }
 
 impl Wire for UploadMessage {
@@ -36,12 +37,14 @@ impl Wire for UploadMessage {
                 fields.cid("c", Some(cid));
                 fields.int("root", if *is_partial { PARTIAL } else { WHOLE });
             }
+            Self::Size(bytes) => fields.uint("total", *bytes),
         });
     }
 
     fn read(value: &[u8]) -> Result<Self, DecodeError> {
-        let Fields { d, c, s: IgnoredAny, root: Number(root) } = decode(value)?;
+        let Fields { d, c, s: IgnoredAny, root: Number(root), total: Number(total) } = decode(value)?;
         Ok(match root {
+            0 if total > 0 => Self::Size(u64::try_from(total).unwrap_or(u64::MAX)),
             0 => Self::Block(ContentBlock { cid: c.cid()?, data: d.bytes().to_vec().into() }),
             _ => Self::Root { cid: c.cid()?, is_partial: root == PARTIAL },
         })

@@ -50,7 +50,7 @@ impl RemotePeer {
                 (Dialect::Notices, UploadMessage::Root { cid, is_partial: true }) => {
                     piece_of(&cid).map(UploadMessage::Block)
                 }
-                (Dialect::Notices, _) if roots > 1 => {
+                (Dialect::Notices, UploadMessage::Root { .. }) if roots > 1 => {
                     never_pinned(cluster_runtime::random()).map(UploadMessage::Block)
                 }
                 _ => None,

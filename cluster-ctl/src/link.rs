@@ -9,16 +9,16 @@ const MARKS: [char; 12] = [',', ';', '|', '"', '\'', '`', '<', '>', '(', ')', '[
 
 /// The content that a word names.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Link {
+pub(crate) struct Link {
     /// A CID as it was written, or a path if the peer has to resolve it.
-    pub(super) target: String,
+    pub(crate) target: String,
     /// The link's parameter `filename`, or empty.
-    pub(super) name: String,
+    pub(crate) name: String,
 }
 
 impl Link {
     /// Parses a text that is one CID, path or link, and nothing else.
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         if is_cid(text) {
             return Some(Self { target: text.to_owned(), name: String::new() });
         }
@@ -34,7 +34,7 @@ impl Link {
     }
 
     /// Returns all links in `text`.
-    pub(super) fn all_in(text: &str) -> Vec<Self> {
+    pub(crate) fn all_in(text: &str) -> Vec<Self> {
         let parse = |word: &str| {
             let word = word.trim_start_matches(|c: char| !c.is_alphanumeric() && c != '/');
             Self::parse(word.trim_end_matches(|c: char| !c.is_alphanumeric() && !"_-".contains(c)))
@@ -50,12 +50,12 @@ impl Link {
 }
 
 /// Returns whether `text` has a CID in any form, or what is left of a damaged one.
-pub(super) fn mentions_cid(text: &str) -> bool {
+pub(crate) fn mentions_cid(text: &str) -> bool {
     cid_like(text).next().is_some() || !Link::all_in(text).is_empty()
 }
 
 /// Returns the runs of letters and digits in `text` that are CIDs, or look like mistyped or shortened ones.
-pub(super) fn cid_like(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn cid_like(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|run| {
         let begins =
             |start: &str| run.get(..start.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(start));

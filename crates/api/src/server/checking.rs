@@ -1,0 +1,35 @@
+//! Finds out what would keep a server from starting, without starting it.
+
+use super::{api_name::ApiName, bind_error::BindError, config::ServerConfig, listener::Listener, tls::Tls};
+use rustix::fs::{Access, access};
+use std::{io, path::Path};
+
+impl ServerConfig {
+    /// Checks the certificate, the access log and the addresses, and changes nothing. TCP ports are not tried.
+    ///
+    /// # Errors
+    /// The one with which binding would fail.
+    pub fn check(&self, name: ApiName) -> Result<(), BindError> {
+        self.load_tls(name)?;
+        if let Some(path) = &self.log_file {
+            check_writable(path).map_err(|source| BindError::log(name, path.clone(), source))?;
+        }
+        self.listen.iter().try_for_each(|address| Listener::check(address, name.listen_setting()))
+    }
+
+    pub(super) fn load_tls(&self, name: ApiName) -> Result<Option<Tls>, BindError> {
+        let tls = self.tls.clone().map(|files| Tls::load(name, files)).transpose();
+        tls.map_err(|source| BindError::Tls { section: name.section(), source: Box::new(source) })
+    }
+}
+
+/// Fails unless the file at `path` could be written, or made.
+pub(super) fn check_writable(path: &Path) -> io::Result<()> {
+    let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    match path.metadata() {
+        Ok(found) if found.is_dir() => Err(io::ErrorKind::IsADirectory.into()),
+        Ok(_) => Ok(access(path, Access::WRITE_OK)?),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(access(folder, Access::WRITE_OK)?),
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,34 @@
+// Puts the health of the content into words.
+
+import { count, number } from "./format.js";
+
+/** @import { Health, Tone } from "./types.js" */
+
+/** @param {Health} health @returns {{tone: Tone, title: string, reason: string}} */
+export function judge({ safe, not_known, survives_losses, at_factor, below_factor, below_minimum, single_copy }) {
+  if (not_known && !below_minimum)
+    return { tone: "warn", title: "It is not known whether your content is safe", reason: `The cause: ${not_known}.` };
+  if (!safe) {
+    const reason = below_minimum
+      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum. New pins count until their content has arrived.`
+      : "See the problems below.";
+    return { tone: "bad", title: "Your content is not safe", reason };
+  }
+  const survives = survives_losses
+    ? `It survives the loss of ${count(survives_losses, "peer", "peers")}.`
+    : `It survives the loss of 0 peers: ${count(single_copy, "pin has", "pins have")} a single copy.`;
+  if (below_factor) {
+    const reason = `Every pin has its minimum, but ${count(below_factor, "pin is", "pins are")} below the replication factor. ${survives}`;
+    return { tone: "warn", title: "Your content is safe, but copies are missing", reason };
+  }
+  if (!at_factor)
+    return {
+      tone: "plain",
+      title: "Nothing is pinned yet",
+      reason: "Add files or pin a CID, and the cluster will keep copies of them.",
+    };
+  const reason = `${at_factor === 1 ? "The only pin has all its" : `All ${number(at_factor)} pins have all their`} copies. ${survives}`;
+  return survives_losses
+    ? { tone: "good", title: "Your content is safe", reason }
+    : { tone: "warn", title: "One lost peer can lose content", reason };
+}

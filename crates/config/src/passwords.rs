@@ -1,0 +1,56 @@
+//! The passwords of a peer's three APIs: each of them can change the pinset (reference/access.md#passwords).
+
+use crate::{secret_file, sections::Config};
+use cluster_core::Multiaddr;
+use multiaddr::Protocol;
+
+impl Config {
+    /// Gives all three APIs the users of `text`, which has the form of a `basic_auth_credentials_file`.
+    ///
+    /// # Errors
+    /// What is wrong with the text, without quoting it.
+    pub fn protect_apis(&mut self, text: &str) -> Result<(), String> {
+        let users = secret_file::passwords(text)?;
+        if users.is_empty() || users.values().any(|password| password.expose().is_empty()) {
+            return Err("expected lines of user:password, and no empty password".to_owned());
+        }
+        let apis = self.restapi.iter_mut().chain(&mut self.pinsvcapi);
+        let apis = apis.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
+        let proxy = self.ipfsproxy.iter_mut();
+        let proxy = proxy.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
+        for (credentials, file) in apis.chain(proxy) {
+            (*credentials, *file) = (Some(users.clone()), None);
+        }
+        Ok(())
+    }
+
+    /// Lists the sections of the APIs that have a password, or that have none. Unix sockets are left out, because their
+    /// mode guards them.
+    pub fn apis_with_password(&self, has_password: bool) -> Vec<String> {
+        let is_port = |address: &Multiaddr| !matches!(address.iter().next(), Some(Protocol::Unix(_)));
+        let apis = [("api.restapi", &self.restapi), ("api.pinsvcapi", &self.pinsvcapi)];
+        let apis = apis.into_iter().filter_map(|(section, api)| {
+            let api = api.as_ref()?;
+            let mut addresses = api.http_listen_multiaddress.iter().chain(&api.libp2p_listen_multiaddress);
+            addresses.any(is_port).then_some((section, &api.basic_auth_credentials))
+        });
+        let proxy = self.ipfsproxy.iter().filter(|proxy| proxy.listen_multiaddress.iter().any(is_port));
+        let all = apis.chain(proxy.map(|proxy| ("api.ipfsproxy", &proxy.basic_auth_credentials)));
+        all.filter(|(_, users)| users.is_some() == has_password)
+            .map(|(section, _)| section.to_owned())
+            .collect()
+    }
+
+    /// Returns a warning if some APIs have a password and others do not.
+    pub fn half_protected(&self) -> Option<String> {
+        let (protected, open) = (self.apis_with_password(true), self.apis_with_password(false));
+        (!protected.is_empty() && !open.is_empty()).then(|| {
+            format!(
+                "the password of {} does not guard {}, where pins can be removed too: set basic_auth_credentials \
+                 there as well, or remove the section",
+                protected.join(" and "),
+                open.join(" and ")
+            )
+        })
+    }
+}

@@ -1,0 +1,42 @@
+//! Asks the peers whether the content of pins is still there (reference/copies.md#restoring-pins).
+
+use super::Operator;
+use crate::inventory::{Inquiry, Root};
+use cluster_core::{
+    PeerId, Pin, PinKey,
+    pinset::{read, removed},
+    ports::{cluster_api::ApiError, operator_api::Presence},
+};
+use cluster_runtime::now;
+use futures_util::future::join_all;
+
+impl Operator {
+    pub(super) async fn ask_for_presence(&self, keys: Vec<PinKey>) -> Result<Vec<Presence>, ApiError> {
+        let pins = self.pinset.read(move |store| {
+            let view = store.snapshot()?;
+            let find = |key: &PinKey| -> Result<Pin, ApiError> {
+                let pinned = read::pin(&*view, key)?.map(|(pin, _)| pin);
+                let known = pinned.or(removed::get(&*view, key, now())?.map(|removed| removed.pin));
+                Ok(known.unwrap_or_else(|| Pin::new(key.cid())))
+            };
+            keys.iter().map(find).collect::<Result<Vec<_>, _>>()
+        });
+        let pins = pins.await?;
+        let (roster, roots) = (&self.roster, Vec::from_iter(pins.iter().map(Root::of)));
+        let ask =
+            async |peer| (peer, Inquiry::Presence(roots.clone()).put::<Vec<Presence>>(roster, peer).await);
+        let answers = join_all(roster.peers_to_call().into_iter().map(ask)).await;
+        let answers: Vec<(PeerId, Vec<Presence>)> =
+            answers.into_iter().filter_map(|(peer, answer)| Some((peer, answer.ok()??))).collect();
+        let mut everybody = roster.members();
+        everybody.extend(self.contact.writers().await.into_keys());
+        let is_silent =
+            |peer: &PeerId| roster.is_admitted(peer) && answers.iter().all(|(asked, _)| asked != peer);
+        let judge = |(place, pin): (usize, &Pin)| {
+            let holders = if pin.allocations.is_empty() { &everybody } else { &pin.allocations };
+            let least = if holders.iter().any(is_silent) { Presence::Unknown } else { Presence::Gone };
+            answers.iter().filter_map(|(_, answer)| answer.get(place).copied()).fold(least, Presence::max)
+        };
+        Ok(pins.iter().enumerate().map(judge).collect())
+    }
+}

@@ -1,0 +1,47 @@
+//! Counts the living copies of pins: those on running peers, each IPFS daemon once.
+
+use cluster_core::{PeerId, pinset::holder_sets::HolderSet, planner::Census};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The IPFS daemon of each running peer.
+pub(super) struct Living(pub(super) BTreeMap<PeerId, PeerId>);
+
+impl Living {
+    /// Returns the set that stands for pins on every peer.
+    pub(super) fn everywhere(&self) -> HolderSet {
+        HolderSet { peers: self.0.keys().copied().collect(), min: 1, max: self.0.len().max(1) }
+    }
+
+    /// Counts the copies of a pin, without those on the peers that are `lacking` it.
+    pub(super) fn copies(&self, set: &HolderSet, lacking: &[PeerId]) -> usize {
+        let holders = set.peers.iter().filter(|peer| !lacking.contains(peer));
+        BTreeSet::from_iter(holders.filter_map(|peer| self.0.get(peer))).len()
+    }
+
+    pub(super) fn count(
+        &self,
+        census: &mut Census,
+        pins: i64,
+        set: &HolderSet,
+        lacking: &[PeerId],
+        surplus: &[PeerId],
+    ) {
+        let (allocated, wanted) = (self.copies(set, lacking), set.peers.len().clamp(set.min, set.max));
+        let with_surplus = HolderSet { peers: [&set.peers, surplus].concat(), ..*set };
+        // Surplus copies beyond the factor are about to go.
+        let surplus = self.copies(&with_surplus, lacking).min(wanted).saturating_sub(allocated);
+        census.count(pins, (allocated, surplus), (set.min, wanted));
+    }
+
+    /// Moves one pin from among those that are complete on all their running holders.
+    pub(super) fn correct(
+        &self,
+        census: &mut Census,
+        set: &HolderSet,
+        lacking: &[PeerId],
+        surplus: &[PeerId],
+    ) {
+        self.count(census, -1, set, &[], &[]);
+        self.count(census, 1, set, lacking, surplus);
+    }
+}

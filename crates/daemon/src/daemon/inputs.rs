@@ -1,0 +1,67 @@
+//! Reads and checks what a start needs besides its stores and ports. A start and the doctor both use it.
+
+use super::{DaemonError, forgotten_file::ForgottenFile, listen, names};
+use cluster_api::ApiName;
+use cluster_config::Config;
+use cluster_core::{PeerId, ports::ContentSource};
+use cluster_kubo::TrustlessGateway;
+use cluster_names::DenylistFolders;
+use cluster_net::SwarmError;
+use multiaddr::Protocol;
+use std::{collections::BTreeSet, path::Path, sync::Arc};
+
+/// All that was read.
+pub(crate) struct Inputs {
+    pub(super) forgotten: (ForgottenFile, BTreeSet<PeerId>),
+    pub(crate) denylists: DenylistFolders,
+    pub(super) names: names::Stored,
+    /// The gateways outside the cluster.
+    pub(super) gateways: Vec<Arc<dyn ContentSource>>,
+}
+
+impl Inputs {
+    /// Changes nothing. Fails with all that is wrong.
+    pub(crate) fn read(base: &Path, config: &Config, id: PeerId) -> Result<Self, Vec<DaemonError>> {
+        let forgotten = ForgottenFile::open(base)
+            .map_err(|cause| DaemonError::Forgotten { path: ForgottenFile::path(base), cause });
+        let own = base.join(&config.cluster.denylist_folder);
+        let denylists = DenylistFolders::open(&own, DenylistFolders::of_kubo()).map_err(DaemonError::from);
+        let urls = config.embedded.iter().flat_map(|embedded| &embedded.gateways);
+        let gateways = urls.map(|url| Ok(Arc::new(TrustlessGateway::new(url.clone())?) as _));
+        let gateways = gateways.collect::<Result<_, _>>().map_err(DaemonError::Gateways);
+        let mut errors = check_listeners(base, config, id);
+        match (forgotten, denylists, names::Stored::read(config, base), gateways) {
+            (Ok(forgotten), Ok(denylists), Ok(names), Ok(gateways)) if errors.is_empty() => {
+                Ok(Self { forgotten, denylists, names, gateways })
+            }
+            (forgotten, denylists, names, gateways) => {
+                errors.extend(
+                    [forgotten.err(), denylists.err(), names.err(), gateways.err()].into_iter().flatten(),
+                );
+                Err(errors)
+            }
+        }
+    }
+}
+
+fn check_listeners(base: &Path, config: &Config, id: PeerId) -> Vec<DaemonError> {
+    let check = |api: &Option<_>, name| listen::server_config(api.as_ref()?, base).0.check(name).err();
+    let proxy = config
+        .ipfsproxy
+        .iter()
+        .find_map(|proxy| listen::proxy_config(proxy, base, config, id).0.check().err());
+    let gateway = config
+        .gateway
+        .iter()
+        .find_map(|api| listen::gateway_config(api, base).0.check(ApiName::Gateway).err());
+    let has_tcp =
+        config.cluster.listen_multiaddress.iter().flatten().any(|part| matches!(part, Protocol::Tcp(_)));
+    let errors = [
+        (!has_tcp).then(|| SwarmError::NoListenAddress.into()),
+        check(&config.pinsvcapi, ApiName::Pinning).map(DaemonError::BindPinning),
+        proxy.map(DaemonError::BindProxy),
+        gateway.map(DaemonError::BindGateway),
+        check(&config.restapi, ApiName::Rest).map(DaemonError::Bind),
+    ];
+    errors.into_iter().flatten().collect()
+}
