@@ -6,7 +6,7 @@ use cluster_client::{ClientError, ContactProblem, Host, TlsProblem};
 pub(crate) fn for_connection(error: &ClientError) -> Option<&'static str> {
     match error.tls_problem() {
         Some(TlsProblem::PlainHttp) => {
-            return Some(" (leave out --https; with --basic-auth add --force-http)");
+            return Some(" (leave out --https or write http://; with --basic-auth add --force-http)");
         }
         Some(problem) if problem.is_about_the_certificate() => {
             return Some(" (or add --no-check-certificate if you are sure that this address is the peer's)");
@@ -58,6 +58,14 @@ pub(crate) fn of_refusal(error: &ClientError) -> Option<&'static str> {
              and `health metrics freespace`",
         ),
         ClientError::Server(error) if matches!(error.code, 414 | 431) => Some(TOO_LONG),
+        ClientError::Server(error) if error.code == 413 && error.message.contains("65536") => Some(
+            "the name and the metadata are too large for one edit: set the keys in several, or pin with `pin add --from`",
+        ),
+        ClientError::Server(error)
+            if error.code == 405 || (error.code == 404 && error.message == "not found") =>
+        {
+            Some("this peer does not know the request: it may run Go IPFS Cluster, or an earlier release")
+        }
         ClientError::Request(error) if error.to_string() == "uri too long" => Some(TOO_LONG),
         _ => None,
     }

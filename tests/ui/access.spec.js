@@ -92,7 +92,8 @@ test("a token that may only pin gets only the view Add", async ({ page, peer }) 
 test("works behind a proxy that knows its users by a cookie", async ({ page, peer }) => {
   const proxy = createServer((asked, answer) => {
     if (asked.url === "/enter") return answer.writeHead(302, { "Set-Cookie": "user=ann", Location: "/" }).end();
-    if (asked.headers.cookie !== "user=ann") return answer.writeHead(403).end();
+    if (asked.url === "/login") return answer.end("Who are you?");
+    if (asked.headers.cookie !== "user=ann") return answer.writeHead(302, { Location: "/login" }).end();
     const passed = request(`${peer.url}${asked.url}`, { method: asked.method, headers: asked.headers }, (reply) =>
       reply.pipe(answer.writeHead(reply.statusCode ?? 502, reply.headers)),
     );
@@ -105,6 +106,9 @@ test("works behind a proxy that knows its users by a cookie", async ({ page, pee
     await page.getByLabel("Password").fill(PASSWORD);
     await page.keyboard.press("Enter");
     await expect(title(page)).toHaveText("Nothing is pinned yet");
+    await page.context().clearCookies();
+    await button(page, "Pause repairs").click();
+    await expect(page.getByRole("status").filter({ hasText: "Dismiss" })).toContainText("Reload the page");
   } finally {
     proxy.close().closeAllConnections();
   }

@@ -51,12 +51,21 @@ test("adds picked and dropped files and folders, and links to the gateway", asyn
   await page.unrouteAll();
   await page.getByLabel("Minimum copies").fill("5");
   await button(page, "Add and pin").click();
-  await expect(page.getByRole("status")).toContainText(/Nothing was added.*not enough peers for 5 copies: 1 can/);
+  await expect(page.getByRole("status")).toContainText(
+    /Nothing was added.*not enough peers for so many copies: 5 more.* 1 can/,
+  );
 });
 
 test("hidden files are left out and listed, and can be taken in", async ({ page, peer }, info) => {
   const site = info.outputPath("site");
-  for (const path of ["index.html", ".env", ".git/config", ".well-known/security.txt", "logs/.keep"]) {
+  for (const path of [
+    "index.html",
+    ".env",
+    ".git/config",
+    ".well-known/security.txt",
+    ".well-known/.key",
+    "logs/.keep",
+  ]) {
     mkdirSync(dirname(join(site, path)), { recursive: true });
     writeFileSync(join(site, path), path);
   }
@@ -65,9 +74,22 @@ test("hidden files are left out and listed, and can be taken in", async ({ page,
   await expect(page.getByRole("group", { name: "Hidden files" })).toContainText(/4 hidden.*site\/\.env.*site\/\.git/);
   await page.getByLabel("site/.well-known").check();
   const url = await addAs(page, "site");
-  const paths = ["index.html", ".well-known/security.txt", "logs/", ".env", ".git/config", "logs/.keep"];
+  const paths = [
+    "index.html",
+    ".well-known/security.txt",
+    "logs/",
+    ".env",
+    ".git/config",
+    "logs/.keep",
+    ".well-known/.key",
+  ];
   const codes = await Promise.all(paths.map(async (path) => (await fetch(`${url}/${path}`)).status));
-  expect(codes).toEqual([200, 200, 200, 404, 404, 404]);
+  expect(codes).toEqual([200, 200, 200, 404, 404, 404, 404]);
+
+  // As after selecting all that is in the folder.
+  await page.getByLabel("Choose files").setInputFiles([".env", "index.html"].map((name) => join(site, name)));
+  await expect(page.getByLabel(".env")).not.toBeChecked();
+  expect(await (await fetch(await addAs(page, "all"))).text()).toBe("index.html");
 });
 
 test("a file that is uploaded again keeps its options, and the link has the gateway's address", async ({

@@ -89,3 +89,18 @@ test("a figure leads to its pins, and a dead peer is retired in one task", async
   await button(page, "Done").click();
   await expect(row(page, "beta")).toBeHidden();
 });
+
+test("retiring warns of a pin on every peer that only the dead one has", async ({ page, cluster }) => {
+  const peer = await cluster.grow("alpha", undefined, { CLUSTER_EMBEDDED_STORAGEMAX: "64MiB" });
+  const roomy = await cluster.grow("beta");
+  const cid = await roomy.add("large", { local: "true" }, new Blob([randomBytes(60 << 20)]));
+  await signIn(page, peer, `pins/${cid}`);
+  await expect(row(page, "alpha").first()).toContainText("no space");
+  await roomy.kill();
+  await link(page, "Peers").click();
+  await row(page, "beta").getByRole("button", { name: "Retire" }).click();
+  await expect(button(page, "Remove it anyway")).toBeVisible();
+  await expect(button(page, "Remove peer")).toBeHidden();
+  await link(page, "1 pin has no copy on any running peer.").click();
+  await expect(row(page, "large")).toContainText("0 of");
+});

@@ -14,7 +14,7 @@ const MAX_LISTED: usize = 20;
 
 /// What is about to be added.
 pub(crate) struct Survey {
-    /// Its size in bytes; `None` if that is not known beforehand, as for standard input.
+    /// Its size in bytes; `None` if that is not known beforehand, as for a pipe.
     pub(crate) total: Option<u64>,
     /// What the user may have expected to be added, and is not.
     pub(crate) notes: Vec<String>,
@@ -29,7 +29,7 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey
     let mut hidden = Hidden::default();
     for source in sources {
         let Source::Disk { path, .. } = source else {
-            total = None;
+            total = total.zip(size_of_stream(source)).map(|(total, size)| total + size);
             continue;
         };
         if let Ok(target) = path.read_link() {
@@ -59,6 +59,16 @@ pub(crate) fn survey(sources: &[Source], selection: &Selection) -> Result<Survey
             ))
         }
     }
+}
+
+/// A stream has a size if it comes from a file, as in `add - < file`.
+fn size_of_stream(source: &Source) -> Option<u64> {
+    let found = match source {
+        Source::Stdin { .. } => Path::new("/dev/stdin").metadata(),
+        Source::Stream { path, .. } => path.metadata(),
+        Source::Disk { .. } | Source::Web { .. } => return None,
+    };
+    found.ok().filter(|found| found.is_file()).map(|found| found.len())
 }
 
 /// The hidden entries that are left out. Of those with one name, only the first is named.

@@ -3,6 +3,7 @@
 use crate::{failure::Failure, link::Link};
 use cluster_client::{
     Cid, IpfsPath,
+    api_types::core::pasted::bare,
     go_duration::{self, DurationError},
 };
 use std::time::Duration;
@@ -18,13 +19,19 @@ pub(super) fn parse_duration(doing: &'static str, text: &str) -> Result<Duration
 
 /// Parses a CID, or a link that is no more than one.
 pub(super) fn parse_cid(text: &str) -> Result<Cid, Failure> {
-    let of_link = || cluster_client::parse_cid(&Link::parse(text.trim())?.target).ok();
+    let of_link = || cluster_client::parse_cid(&target_of(text)?).ok();
     cluster_client::parse_cid(text).or_else(|e| of_link().ok_or_else(|| Failure::client("parsing cid", e)))
 }
 
 /// Parses a path such as `/ipfs/<CID>/…`, one without `/ipfs/` before it, or a link.
 pub(super) fn parse_path(text: &str) -> Result<IpfsPath, Failure> {
     let parse = |text: &str| IpfsPath::parse(text).or_else(|_| IpfsPath::parse(&format!("/ipfs/{text}")));
-    let of_link = || parse(&Link::parse(text.trim())?.target).ok();
+    let of_link = || parse(&target_of(text)?).ok();
     parse(text).or_else(|e| of_link().ok_or_else(|| Failure::client("parsing path", e)))
+}
+
+/// Mail and chat put marks around a link.
+fn target_of(link: &str) -> Option<String> {
+    let link = bare(link);
+    Some(Link::parse(link.strip_prefix('<').and_then(|link| link.strip_suffix('>')).unwrap_or(link))?.target)
 }

@@ -57,7 +57,11 @@ async fn a_folder_is_sent_as_it_is_on_the_disk() {
     let base = format!("--host {} add -r {}", server.host, path.display());
     let run = run(&base).await;
     assert_eq!((run.code, run.out), (0, format!("added {OTHER} d/a\nadded {CID} d\n")), "{}", run.err);
-    assert!(run.err.starts_with(&format!("hidden, and left out: {}/.hidden. ", path.display())), "{run:?}");
+    assert!(
+        run.err.starts_with(&format!("hidden, and left out: {}/.hidden. ", path.display())),
+        "{}",
+        run.err
+    );
     let request = server.requests().remove(1);
     assert!(request.starts_with("POST /add?mode=recursive --"), "{request}");
     let all = ["d x-directory", "d%2Fa one", "d%2Fb.log two", "d%2Fempty x-directory", "d%2Flink symlink a"];

@@ -1,8 +1,9 @@
 //! The passwords of a peer's three APIs: each of them can change the pinset (reference/access.md#passwords).
 
 use crate::{secret_file, sections::Config};
-use cluster_core::Multiaddr;
+use cluster_core::{Multiaddr, pasted::unquoted};
 use multiaddr::Protocol;
+use std::collections::BTreeSet;
 
 impl Config {
     /// Gives all three APIs the users of `text`, which has the form of a `basic_auth_credentials_file`.
@@ -13,6 +14,9 @@ impl Config {
         let users = secret_file::passwords(text)?;
         if users.is_empty() || users.values().any(|password| password.expose().is_empty()) {
             return Err("expected lines of user:password, and no empty password".to_owned());
+        }
+        if !text.trim_start().starts_with('{') {
+            check_lines(text)?;
         }
         let apis = self.restapi.iter_mut().chain(&mut self.pinsvcapi);
         let apis = apis.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
@@ -52,5 +56,63 @@ impl Config {
                 open.join(" and ")
             )
         })
+    }
+}
+
+/// Refuses the lines that would give a login which nobody has meant.
+fn check_lines(text: &str) -> Result<(), String> {
+    let mut users = BTreeSet::new();
+    for (number, line) in secret_file::password_lines(text) {
+        let (user, password) = line.split_once(':').unwrap_or_default();
+        let doubts = [
+            (
+                user.is_empty() || user != user.trim() || password != password.trim(),
+                "a blank around the user or the password",
+            ),
+            (unquoted(line).is_some(), "quotes around it"),
+            (
+                ["$apr1$", "$2a$", "$2y$", "$5$", "$6$", "{SHA}"]
+                    .iter()
+                    .any(|hash| password.starts_with(hash)),
+                "a hash for a password",
+            ),
+            (password.split_once(',').is_some_and(|(_, rest)| rest.contains(':')), "several users"),
+            (!users.insert(user), "the user of an earlier line"),
+        ];
+        if let Some((_, doubt)) = doubts.iter().find(|(is_so, _)| *is_so) {
+            return Err(format!(
+                "line {} seems to have {doubt}. Write one user:password on each line, or JSON such as {{\"user\": \"password\"}}",
+                number + 1
+            ));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Config, Environment};
+
+    #[test]
+    fn no_line_becomes_a_login_by_mistake() {
+        let users = |text: &str| {
+            let mut config = Config::initial("/nowhere".as_ref(), &Environment::default()).unwrap();
+            config.protect_apis(text).ok()?;
+            Some(Vec::from_iter(config.ipfsproxy?.basic_auth_credentials?.into_keys()).join(","))
+        };
+        assert_eq!(users("# admin: ask Ann\r#old:word\rann:a b\rbob:c:d\r").unwrap(), "ann,bob");
+        assert_eq!(users(r#"{"ann": "a,b:c "}"#).unwrap(), "ann");
+        for text in [
+            "ann:word \n",
+            "user: ann",
+            "\"ann:word\"",
+            "ann:$apr1$x",
+            "ann:a,bob:b",
+            "ann:a\nann:b",
+            "ann:",
+            "# ann:a",
+        ] {
+            assert_eq!(users(text), None, "{text}");
+        }
     }
 }

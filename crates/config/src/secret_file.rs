@@ -65,12 +65,17 @@ pub(crate) fn passwords(text: &str) -> Result<BTreeMap<String, SecretText>, Stri
             wrong(format!("no valid JSON table of texts, on its line {}", error.line()), expected)
         });
     }
-    let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
     let user = |(number, line)| match pair(line) {
         Some((user, password)) => Ok((user.to_owned(), SecretText::new(password))),
         None => Err(wrong(format!("no user:password on its line {}", number + 1), expected)),
     };
-    lines.map(user).collect()
+    password_lines(text).map(user).collect()
+}
+
+/// Returns the lines that are neither blank nor comments, with their numbers from 0.
+pub(crate) fn password_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let lines = text.lines().flat_map(|line| line.split('\r')).enumerate();
+    lines.filter(|(_, line)| !line.trim().is_empty() && !line.trim_start().starts_with('#'))
 }
 
 /// Splits `name:value`. Returns `None` if there is no colon, or if either side is quoted, since it is unclear whether

@@ -1,5 +1,6 @@
 //! An IPFS daemon or embedded node, together with the fetching of the blocks that it cannot get by itself.
 
+mod oversize;
 mod strangers;
 
 pub use strangers::Strangers;
@@ -48,6 +49,7 @@ pub struct FetchingConnector {
     strangers: Option<Strangers>,
     /// `None` with Kubo.
     small: Option<SmallPins>,
+    measured: oversize::Measured,
 }
 
 enum Kind {
@@ -69,6 +71,7 @@ impl FetchingConnector {
             pieces,
             strangers: None,
             small: None,
+            measured: Arc::default(),
         }
     }
 
@@ -88,7 +91,19 @@ impl FetchingConnector {
             kind: Kind::Node(pin_timeout),
             pieces,
             strangers: None,
+            measured: Arc::default(),
         }
+    }
+
+    /// Stores the missing blocks of a pin on the node.
+    async fn store_missing(
+        &self,
+        root: Cid,
+        blocks: BoxStream<'static, ContentBlock>,
+        progress: &Progress,
+    ) -> Result<(), IpfsError> {
+        let Some(blocks) = self.unless_too_large(root, blocks, progress).await? else { return Ok(()) };
+        self.inner.put_blocks(progress.counting(blocks)).await
     }
 
     fn missing(&self, request: &PinRequest) -> Missing {
@@ -123,7 +138,7 @@ impl FetchingConnector {
                 ended => return ended,
             };
             match self.missing(&request).with_patience(limit).fetch().await {
-                Some(blocks) => self.inner.put_blocks(progress.counting(blocks)).await?,
+                Some(blocks) => self.store_missing(request.cid, blocks, &progress).await?,
                 None => self.await_block(cid, limit).await?,
             }
         }

@@ -22,6 +22,7 @@ use cluster_runtime::{PRIVATE, make_private_folder, replace_file};
 use rand::{TryRngCore, rngs::OsRng};
 use std::{
     fmt::Write,
+    io::IsTerminal,
     path::{Path, PathBuf},
 };
 use zeroize::Zeroizing;
@@ -71,6 +72,14 @@ pub fn init(
 ) -> Result<Option<(Config, Identity, ExecutionLock)>, InitError> {
     if options.public && options.ipfs != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
+    }
+    let is_piped = |path: Option<&Path>| path == Some(Path::new("-")) && !std::io::stdin().is_terminal();
+    if is_piped(options.credentials_file.as_deref())
+        && is_piped(options.join.as_ref().map(|word| word.0.as_ref()))
+    {
+        return Err(InitError::Credentials(
+            "--join reads standard input too: name a file for one of them".to_owned(),
+        ));
     }
     let invitation = options.join.as_ref().map(JoinArgument::read).transpose()?;
     let credentials = options.credentials_file.as_deref().map(read_credentials).transpose()?;

@@ -42,5 +42,15 @@ fn an_upload_that_cannot_fit_evicts_nothing_on_any_node() {
         let error = add(&first, mebibytes, &[]).unwrap_err();
         assert!(error.to_string().contains("no space for more content"), "{error}");
     }
-    assert!([&first, &second].iter().all(|peer| peer.own_blocks(&cid).unwrap() == blocks));
+    // A roomy node takes it, and the small ones are then to fetch it.
+    let roomy = first.add_peer(Holder::Node, &[]).unwrap();
+    let large = add(&roomy, 70, &["-Q", "--local"]).unwrap();
+    for peer in [&first, &second] {
+        peer.until_status(&large, "the whole node takes only").unwrap();
+        assert!(peer.own_blocks(&cid).unwrap() == blocks);
+    }
+    // This one only states that it is as large.
+    let zeros = roomy.path("zeros");
+    std::fs::File::create(&zeros).unwrap().set_len(70 << 20).unwrap();
+    first.until_pinned(&roomy.add(&zeros, &[]).unwrap()).unwrap();
 }

@@ -77,7 +77,7 @@ fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
     if let Err(ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere) = factors.policy() {
         let (min, max) = (factors.min, factors.max);
         return Err(bad_request(format!(
-            "the replication factors {min} and {max} are no minimum and maximum: give both"
+            "the pin would have a minimum of {min} copies and a maximum of {max}: give both factors"
         )));
     }
     // The holders are then chosen as for any CID that is pinned again.

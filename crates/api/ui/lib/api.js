@@ -20,13 +20,16 @@ export const hasCode = (error, code) => error instanceof ApiError && error.code 
 
 export const noAnswer = () => new ApiError(0, "The peer does not answer.");
 
+/** The API redirects none of the page's requests, so this comes from a proxy. What it leads to is no answer. */
+export const redirected = () => new ApiError(0, "The request was led elsewhere, perhaps to sign in. Reload the page.");
+
 /** @param {number} code @param {string} body */
 export function errorFrom(code, body) {
   if (code === 414 || code === 431) return new ApiError(code, "The name is too long for the address of a request.");
   try {
     const { message } = JSON.parse(body);
     const [, needed, there] = message.match(/not enough peers.*at least: (\d+).*candidates: (\d+)/) ?? [];
-    const lack = `There are not enough peers for ${needed} copies: ${there} can take one. Lower the minimum, or add a peer.`;
+    const lack = `There are not enough peers for so many copies: ${needed} more would be needed, and ${there} can take one. Lower the minimum, or add a peer.`;
     return new ApiError(code, needed ? lack : message);
   } catch {
     return new ApiError(code, `The server answered with status ${code}.`);
@@ -64,8 +67,10 @@ export async function request(method, path, { query, headers, body, signal } = {
     headers: { ...commonHeaders(), ...headers },
     // A proxy in front of the API may know the user by a cookie, a password or a certificate.
     credentials: "same-origin",
+    redirect: "manual",
     cache: "no-store",
   }).catch(() => Promise.reject(noAnswer()));
+  if (response.type === "opaqueredirect") throw redirected();
   if (response.status === 401) dispatchEvent(new Event("unauthorized"));
   if (!response.ok) throw errorFrom(response.status, await response.text());
   return response;

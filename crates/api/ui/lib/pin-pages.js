@@ -4,7 +4,7 @@ import { hasCode, list, object } from "./api.js";
 import { looksLikeCid } from "./format.js";
 
 /** @import { Pin, PinStatus } from "./types.js" */
-/** @typedef {{cid: string, name: string, created: string}} Row */
+/** @typedef {{cid: string, name: string, created: string, least: number}} Row */
 
 /** The figures of the overview. Each is also a filter. */
 export const FIGURES = {
@@ -24,7 +24,9 @@ const SEARCH_MS = 1000;
 function rowOf(pin) {
   const { cid, name } = pin;
   // A filtered status has only the peers that match, so it cannot tell how many copies there are.
-  return { cid, name, created: "peer_map" in pin ? pin.created : pin.timestamp };
+  return "peer_map" in pin
+    ? { cid, name, created: pin.created, least: 0 }
+    : { cid, name, created: pin.timestamp, least: pin.replication_factor_min };
 }
 
 /**

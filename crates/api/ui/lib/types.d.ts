@@ -61,6 +61,7 @@ export interface Member {
   version: string;
   error: string;
   ipfs?: { error?: string };
+  raft?: { members: { peer: string; role: string }[] };
 }
 export interface PeerContent {
   peer: string;

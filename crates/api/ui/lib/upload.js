@@ -1,6 +1,6 @@
 // Collects the files that a user picks or drops, and sends them to POST /add.
 
-import { ApiError, commonHeaders, errorFrom, noAnswer, urlOf } from "./api.js";
+import { ApiError, commonHeaders, errorFrom, noAnswer, redirected, urlOf } from "./api.js";
 
 /** @import { Added, Query } from "./types.js" */
 /** @typedef {{path: string, content: Blob}} Entry */
@@ -39,24 +39,30 @@ export async function droppedEntries(drop) {
 }
 
 /**
- * The hidden file or folder that `path` is, or lies in; empty if there is none. What the user has picked by itself is
- * not hidden. @param {string} path
+ * For each entry, the hidden folders that it lies in, and itself if it is hidden. What the user has picked alone is not
+ * hidden. @param {Entry[]} entries
  */
-const hiddenPart = (path) => path.match(/^.+?\/\.[^/]*/s)?.[0] ?? "";
+function hiddenParts(entries) {
+  const isAlone = rootsOf(entries).length === 1;
+  return entries.map(({ path }) =>
+    [...path.matchAll(/(^|\/)\.[^/]*/g)]
+      .filter(({ index }) => index || !isAlone)
+      .map((part) => path.slice(0, part.index + part[0].length)),
+  );
+}
 
-/** The outermost hidden files and folders. @param {Entry[]} entries */
-export const hiddenIn = (entries) => [...new Set(entries.map(({ path }) => hiddenPart(path)))].filter(Boolean).sort();
-
-/** Leaves out what is hidden and not among `taken`. @param {Entry[]} entries @param {string[]} taken */
-export function without(entries, taken) {
-  const wanted = new Set(["", ...taken]);
-  const kept = entries.filter(({ path }) => wanted.has(hiddenPart(path)));
+/** Splits off what is hidden and not among `taken`. @param {Entry[]} entries @param {string[]} taken */
+export function select(entries, taken) {
+  const [parts, wanted] = [hiddenParts(entries), new Set(taken)];
+  const barriers = parts.map((hidden) => hidden.find((part) => !wanted.has(part)));
+  const kept = entries.filter((_, at) => !barriers[at]);
+  const left = [...new Set(barriers.flatMap((barrier) => barrier ?? []))];
   // A folder that has only hidden entries stays, as with cluster-ctl.
-  const emptied = new Set(hiddenIn(entries).map(folderOf));
+  const emptied = new Set(left.map(folderOf).filter(Boolean));
   for (const path of [...kept.map(({ path }) => path), ...emptied]) {
     for (let folder = folderOf(path); folder; folder = folderOf(folder)) emptied.delete(folder);
   }
-  return [...kept, ...[...emptied].map(emptyFolder)];
+  return { entries: [...kept, ...[...emptied].map(emptyFolder)], left, hidden: [...new Set(parts.flat())] };
 }
 
 /** The names of the outermost files and folders. @param {Entry[]} entries */
@@ -88,8 +94,11 @@ export function upload(entries, options, onProgress, signal) {
     xhr.open("POST", urlOf("add", query));
     for (const [name, value] of Object.entries(commonHeaders())) xhr.setRequestHeader(name, value);
     xhr.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    xhr.onload = () =>
-      xhr.status === 200 ? resolve(xhr.responseText) : reject(errorFrom(xhr.status, xhr.responseText));
+    xhr.onload = () => {
+      if (!new URL(xhr.responseURL).pathname.endsWith("/add")) reject(redirected());
+      else if (xhr.status === 200) resolve(xhr.responseText);
+      else reject(errorFrom(xhr.status, xhr.responseText));
+    };
     xhr.onerror = () => reject(noAnswer());
     xhr.onabort = () => reject(new ApiError(0, "The upload was cancelled."));
     signal.addEventListener("abort", () => xhr.abort());

@@ -5,12 +5,21 @@ import { count, number } from "./format.js";
 /** @import { Health, Tone } from "./types.js" */
 
 /** @param {Health} health @returns {{tone: Tone, title: string, reason: string}} */
-export function judge({ safe, not_known, survives_losses, at_factor, below_factor, below_minimum, single_copy }) {
+export function judge({
+  safe,
+  not_known,
+  survives_losses,
+  at_factor,
+  below_factor,
+  below_minimum,
+  single_copy,
+  no_copy,
+}) {
   if (not_known && !below_minimum)
     return { tone: "warn", title: "It is not known whether your content is safe", reason: `The cause: ${not_known}.` };
   if (!safe) {
     const reason = below_minimum
-      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum. New pins count until their content has arrived.`
+      ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum${no_copy ? `, and ${count(no_copy, "has", "have")} none at all` : ""}. New pins count until their content has arrived.`
       : "See the problems below.";
     return { tone: "bad", title: "Your content is not safe", reason };
   }

@@ -29,9 +29,9 @@ export function choice(label, select, options) {
 
 /**
  * Shows why `onSubmit` failed, and keeps what was typed.
- * @param {{submit: string, onSubmit: (values: Values) => Promise<unknown>, onCancel?: () => void, children?: Children}} props
+ * @param {{submit: string, onSubmit: (values: Values) => Promise<unknown>, onCancel?: () => void, kind?: string, children?: Children}} props
  */
-export function Form({ submit, onSubmit, onCancel, children }) {
+export function Form({ submit, onSubmit, onCancel, kind = "primary", children }) {
   const [state, setState] = useState(/** @type {{busy?: boolean, error?: Error}} */ ({}));
   /** @param {Event} event */
   function send(event) {
@@ -45,7 +45,7 @@ export function Form({ submit, onSubmit, onCancel, children }) {
     );
   }
   const cancel = onCancel && h("button", { type: "button", onClick: onCancel }, "Cancel");
-  const confirm = h("button", { type: "submit", class: "primary", "aria-disabled": state.busy }, submit);
+  const confirm = h("button", { type: "submit", class: kind, "aria-disabled": state.busy }, submit);
   return h(
     "form",
     { class: "stack", onSubmit: send },

@@ -3,7 +3,7 @@
 import { object } from "../lib/api.js";
 import { useApp } from "../lib/context.js";
 import { bytes, count, factors } from "../lib/format.js";
-import { droppedEntries, hiddenIn, pickedEntries, rootsOf, sizeOf, upload, without } from "../lib/upload.js";
+import { droppedEntries, pickedEntries, rootsOf, select, sizeOf, upload } from "../lib/upload.js";
 import { Copyable, card, foreign, heading, hint, icon, warning } from "../parts/basics.js";
 import { GatewayLink } from "../parts/cluster.js";
 import { Form } from "../parts/forms.js";
@@ -48,8 +48,8 @@ function DropZone({ onEntries }) {
   );
 }
 
-/** @param {{hidden: string[], taken: string[], onChange: (taken: string[]) => void}} props */
-function HiddenFiles({ hidden, taken, onChange }) {
+/** @param {{hidden: string[], left: string[], taken: string[], onChange: (taken: string[]) => void}} props */
+function HiddenFiles({ hidden, left, taken, onChange }) {
   /** @param {Children} label @param {string[]} paths */
   function box(label, paths) {
     const checked = paths.every((path) => taken.includes(path));
@@ -57,24 +57,27 @@ function HiddenFiles({ hidden, taken, onChange }) {
       onChange(checked ? taken.filter((path) => !paths.includes(path)) : [...new Set([...taken, ...paths])]);
     return h(
       "label",
-      { class: "check" },
+      { class: "check", key: paths.join() },
       h("input", { type: "checkbox", checked, onChange: toggle }),
       h("span", null, label),
     );
   }
-  const left = count(hidden.length - taken.length, "hidden file or folder is", "hidden files or folders are");
+  const listed = [...left, ...taken].sort();
+  const amount = count(left.length, "hidden file or folder is", "hidden files or folders are");
   return h(
     "div",
     { class: "stack", role: "group", "aria-label": "Hidden files" },
     warning(
-      `${left} left out. They often hold secrets. Tick those that you want to add, such as .well-known of a website.`,
+      left.length
+        ? `${amount} left out, because such files often hold secrets. Tick those that you want to add, such as .well-known of a website.`
+        : "All hidden files are added. Make sure that they hold no secrets.",
     ),
     h(
       "div",
       { class: "hidden-files stack" },
       hidden.length > 1 && box(h("strong", null, "Add all of them"), hidden),
-      hidden.slice(0, MOST_HIDDEN).map((path) => box(foreign(path), [path])),
-      hidden.length > MOST_HIDDEN && hint(`And ${count(hidden.length - MOST_HIDDEN, "other")}.`),
+      listed.slice(0, MOST_HIDDEN).map((path) => box(foreign(path), [path])),
+      listed.length > MOST_HIDDEN && hint(`And ${count(listed.length - MOST_HIDDEN, "other")}.`),
     ),
   );
 }
@@ -102,8 +105,7 @@ async function editKept(cid, edit) {
 function Upload({ picked, onEnd }) {
   const { notify } = useApp();
   const [taken, setTaken] = useState(/** @type {string[]} */ ([]));
-  const hidden = useMemo(() => hiddenIn(picked), [picked]);
-  const entries = useMemo(() => without(picked, taken), [picked, taken]);
+  const { entries, hidden, left } = useMemo(() => select(picked, taken), [picked, taken]);
   const [share, setShare] = useState(/** @type {number | undefined} */ (undefined));
   const stop = useRef(new AbortController());
   const sending = share !== undefined;
@@ -120,6 +122,7 @@ function Upload({ picked, onEnd }) {
   const offered = (roots.length === 1 && roots[0]) || "";
   /** @param {import("../parts/forms.js").Values} value */
   async function onSubmit(value) {
+    if (!entries.length) throw new Error("All files are hidden. Tick those that you want to add.");
     setShare(0);
     try {
       const { cid, kept } = await upload(entries, optionsFrom(value), setShare, stop.current.signal);
@@ -159,7 +162,7 @@ function Upload({ picked, onEnd }) {
       Form,
       { submit: "Add and pin", onSubmit, onCancel },
       optionFields(undefined, offered),
-      hidden.length > 0 && !sending && h(HiddenFiles, { hidden, taken, onChange: setTaken }),
+      hidden.length > 0 && !sending && h(HiddenFiles, { hidden, left, taken, onChange: setTaken }),
       progress,
     ),
   );

@@ -44,7 +44,7 @@ function figures(health) {
     h(
       "div",
       { class: health[filter] ? tone : "plain" },
-      h("dt", null, h("a", { href: linkTo("pins", { filter }) }, FIGURES[filter])),
+      h("dt", null, health[filter] ? h("a", { href: linkTo("pins", { filter }) }, FIGURES[filter]) : FIGURES[filter]),
       h("dd", null, number(health[filter])),
     ),
   );

@@ -87,7 +87,9 @@ export function Peers() {
       Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
       State: (peer) => {
         const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
-        return [peerBadge(peer), error && h("p", { class: "detail" }, foreign(error))];
+        // Why a dial has failed takes many lines.
+        const short = memberOf(peer)?.error ? "It does not answer." : error;
+        return [peerBadge(peer), short && h("p", { class: "detail", title: error }, foreign(short))];
       },
       Version: (peer) => memberOf(peer)?.version || "–",
       Pins: ({ pins }) => (Number.isNaN(pins) ? "–" : number(pins)),

@@ -39,7 +39,7 @@ function PinTable({ rows }) {
       Name: pinLink,
       CID: ({ cid }) => identifier(cid),
       Status: ({ summary }) => badge(summary?.state ?? { label: "Asking…", tone: "plain" }),
-      Copies: ({ summary }) => (summary ? `${summary.held} of ${summary.wanted}` : "–"),
+      Copies: ({ summary, least }) => (summary ? `${summary.held} of ${Math.max(summary.wanted, least)}` : "–"),
       Changed: ({ created }) => when(created),
     }),
   );

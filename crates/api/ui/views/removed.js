@@ -57,8 +57,8 @@ export function RemovedPins() {
   const [since, setSince] = useState("");
   const removed = useLoad(since, tick, (signal) => list("removed", { query: { since }, signal }, MOST));
   const cids = (removed.data?.items ?? []).map(({ pin }) => pin.cid);
-  // The peers walk through all blocks for this, so it is read again only when the list has changed.
-  const presence = useLoad(cids.join(), 0, (signal) => readPresence(cids, signal));
+  // The peers walk through all blocks for this, so it is read again less often than the list.
+  const presence = useLoad(cids.join(), Math.floor(tick / 3), (signal) => readPresence(cids, signal));
   /** @param {Removed} removed */
   const content = ({ pin }) =>
     presence.data || presence.error ? badge(CONTENT[presence.data?.get(pin.cid) ?? "unknown"]) : "…";
@@ -79,7 +79,7 @@ export function RemovedPins() {
           CID: ({ pin }) => identifier(pin.cid),
           Content: content,
           Unpinned: ({ removed_at }) => when(removed_at),
-          "Last chance": ({ restorable_until }) => when(restorable_until),
+          Ends: ({ restorable_until }) => when(restorable_until),
           ...(may("pin") && { Actions: ({ pin }) => h(RestoreButton, { cid: pin.cid }) }),
         },
       ),

@@ -73,7 +73,7 @@ impl Node {
             };
             let (turn, upload) = (self.turn_to_collect().await, upload.clone());
             let room = self.run(turn, move |store, cancel| {
-                store.check_rest(&upload, need, cancel).and_then(|()| store.make_room(need, cancel))
+                store.check_rest(upload.forecast(), need, cancel).and_then(|()| store.make_room(need, cancel))
             });
             match room.await {
                 // Another upload may be first to take the room.

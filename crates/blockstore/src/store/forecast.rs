@@ -4,7 +4,7 @@
 //! The size alone does not tell, because blocks that are stored already need no room. So the rest is taken to have as many
 //! new blocks as the part that has arrived.
 
-use super::{BlockStore, Cancel, Result, space::Need, uploads::Upload};
+use super::{BlockStore, Cancel, Result, space::Need};
 use cluster_core::ports::ipfs_connector::IpfsError;
 
 /// While nothing has to go for an upload, it may store this much before it is judged by its size.
@@ -12,9 +12,9 @@ const SAMPLE: u64 = 64 << 20;
 
 /// The bytes of an upload.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Forecast {
+pub(crate) struct Forecast {
     /// What the client has announced.
-    total: Option<u64>,
+    pub(super) total: Option<u64>,
     arrived: u64,
     /// Of those that have arrived, the ones that were not stored yet.
     new: u64,
@@ -33,23 +33,15 @@ impl Forecast {
     }
 }
 
-impl Upload {
-    pub(crate) fn expect(&self, total: u64) {
-        self.forecast.lock().total = Some(total);
-    }
-}
-
 impl BlockStore {
-    /// Fails if the rest of `upload` is larger than the whole node.
-    pub(super) fn check_size(&self, upload: &Upload) -> Result<()> {
-        let forecast = *upload.forecast.lock();
+    /// Fails if the rest of an upload is larger than the whole node.
+    pub(super) fn check_size(&self, forecast: Forecast) -> Result<()> {
         let Some(needed) = forecast.rest().filter(|_| forecast.new >= SAMPLE) else { return Ok(()) };
         if needed > self.space.used_and_limit()?.1 { self.check_room(needed) } else { Ok(()) }
     }
 
     /// Fails unless collecting garbage would make room for a batch and for the rest of its upload.
-    pub(crate) fn check_rest(&self, upload: &Upload, batch: Need, cancel: &Cancel) -> Result<()> {
-        let mut forecast = *upload.forecast.lock();
+    pub(crate) fn check_rest(&self, mut forecast: Forecast, batch: Need, cancel: &Cancel) -> Result<()> {
         forecast.add(batch);
         let Some(rest) = forecast.rest() else { return Ok(()) };
         // The latest unpins count as garbage only after this.

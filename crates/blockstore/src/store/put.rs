@@ -15,7 +15,7 @@ impl BlockStore {
     pub(crate) fn put(&self, upload: &Upload, blocks: &[ContentBlock]) -> Result<Option<Need>> {
         verify(blocks)?;
         self.check_folder()?;
-        self.check_size(upload)?;
+        self.check_size(upload.forecast())?;
         let mut seen = HashSet::new();
         let stored = blocks
             .iter()

@@ -60,6 +60,14 @@ impl Uploads {
 }
 
 impl Upload {
+    pub(crate) fn expect(&self, total: u64) {
+        self.forecast.lock().total = Some(total);
+    }
+
+    pub(crate) fn forecast(&self) -> Forecast {
+        *self.forecast.lock()
+    }
+
     /// Returns the rows that protect the blocks with `keys`.
     pub(super) fn rows_of_batch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> Batch {
         let mut batch = self.own_row(&[]);

@@ -71,7 +71,15 @@ impl FetchingConnector {
         let sources =
             session.map_or_else(|| self.sources.clone(), |session| self.sources.and(session).into());
         let (inner, pieces) = (self.inner.clone(), CarPieces::new(self.inner.clone()));
-        Self { inner, sources, kind: Kind::Node(limit), pieces, strangers: None, small: None }
+        Self {
+            inner,
+            sources,
+            kind: Kind::Node(limit),
+            pieces,
+            strangers: None,
+            small: None,
+            measured: self.measured.clone(),
+        }
     }
 
     /// Pins from the cluster for as long as an earlier holder brings blocks into it, and then from everybody.
@@ -92,7 +100,7 @@ impl FetchingConnector {
             }
             // The other holder may have fetched other blocks than the one that was awaited.
             let Some(blocks) = self.missing(&request).with_patience(wait).fetch().await else { break };
-            self.inner.put_blocks(progress.counting(blocks)).await?;
+            self.store_missing(request.cid, blocks, &progress).await?;
         }
         self.reaching(&request.origins, limit).pin_on_node(request, progress, limit).await
     }

@@ -123,12 +123,24 @@ pub enum IpfsError {
     /// The rest of an upload cannot fit, even if all garbage is collected.
     #[error(
         "no space for more content: the upload needs about {needed} more bytes, and the node has room for {room}. Unpin \
-         content, raise ipfs_connector.embedded.storage_max, or free space on the disk"
+         content, raise ipfs_connector.embedded.storage_max, or free space on the disk. A file that repeats itself, as \
+         disk images do, may fit anyway: add it through a pipe, whose size is not judged"
     )]
     TooLarge {
         /// Bytes that are still to be stored.
         needed: u64,
         /// Bytes that are free, or garbage.
+        room: u64,
+    },
+    /// A pin would not fit even into the empty node.
+    #[error(
+        "no space for more content: the pin has about {stated} bytes, and the whole node takes only {room}. Raise \
+         ipfs_connector.embedded.storage_max, or give the pin other holders"
+    )]
+    LargerThanNode {
+        /// The size that its root states.
+        stated: u64,
+        /// Bytes that the node may store.
         room: u64,
     },
     /// The files of the embedded node cannot be read or written.
@@ -156,6 +168,7 @@ impl IpfsError {
             | Self::NobodyHas(_)
             | Self::Damaged { .. }
             | Self::NoSpace { .. }
+            | Self::LargerThanNode { .. }
             | Self::TooLarge { .. } => ErrorKind::Unavailable,
             Self::Http { .. } | Self::Unreachable { .. } | Self::Unresolved { .. } => ErrorKind::Unavailable,
             Self::Timeout { .. } | Self::Stalled { .. } => ErrorKind::Timeout,

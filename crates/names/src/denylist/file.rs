@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 const MAX_LINE: usize = 2 << 20;
 
 const NO_RULE: &str = "is no rule, and is skipped";
+const IN_HEADER: &str = "names content, but is part of a header, and so denies nothing";
 const MORE_TEXT: &str =
     "has more than a rule and hints, and only its first word counts. Write a space as %20";
 const RUN_TOGETHER: &str = "seems to be two rules without a line break between them";
@@ -39,7 +40,15 @@ pub(super) fn read(bytes: &[u8]) -> Result<(Rules, Vec<String>), String> {
         if line == "---" {
             let header =
                 undecided.iter().position(|(_, line)| key_of(line).is_some()).unwrap_or(undecided.len());
-            undecided.drain(header..).try_for_each(|(_, line)| check_version(line))?;
+            for (number, line) in undecided.drain(header..) {
+                check_version(line)?;
+                if line
+                    .split_whitespace()
+                    .any(|word| word.starts_with("/ipfs/") || word.starts_with("/ipns/"))
+                {
+                    reader.note(number, IN_HEADER);
+                }
+            }
             undecided.drain(..).for_each(|(number, line)| reader.add_other(number, line));
         } else if !line.is_empty() && !line.starts_with('#') && !reader.add(number, line) {
             undecided.push((number, line));
