@@ -122,7 +122,7 @@ pub struct ClusterConfig {
     /// The URL under which browsers reach a gateway, for the links of the web page. Without it, they lead to the page's
     /// host and the port of this peer's gateway.
     #[serde(with = "BrowserUrl")]
-    #[schemars(extend("ours" = true))]
+    #[schemars(extend("ours" = true, "hidden" = true))]
     pub gateway_url: Option<String>,
     /// Make this peer a follower: it pins what other peers decide, and never changes the pinset.
     #[schemars(extend("hidden" = true))]

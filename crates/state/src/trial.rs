@@ -3,7 +3,7 @@
 use crate::{BesideGo, OpenedState, content::open_index};
 use cluster_config::Config;
 use cluster_core::PeerId;
-use std::{fs, io, path::Path};
+use std::{fs, io, os::unix::fs::PermissionsExt, path::Path};
 use tempfile::TempDir;
 use walkdir::WalkDir;
 
@@ -31,7 +31,7 @@ const COPY: &str = "copy";
 
 /// Copies `folder`, if it exists, to [`COPY`] in a temporary folder.
 fn copy(folder: &Path) -> io::Result<TempDir> {
-    let temporary = tempfile::tempdir()?;
+    let temporary = tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir()?;
     if !folder.try_exists()? {
         return Ok(temporary);
     }

@@ -168,8 +168,10 @@ async fn the_api_over_https_is_reached_by_client_and_ctl() {
 async fn ctl_says_if_a_port_does_not_speak_https() {
     let bench = Bench::started(&[]).await;
     expect(&bench.ctl(false, &["--https", "id"]), 1, &["does not speak HTTPS", "leave out --https"]);
-    let with_password = bench.ctl(false, &["--basic-auth", "ann:secret", "id"]);
+    let with_password = bench.ctl(false, &["--https", "--basic-auth", "ann:secret", "id"]);
     expect(&with_password, 1, &["does not speak HTTPS", "--force-http"]);
+    // The password does not leave this machine.
+    expect(&bench.ctl(false, &["--basic-auth", "ann:secret", "version"]), 0, &["1.1.6"]);
     expect(&bench.ctl(false, &["--basic-auth", "ann:secret", "--force-http", "version"]), 0, &["1.1.6"]);
 }
 
