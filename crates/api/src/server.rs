@@ -23,6 +23,7 @@ pub(crate) mod routes;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tls;
+mod writable;
 
 use access_log::file::AccessLogFile;
 use api_name::ApiName;

@@ -1,8 +1,9 @@
 //! Finds out what would keep a server from starting, without starting it.
 
-use super::{api_name::ApiName, bind_error::BindError, config::ServerConfig, listener::Listener, tls::Tls};
-use rustix::fs::{Access, access};
-use std::{io, path::Path};
+use super::{
+    api_name::ApiName, bind_error::BindError, config::ServerConfig, listener::Listener, tls::Tls,
+    writable::check_writable,
+};
 
 impl ServerConfig {
     /// Checks the certificate, the access log and the addresses, and changes nothing. TCP ports are not tried.
@@ -20,16 +21,5 @@ impl ServerConfig {
     pub(super) fn load_tls(&self, name: ApiName) -> Result<Option<Tls>, BindError> {
         let tls = self.tls.clone().map(|files| Tls::load(name, files)).transpose();
         tls.map_err(|source| BindError::Tls { section: name.section(), source: Box::new(source) })
-    }
-}
-
-/// Fails unless the file at `path` could be written, or made.
-pub(super) fn check_writable(path: &Path) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-    match path.metadata() {
-        Ok(found) if found.is_dir() => Err(io::ErrorKind::IsADirectory.into()),
-        Ok(_) => Ok(access(path, Access::WRITE_OK)?),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(access(folder, Access::WRITE_OK)?),
-        Err(error) => Err(error),
     }
 }

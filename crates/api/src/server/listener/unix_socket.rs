@@ -1,6 +1,6 @@
 //! Listens on Unix sockets and cleans up their socket files.
 
-use crate::server::{bind_error::BindError, checking::check_writable};
+use crate::server::{bind_error::BindError, writable::check_writable};
 use cluster_core::Multiaddr;
 use std::{
     fs, io,
