@@ -15,6 +15,10 @@ use std::{
 /// How long connecting may take. The time of the request itself is limited only by the caller's timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long an unused connection is kept. The pool can have connections that never carried a request, and a peer closes
+/// those after 5 seconds (`read_header_timeout`). A request sent at that moment would fail.
+const KEEP_UNUSED: Duration = Duration::from_secs(3);
+
 /// A connector based on reqwest. Honours proxy environment variables such as `HTTP_PROXY`, except for loopback and
 /// link-local addresses.
 #[derive(Debug)]
@@ -40,7 +44,8 @@ impl ReqwestConnector {
         // provider.
         _ = rustls::crypto::ring::default_provider().install_default();
         let builder = || {
-            let builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT);
+            let builder =
+                reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).pool_idle_timeout(KEEP_UNUSED);
             // Loading the system's CA certificates can dominate a short command's run time, so skip it with
             // `tls_certs_only([])` unless certificates are verified.
             let builder = match https {

@@ -46,7 +46,6 @@ impl Half {
         let mut child = Command::new(env!("CARGO_BIN_EXE_many-peers"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(Stdio::null())
             .spawn()
             .unwrap();
         let line = serde_json::to_string(&folders).unwrap();

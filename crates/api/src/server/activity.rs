@@ -98,7 +98,13 @@ impl Activity {
         let shortest = shortest.unwrap_or(Duration::MAX);
         loop {
             match self.time_left(limits, head) {
-                Some((Duration::ZERO, overdue)) => return overdue,
+                Some((Duration::ZERO, _)) => {
+                    // If the peer itself has stalled, the client may have acted in time. So the connection gets one more turn.
+                    tokio::task::yield_now().await;
+                    if let Some((Duration::ZERO, overdue)) = self.time_left(limits, head) {
+                        return overdue;
+                    }
+                }
                 left => tokio::time::sleep(left.map_or(shortest, |(left, _)| left.min(shortest))).await,
             }
         }

@@ -185,6 +185,19 @@ async fn slow_heads_and_idle_connections_are_closed() {
 }
 
 #[tokio::test]
+async fn a_request_that_came_in_time_is_answered_after_the_peer_has_stalled() {
+    let limits = ConnectionLimits { idle_timeout: Some(SHORT), ..ConnectionLimits::default() };
+    let server = TestServer::with(config(), limits).await;
+    let mut stream = connect(server.address).await;
+    for stall in [Duration::ZERO, 2 * SHORT] {
+        stream.write_all(b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+        // The server runs on this thread.
+        std::thread::sleep(stall);
+        read_until(&mut stream, "}\n").await;
+    }
+}
+
+#[tokio::test]
 async fn a_client_that_reads_nothing_is_disconnected() {
     let limits = ConnectionLimits { write_timeout: Some(SHORT), ..ConnectionLimits::default() };
     let server = TestServer::with(config(), limits).await;
