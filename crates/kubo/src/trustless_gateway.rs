@@ -54,6 +54,9 @@ pub struct TrustlessGateway {
     url: GatewayUrl,
     client: Client,
     pause: Arc<Pause>,
+    /// A provider's statuses are read as Kubo reads them. A gateway that the operator has named is different: it sends 502
+    /// and 504 for content that it cannot find, and the operator must hear of a 403.
+    is_provider: bool,
 }
 
 impl GatewayUrl {
@@ -89,12 +92,17 @@ impl TrustlessGateway {
     /// # Errors
     /// When the system has no CA certificates.
     pub fn new(url: GatewayUrl) -> Result<Self, SourceError> {
-        Ok(Self::with_client(url.client()?, url))
+        Ok(Self { client: url.client()?, url, pause: Arc::default(), is_provider: false })
     }
 
-    /// Makes a client whose requests go through `client`.
-    pub fn with_client(client: Client, url: GatewayUrl) -> Self {
-        Self { url, client, pause: Arc::default() }
+    /// Makes a client of an HTTP provider on the public network. Its requests go through `client`.
+    pub fn of_provider(client: Client, url: GatewayUrl) -> Self {
+        Self { url, client, pause: Arc::default(), is_provider: true }
+    }
+
+    /// Returns the address.
+    pub fn url(&self) -> &GatewayUrl {
+        &self.url
     }
 
     /// Sends a request, unless the gateway has asked for a pause that is not over.
@@ -104,15 +112,17 @@ impl TrustlessGateway {
             let response = request.header(ACCEPT, accept).send().await.map_err(failed)?;
             let retry_after = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
             // With other statuses, the header is about this one CID.
-            match (response.status(), retry_after) {
-                (StatusCode::TOO_MANY_REQUESTS, _) | (StatusCode::SERVICE_UNAVAILABLE, Some(_)) => {
-                    self.pause.begin(retry_after);
-                }
-                _ => {
-                    self.pause.on_served();
-                    return Ok(response);
-                }
+            let is_overloaded = match response.status().as_u16() {
+                429 => true,
+                503 => self.is_provider || retry_after.is_some(),
+                502 | 504 => self.is_provider,
+                _ => false,
+            };
+            if !is_overloaded {
+                self.pause.on_served();
+                return Ok(response);
             }
+            self.pause.begin(retry_after);
         }
         let seconds = self.pause.left().unwrap_or_default().as_secs_f32().ceil();
         Err(SourceError(format!("it has too many requests, and gets no more for {seconds}s")))
@@ -123,6 +133,10 @@ impl TrustlessGateway {
         match response.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),
+            StatusCode::FORBIDDEN | StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS if self.is_provider => {
+                return Ok(None);
+            }
+            other if other.is_redirection() && self.is_provider => return Ok(None),
             other => return Err(SourceError(format!("it answered with status {other}"))),
         }
         let mut block = BytesMut::new();
@@ -219,5 +233,29 @@ impl ContentSource for TrustlessGateway {
     fn fetch_dag(&self, root: LongCid) -> Option<BoxStream<'static, Result<ContentBlock, SourceError>>> {
         let response = stream::once(self.clone().car(root)).try_filter_map(|response| async { Ok(response) });
         Some(response.map_ok(blocks_of).try_flatten().boxed())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster_testkit::file_server::FileServer;
+
+    #[tokio::test]
+    async fn a_provider_lacks_what_it_refuses_and_is_left_alone_when_it_is_overloaded() {
+        let server = FileServer::start("").unwrap();
+        let url: GatewayUrl = server.url("").parse().unwrap();
+        let cid: LongCid = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku".parse().unwrap();
+        for status in [302, 308, 403, 404, 410, 451, 429, 502, 503, 504] {
+            server.answer(&format!("{status} No"), &["Retry-After: 3600"], "");
+            let provider = TrustlessGateway::of_provider(url.client().unwrap(), url.clone());
+            let before = server.request_count();
+            let answers = [provider.block(&cid).await.ok(), provider.block(&cid).await.ok()];
+            let expected = match status {
+                429 | 500.. => ([None, None], 1),
+                _ => ([Some(None), Some(None)], 2),
+            };
+            assert_eq!((answers, server.request_count() - before), expected, "{status}");
+        }
     }
 }

@@ -9,7 +9,7 @@ use cluster_core::{
     PeerId,
     ports::{BoxStream, ContentSource, content::MAX_BLOCK},
 };
-use cluster_kubo::TrustlessGateway;
+use cluster_kubo::{GatewayUrl, TrustlessGateway};
 use cluster_names::FoundPeer;
 use cluster_net_common::{
     addresses::is_public_ip,
@@ -33,6 +33,9 @@ const PROBE_LIMIT: Duration = Duration::from_secs(10);
 /// How many of the last providers are asked first for other content.
 const RECENT: usize = 8;
 
+/// How many HTTP providers are remembered with their pauses.
+const MAX_GATEWAYS: usize = 256;
+
 #[derive(Debug, Clone)]
 pub(crate) struct Provider {
     pub(crate) id: PeerId,
@@ -47,6 +50,8 @@ pub(crate) struct Providers {
     /// `None` on a machine without CA certificates.
     client: Option<Client>,
     recent: Mutex<VecDeque<Provider>>,
+    /// The last used first.
+    gateways: Mutex<VecDeque<Arc<TrustlessGateway>>>,
 }
 
 impl Providers {
@@ -56,7 +61,7 @@ impl Providers {
         let client =
             Client::builder().redirect(Policy::none()).no_proxy().dns_resolver(Arc::new(PublicNames));
         let client = client.https_only(true).pool_idle_timeout(Duration::from_secs(10)).build().ok();
-        Self { host, bitswap, routing, client, recent: Mutex::default() }
+        Self { host, bitswap, routing, client, recent: Mutex::default(), gateways: Mutex::default() }
     }
 
     /// Returns those who last had what was searched for.
@@ -78,8 +83,19 @@ impl Providers {
         if is_connected && let Some(provider) = self.probe(Provider { id, http: None }, cid).await {
             return Some(provider);
         }
-        let http = Some(Arc::new(TrustlessGateway::with_client(self.client.clone()?, url?)));
-        self.probe(Provider { id, http }, cid).await
+        self.probe(Provider { id, http: Some(self.gateway(url?)?) }, cid).await
+    }
+
+    /// Returns the same client to every search, so that a pause holds for all of them.
+    fn gateway(&self, url: GatewayUrl) -> Option<Arc<TrustlessGateway>> {
+        let mut all = self.gateways.lock();
+        let gateway = match all.iter().position(|known| *known.url() == url) {
+            Some(place) => all.remove(place)?,
+            None => Arc::new(TrustlessGateway::of_provider(self.client.clone()?, url)),
+        };
+        all.truncate(MAX_GATEWAYS - 1);
+        all.push_front(gateway.clone());
+        Some(gateway)
     }
 
     /// Returns the provider if it says that it has the block.

@@ -25,7 +25,7 @@ pub(super) async fn write_answers(shared: Arc<Shared>, session: Arc<Session>) {
     loop {
         tokio::select! {
             () = session.answers_ready.notified() => {}
-            () = stream.lost() => {}
+            _ = stream.ended() => {}
         }
         while shared.with_ledger(&session, |ledger| ledger.has_due(&session.peer)) {
             if !write_due(&shared, &session, &mut stream).await {

@@ -24,6 +24,14 @@ pub(super) enum WriteError {
     Stuck,
 }
 
+/// How a peer has ended its half of a stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum End {
+    /// Helia does this at once, and reads on.
+    Closed,
+    Reset,
+}
+
 /// A lazily opened outbound Bitswap stream to one peer.
 #[derive(Default)]
 pub(super) struct OutStream {
@@ -70,15 +78,25 @@ impl OutStream {
         result
     }
 
-    /// Waits until the peer closes the stream, then drops it. Waits forever if there is no stream. Answers do not come
-    /// on this stream, so whatever the peer writes is ignored.
+    /// Waits until the peer ends its half of the stream, then gives the stream up. Waits forever if there is none. Answers
+    /// do not come on this stream, so whatever the peer writes is ignored.
     ///
     /// # Cancel safety
     /// Nothing is lost when the future is dropped.
-    pub(super) async fn lost(&mut self) {
+    pub(super) async fn ended(&mut self) -> End {
         let Some((_, stream)) = &mut self.open else { return std::future::pending().await };
         let mut waste = [0; 64];
-        while matches!(stream.read(&mut waste).await, Ok(1..)) {}
-        self.open = None;
+        let end = loop {
+            match stream.read(&mut waste).await {
+                Ok(1..) => {}
+                Ok(0) => break End::Closed,
+                Err(_) => break End::Reset,
+            }
+        };
+        // Dropping it would reset it, and the peer would lose what it has not read yet.
+        if let Some((_, mut stream)) = self.open.take().filter(|_| end == End::Closed) {
+            tokio::spawn(async move { timeout(WRITE_DEADLINE, stream.close()).await });
+        }
+        end
     }
 }

@@ -10,8 +10,8 @@ use tokio::{
 /// The most unanswered wants of one stranger, as in Kubo.
 pub(super) const MAX_DUE: usize = 1024;
 
-/// The most inbound streams of a stranger who was never asked for anything. Its wants need only one.
-pub(super) const MAX_UNASKED_STREAMS: usize = 4;
+/// The most inbound streams of a stranger who was never asked for anything. Helia opens one for each message, up to 50 at once.
+pub(super) const MAX_UNASKED_STREAMS: usize = 64;
 
 /// Memory for the large messages of all such strangers, in bytes.
 const MAX_UNASKED_BYTES: usize = 8 << 20;

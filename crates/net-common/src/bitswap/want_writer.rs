@@ -2,7 +2,7 @@
 
 use super::{
     message::{Message, Want, WantKind},
-    out_stream::OutStream,
+    out_stream::{End, OutStream},
     session::Session,
     shared::Shared,
     want_list::WantInput,
@@ -19,7 +19,10 @@ pub(super) async fn write_wants(shared: Arc<Shared>, session: Arc<Session>) {
     loop {
         tokio::select! {
             () = session.wants_ready.notified() => {}
-            () = stream.lost() => shared.on_wants_lost(&session, WantInput::StreamLost(session.peer)),
+            // No peer of a cluster reads on after it has closed its half.
+            end = stream.ended() => if end == End::Reset || shared.strangers.is_none() {
+                shared.on_wants_lost(&session, WantInput::StreamLost(session.peer));
+            },
         }
         while shared.has_outgoing_wants(&session) {
             write_next(&shared, &session, &mut stream).await;

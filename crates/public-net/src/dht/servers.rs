@@ -9,10 +9,10 @@ use cluster_net_common::{
     open_streams::{BoxedStream, OpenStreams},
     stream_io::write_all,
 };
-use futures_util::io::{AsyncReadExt, AsyncWriteExt};
+use futures_util::io::AsyncWriteExt;
 use libp2p::StreamProtocol;
-use std::{future::ready, time::Duration};
-use tokio::time::timeout;
+use std::time::Duration;
+use tokio::{sync::Semaphore, time::timeout};
 
 const PROTOCOL: &[StreamProtocol] = &[StreamProtocol::new("/ipfs/kad/1.0.0")];
 
@@ -25,8 +25,11 @@ const PROVIDE_LIMIT: Duration = Duration::from_secs(45);
 /// How many records are encoded at once.
 const RECORDS_PER_WRITE: usize = 128;
 
-/// The largest reply that is read, in bytes. Hundreds of providers fit into it.
-const MAX_REPLY: u64 = 512 << 10;
+/// Hundreds of providers fit into a reply of this many bytes.
+const USUAL_REPLY: usize = 512 << 10;
+
+/// Only a few longer replies are read at once, because every request of every lookup could get one.
+static LARGE_REPLIES: Semaphore = Semaphore::const_new(4);
 
 /// The servers of the DHT: real ones, or those of a simulation. Every call ends by itself.
 pub(crate) trait Servers: Send + Sync + 'static {
@@ -50,10 +53,12 @@ impl StreamServers {
     }
 }
 
-/// Sends a last request on a stream, and reads its reply.
+/// Sends a last request on a stream, and reads its reply. Like a message of Bitswap, that may have 4 MiB.
 async fn finish(mut stream: BoxedStream, request: &Request) -> Option<Reply> {
     write_all(&mut stream, &request.encode(), ANSWER_LIMIT).await.ok()?;
-    let (bytes, ()) = FrameReader::new((&mut stream).take(MAX_REPLY)).next(|_| ready(())).await.ok()??;
+    let room =
+        |length| async move { if length > USUAL_REPLY { LARGE_REPLIES.acquire().await.ok() } else { None } };
+    let (bytes, _room) = FrameReader::new(&mut stream).next(room).await.ok()??;
     _ = stream.close().await;
     Reply::decode(&bytes)
 }

@@ -76,14 +76,24 @@ pub(super) async fn resolve(peer: &FoundPeer) -> Vec<Multiaddr> {
 
 /// Returns the URL of a provider that sends blocks over HTTPS, unless it names a private address.
 pub(crate) fn http_url(address: &Multiaddr) -> Option<GatewayUrl> {
-    use Protocol::{Dns, Dns4, Dns6, Http, Https, Ip4, Ip6, Tcp, Tls};
+    use Protocol::{Dns, Dns4, Dns6, Http, Https, Ip4, Ip6, Sni, Tcp, Tls};
     let parts: Vec<_> = address.iter().collect();
-    let ([host, Tcp(port), Https] | [host, Tcp(port), Tls, Http]) = &parts[..] else { return None };
+    let (host, port, rest) = match &parts[..] {
+        [host, Tcp(port), rest @ ..] => (host, *port, rest),
+        [host, rest @ ..] => (host, 443, rest),
+        [] => return None,
+    };
+    let host = match rest {
+        [Https] | [Tls, Http] => host,
+        // The certificate is for this name.
+        [Tls, name @ Sni(_), Http] => name,
+        _ => return None,
+    };
     let is_in_name = |c: char| c.is_ascii_alphanumeric() || ".-".contains(c);
     let host = match host {
         Ip4(ip) => ip.to_string(),
         Ip6(ip) => format!("[{ip}]"),
-        Dns(name) | Dns4(name) | Dns6(name) if name.chars().all(is_in_name) => name.to_string(),
+        Dns(name) | Dns4(name) | Dns6(name) | Sni(name) if name.chars().all(is_in_name) => name.to_string(),
         _ => return None,
     };
     // A name such as 0x7f.1 is an IP address to the parser of URLs, and then no resolver would see it.
@@ -114,6 +124,9 @@ mod tests {
         let url = |text: &str| http_url(&text.parse().unwrap()).map(|url| url.to_string());
         assert_eq!(url("/dns4/a.example/tcp/443/https").unwrap(), "https://a.example");
         assert_eq!(url("/ip6/3fff::1/tcp/8443/tls/http").unwrap(), "https://[3fff::1]:8443");
+        assert_eq!(url("/dns/a.example/https").unwrap(), "https://a.example");
+        assert_eq!(url("/ip6/3fff::1/tcp/8443/tls/sni/a.example/http").unwrap(), "https://a.example:8443");
+        assert_eq!(url("/ip6/3fff::1/tcp/443/tls/sni/127.0.0.1/http"), None);
         for host in ["ip4/10.0.0.1", "ip6/::1", "dns/127.0.0.1", "dns/0x7f.1", "dns/2130706433", "dns/a@b"] {
             assert_eq!(url(&format!("/{host}/tcp/443/https")), None, "{host}");
         }

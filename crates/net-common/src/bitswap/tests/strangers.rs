@@ -1,10 +1,14 @@
 //! Bitswap on the public network.
 
 use super::network::{Network, Store, block, until};
-use crate::bitswap::{Answer, Bitswap, MAX_ASKED, WantKind, strangers::MAX_DUE};
+use crate::bitswap::{
+    Answer, Bitswap, MAX_ASKED, WantKind,
+    strangers::{MAX_DUE, MAX_UNASKED_STREAMS},
+};
 use cid::Cid;
 use cluster_core::PeerId;
 use cluster_unixfs::cid_format::multihash;
+use futures_util::io::{AsyncReadExt, AsyncWriteExt};
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout};
 
@@ -55,6 +59,32 @@ async fn a_wrong_block_is_no_answer_and_a_dropped_request_is_cancelled() {
     assert_eq!(asker.counters().blocks_unwanted.get(), 1);
     drop(arriving);
     assert_eq!(liar.receive_want().await.kind, WantKind::Cancel);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_provider_may_close_its_half_of_each_stream_at_once_as_helia_does() {
+    let network = Network::new();
+    let ((me, asker), mut helia) = (network.start_public(&Arc::default(), 0), network.play());
+    network.connect(me, helia.me);
+    for (cid, data) in (0..2).map(|salt| block(&[], salt, 8)) {
+        let mut arriving = asker.ask(helia.me, &[cid], WantKind::Block).await.unwrap();
+        let (mut stream, mut wants) = (helia.accept().await, Vec::new());
+        stream.close().await.unwrap();
+        assert_ne!(stream.read_to_end(&mut wants).await.unwrap(), 0);
+        helia.send_blocks(me, &[(cid, data.clone())]).await;
+        assert_eq!(arriving.next().await, Some((0, Answer::Block(data.into()))));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reader_may_open_the_fifty_streams_of_helia_but_not_any_number() {
+    let network = Network::new();
+    let ((holder, server), helia) = (network.start_public(&Arc::default(), 0), network.play());
+    network.connect(holder, helia.me);
+    let mut streams = Vec::from_iter((0..50).map(|_| helia.open(holder)));
+    assert_eq!(server.counters().streams_refused.get(), 0);
+    streams.extend((50..=MAX_UNASKED_STREAMS).map(|_| helia.open(holder)));
+    assert_eq!(server.counters().streams_refused.get(), 1);
 }
 
 #[tokio::test(start_paused = true)]
