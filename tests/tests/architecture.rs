@@ -66,7 +66,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("quickstart", &[]),
     ("release", &[]),
     ("same-features", &[]),
-    ("service", &["daemon", "state", "config", "cli"]),
+    ("service", &["daemon", "state", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli"]),
     ("ctl", &["client", "net", "cli", "unixfs", "same-features"]),
     (
@@ -201,23 +201,7 @@ fn the_two_programs_share_the_build_of_their_libraries() {
     let name = |line: &String| line.split(' ').next().unwrap().to_owned();
     let in_both = |library: &String| service.iter().any(|line| name(line) == *library);
     let differing = Vec::from_iter(ctl.difference(&service).map(name).filter(in_both));
-    // With the features of `cluster-service`, these would make `cluster-ctl` larger; or the other way round.
-    let meant = [
-        "aho-corasick",
-        "cluster-net",
-        "hyper",
-        "regex-automata",
-        "reqwest",
-        "rustls",
-        "tokio-rustls",
-        "tower",
-    ];
-    let others =
-        Vec::from_iter(differing.iter().filter(|name| !meant.iter().any(|start| name.starts_with(start))));
-    assert!(
-        !differing.is_empty() && others.is_empty(),
-        "add their features to crates/same-features: {others:?}"
-    );
+    assert!(differing.is_empty(), "add their features to crates/same-features: {differing:?}");
 }
 
 #[test]

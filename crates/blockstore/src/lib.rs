@@ -6,9 +6,11 @@
 
 mod config;
 mod node;
+pub mod node_pins;
 pub mod pin_adoption;
 mod public_host;
 mod store;
+pub mod upkeep_job;
 
 pub use config::NodeConfig;
 pub use node::Node;

@@ -1,8 +1,7 @@
 //! Entry points for the fuzzer. Each reads bytes that another peer could send. A panic is a bug.
 
 use crate::{content::frame, host, raft, rpc};
-use cluster_net_common::fuzzing::bitswap;
-pub(crate) use cluster_net_common::fuzzing::stream;
+use cluster_net_common::fuzzing::{bitswap, stream};
 
 /// A target: its name, and the function that reads the bytes.
 pub type Target = (&'static str, fn(&[u8]));

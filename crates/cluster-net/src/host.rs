@@ -18,7 +18,6 @@ mod mdns;
 mod named_tcp;
 mod own_addresses;
 mod peerstore;
-#[cfg(feature = "port-mapping")]
 mod port_mapping;
 mod private_stream;
 mod protocols;

@@ -87,6 +87,7 @@ mod secret_file;
 mod secret_text;
 mod sections;
 mod source;
+mod source_url;
 mod suggestion;
 mod syntax;
 mod table;
@@ -121,7 +122,8 @@ pub use report::Report;
 pub use rewrite::RewriteError;
 pub use secret_text::SecretText;
 pub use sections::Config;
-pub use source::{FetchError, SourceError, SourceUrl, SourceUrlError, Sourced};
+pub use source::{FetchError, SourceError};
+pub use source_url::{SourceUrl, SourceUrlError, Sourced};
 pub use tracker::{AllocatorConfig, MonitorConfig, TrackerConfig};
 
 pub use go_stores::GO_STORES;

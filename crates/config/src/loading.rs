@@ -9,7 +9,8 @@ use crate::{
     format::ConfigFormat,
     mistake::{Mistake, Origin, wrong},
     sections::Config,
-    source::{self, Lookup, ReadPublicFile, SourceError, SourceUrl},
+    source::{self, Lookup, ReadPublicFile, SourceError},
+    source_url::SourceUrl,
     syntax::{self, Entry},
 };
 use cluster_core::text;

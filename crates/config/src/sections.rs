@@ -12,7 +12,7 @@ use crate::{
     ipfs_http::IpfsHttpConfig,
     observations::{MetricsConfig, TracingConfig},
     proxy::ProxyConfig,
-    source::Sourced,
+    source_url::Sourced,
     tracker::{AllocatorConfig, MonitorConfig, TrackerConfig},
 };
 use schemars::JsonSchema;

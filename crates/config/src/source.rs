@@ -3,15 +3,14 @@
 
 mod copy;
 mod fetch;
-mod url;
 
 pub use fetch::{FetchError, PublicFile, ReadPublicFile};
-pub use url::{SourceUrl, SourceUrlError, Sourced};
 
 use crate::{
     Config,
     format::ConfigFormat,
     mistake::{Mistake, Origin, wrong},
+    source_url::{SourceUrl, Sourced},
     syntax::Entry,
 };
 use cluster_core::go_duration;

@@ -1,6 +1,8 @@
 //! Asks other peers to confirm their copies (reference/copies.md#the-release-rule).
 
-use crate::{IpfsWatch, Witnesses, question::NO_SUCH_METHOD, roster::Roster, status::PinCall};
+use crate::{
+    IpfsWatch, Witnesses, pages::PINS_PER_CALL, question::NO_SUCH_METHOD, roster::Roster, status::PinCall,
+};
 use cluster_core::{
     PeerId, PinKey, TrackerStatus,
     ports::{
@@ -12,9 +14,6 @@ use cluster_core::{
 };
 use futures_util::future::join_all;
 use std::sync::Arc;
-
-/// Number of pins in one call. The other peer's IPFS daemon must look them all up within the call's time limit.
-pub(crate) const PINS_PER_CALL: usize = 512;
 
 /// Collects the confirmations without which no copy is given up.
 #[derive(Clone)]

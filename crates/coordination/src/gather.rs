@@ -119,7 +119,7 @@ impl Merging {
                 absent.extend((!input.is_member).then_some(input.template.peer));
             }
         }
-        let (pin, created) = pin.unwrap_or_else(|| (crate::status::bare(key), cluster_runtime::now()));
+        let (pin, created) = pin.unwrap_or_else(|| (bare(key), cluster_runtime::now()));
         peers.retain(|status| !absent.contains(&status.peer) || pin.allocations.contains(&status.peer));
         GlobalPinStatus { pin, created, peers }
     }
@@ -254,6 +254,11 @@ pub(crate) fn template(
         size: 0,
         verified: None,
     }
+}
+
+/// Makes a pin without options, for a CID that is not in the pinset.
+pub(crate) fn bare(key: &PinKey) -> Pin {
+    Pin::new(key.cid())
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ mod slow;
 pub(crate) use inquiry::Inquiry;
 pub(crate) use inquiry::{Held, Root, Strays, Uploads};
 
-use crate::{Scrub, TrackerPort, confirming::PINS_PER_CALL, pinset_reader::PinsetReader, roster::Roster};
+use crate::{Scrub, pages::PINS_PER_CALL, pinset_reader::PinsetReader, roster::Roster};
 use cluster_content::{read_intact, salvage};
 use cluster_core::{
     Cid, PinKey,
@@ -19,6 +19,7 @@ use cluster_core::{
     },
     ports::{Consensus, ContentSource, IpfsConnector, cluster_api::ApiError},
 };
+use cluster_runtime::TrackerPort;
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;

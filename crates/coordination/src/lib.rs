@@ -65,6 +65,6 @@ pub use repairs::Repairs;
 pub use scrub::Scrub;
 pub use status::count;
 pub use tables::Tables;
-pub use tracker_worker::{TrackerParts, TrackerPort, TrackerWorker, Witnesses};
+pub use tracker_worker::{TrackerParts, TrackerWorker, Witnesses};
 pub use trust_watch::TrustWatch;
 pub use twins::Twins;

@@ -1,7 +1,7 @@
 //! Compares the pins that the store calls pinned with the IPFS daemon, whenever the daemon may have lost some: at the
 //! peer's start, and after a restart of the daemon (reference/copies.md#lost-content).
 
-use crate::{IpfsWatch, TrackerPort, pages::read_store};
+use crate::{IpfsWatch, pages::read_store};
 use cluster_core::{
     PinKey,
     pinset::{TrackedState, TrackerInput, TrackerOutcome, read},
@@ -12,7 +12,7 @@ use cluster_core::{
         ipfs_connector::{IpfsPin, IpfsPinStatus},
     },
 };
-use cluster_runtime::{now, round};
+use cluster_runtime::{TrackerPort, now, round};
 use futures_util::future::join_all;
 use std::{collections::HashSet, sync::Arc, time::Duration};
 use tokio::time::Instant;

@@ -1,13 +1,13 @@
 //! Finds the sizes of pins that the IPFS daemon did not report while pinning, as when it had them already
 //! (reference/copies.md#space).
 
-use crate::{TrackerPort, pages::read_store};
+use crate::pages::read_store;
 use cluster_core::{
     Cid, PinDepth,
     pinset::{TrackedState, TrackerInput, read::TrackedCursor},
     ports::{Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
 };
-use cluster_runtime::{pause_after, round};
+use cluster_runtime::{TrackerPort, pause_after, round};
 use cluster_unixfs::cid_format::lengthen;
 use cluster_unixfs::links::stated_size;
 use futures_util::future::join_all;

@@ -5,6 +5,9 @@ use futures_util::stream::poll_fn;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
+/// Number of pins in one call. The other peer's IPFS daemon must look them all up within the call's time limit.
+pub(crate) const PINS_PER_CALL: usize = 512;
+
 /// Maximum number of rows per streamed page.
 pub(crate) const PAGE: usize = 1024;
 

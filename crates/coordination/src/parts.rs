@@ -1,6 +1,6 @@
 //! A peer's settings, and what it depends on.
 
-use crate::{Informers, IpfsWatch, MetricsBoard, TrackerPort};
+use crate::{Informers, IpfsWatch, MetricsBoard};
 use cluster_core::{
     ClusterSecret, Keypair, Multiaddr, PeerId, ReplicationFactors,
     planner::PlannerConfig,
@@ -9,6 +9,7 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_names::Resolver;
+use cluster_runtime::TrackerPort;
 use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::watch;

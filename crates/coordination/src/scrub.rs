@@ -1,6 +1,6 @@
 //! Reads this peer's copies from Kubo at an even pace, and marks the damaged ones (reference/copies.md#the-scrub).
 
-use crate::{TrackerPort, pages::read_store};
+use crate::pages::read_store;
 use cluster_content::{check_next, walk_of};
 use cluster_core::{
     Pin,
@@ -11,7 +11,7 @@ use cluster_core::{
     },
     ports::{Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
 };
-use cluster_runtime::{now, round};
+use cluster_runtime::{TrackerPort, now, round};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Number of pins that are read from the store at a time.

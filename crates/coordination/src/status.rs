@@ -10,7 +10,7 @@ mod totals;
 
 pub(crate) use local::LocalStatus;
 pub(crate) use pin_call::PinCall;
-pub(crate) use rows::{bare, is_in_pinset};
+pub(crate) use rows::is_in_pinset;
 pub use totals::count;
 
 use crate::{pinset_reader::PinsetReader, roster::Roster};

@@ -5,7 +5,7 @@ mod listing;
 mod parts;
 mod requests;
 
-pub use parts::{TrackerParts, TrackerPort, Witnesses};
+pub use parts::{TrackerParts, Witnesses};
 
 use cluster_core::{
     PinKey,

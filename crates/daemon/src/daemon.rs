@@ -17,8 +17,6 @@ mod listen;
 mod metrics_endpoint;
 mod names;
 mod node_metrics;
-mod node_pins;
-mod node_upkeep;
 mod opened_content;
 mod peer_metrics;
 mod public;

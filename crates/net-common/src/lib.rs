@@ -15,7 +15,6 @@ pub mod multiplexer;
 pub mod names;
 pub mod open_streams;
 pub mod own_port;
-#[cfg(feature = "port-mapping")]
 pub mod port_mapping;
 pub mod stream_io;
 pub mod streams;

@@ -18,6 +18,7 @@ mod stop_signal;
 mod tasks;
 mod tls;
 mod traces;
+mod tracker_port;
 mod worker_thread;
 
 pub use batches::Batches;
@@ -35,4 +36,5 @@ pub use stop_signal::StopSignal;
 pub use tasks::{OnEnd, Tasks, pause_after, round};
 pub use tls::choose_tls_cryptography;
 pub use traces::{begin_traces, collects_traces};
+pub use tracker_port::TrackerPort;
 pub use worker_thread::WorkerThread;

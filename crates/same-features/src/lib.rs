@@ -1,2 +1,2 @@
-//! Has no code. It turns on features of libraries that `cluster-service` has anyway. If one of them differed, installing
-//! `cluster-ctl` would build that library a second time, and all that depend on it.
+//! Has no code. It turns on each feature of a library that only one of `cluster-service` and `cluster-ctl` needs. If a
+//! feature differed, installing the second program would build that library again, and all that depend on it.

@@ -49,7 +49,6 @@ pub(super) enum Command {
         addresses: Vec<Multiaddr>,
     },
     /// The router now forwards these external addresses to this peer. They replace all earlier ones.
-    #[cfg(feature = "port-mapping")]
     Mapped(Vec<Multiaddr>),
     /// Rewrite the peerstore file, and then drop the sender.
     Save(Option<oneshot::Sender<()>>),

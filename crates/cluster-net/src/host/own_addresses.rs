@@ -52,7 +52,6 @@ impl OwnAddresses {
         self.listening.retain(|known| known != address);
     }
 
-    #[cfg(feature = "port-mapping")]
     pub(super) fn set_mapped(&mut self, addresses: Vec<Multiaddr>) {
         self.mapped = addresses;
     }

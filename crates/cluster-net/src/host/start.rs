@@ -114,7 +114,6 @@ impl Host {
                 stop.clone(),
             ));
             worker.listen(listen.len()).await?;
-            #[cfg(feature = "port-mapping")]
             if config.port_mapping {
                 let mapping = super::port_mapping::run(shared.clone(), commands.clone(), stop.clone());
                 parts.tasks.spawn("port mapping", OnEnd::Nothing, mapping);

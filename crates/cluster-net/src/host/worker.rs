@@ -215,7 +215,6 @@ impl Worker {
             Command::PublishHeads(payload) => self.publish(self.heads_topic.clone(), payload),
             Command::Discovered { peer, addresses } => self.dial_in_background(peer, addresses),
             Command::Save(waiter) => self.peerstore.request(waiter),
-            #[cfg(feature = "port-mapping")]
             Command::Mapped(addresses) => {
                 self.own_addresses.set_mapped(addresses);
                 self.advertise_addresses();

@@ -7,7 +7,6 @@ use super::{
     lane::Lane,
     server_stream,
 };
-use crate::fuzzing::stream::{FuzzedStream, run};
 use cluster_core::{
     PeerId,
     ports::{
@@ -15,6 +14,7 @@ use cluster_core::{
         raft::{MAX_RAFT_MESSAGE, RaftLane, RaftRefusal},
     },
 };
+use cluster_net_common::fuzzing::stream::{FuzzedStream, run};
 use futures_util::{FutureExt, io::Cursor};
 
 /// Number of requests that the client has sent before the fuzzer's bytes arrive as answers.

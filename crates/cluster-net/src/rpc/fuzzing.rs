@@ -13,10 +13,7 @@ use super::{
     service_id::ServiceId,
     wire::Wire,
 };
-use crate::{
-    fuzzing::stream::{FuzzedStream, run},
-    open_streams::{BoxedStream, OpenError, OpenStreams},
-};
+use crate::open_streams::{BoxedStream, OpenError, OpenStreams};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, StatusFilter,
     ports::{
@@ -28,6 +25,7 @@ use cluster_core::{
     },
     tables::Rows,
 };
+use cluster_net_common::fuzzing::stream::{FuzzedStream, run};
 use futures_util::{StreamExt, future::ready, stream};
 use libp2p::StreamProtocol;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The locally cached copy of a remote configuration.
 
-use super::url::SourceUrl;
 use crate::secret_text::SecretText;
+use crate::source_url::SourceUrl;
 use cluster_runtime::{PRIVATE, replace_file};
 use serde::{Deserialize, Serialize};
 use std::{

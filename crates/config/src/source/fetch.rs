@@ -1,7 +1,7 @@
 //! Fetches a configuration with an HTTP GET or from the public IPFS network, subject to a timeout and a size limit.
 
-use super::url::SourceUrl;
 use crate::Config;
+use crate::source_url::SourceUrl;
 use cluster_core::{
     is_reached_directly,
     text::{self, NotText},

@@ -336,7 +336,7 @@ mod tests {
     async fn what_a_peer_lists_is_compared_by_time_and_what_it_unpins_is_not_counted() {
         let listed = |name: u8, made: u64, on: TrackerStatus| {
             let key = keys(&[name]).pop_first().unwrap();
-            let mut pin = crate::status::bare(&key);
+            let mut pin = crate::gather::bare(&key);
             pin.timestamp = Some(UnixSeconds(made));
             let mut on_peer = template(PeerId::random(), String::new(), None);
             on_peer.status = on;

@@ -1,7 +1,7 @@
 //! Finds the content on this peer that the pinset does not know of.
 
 use super::{Inventory, Root, Strays, Uploads};
-use crate::{block_release::roots_of, confirming::PINS_PER_CALL};
+use crate::{block_release::roots_of, pages::PINS_PER_CALL};
 use cluster_core::{
     Cid, PinKey,
     pinset::{read, removed},

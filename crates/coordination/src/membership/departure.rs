@@ -5,9 +5,9 @@ mod copies;
 
 use crate::{
     Confirming, Contact, Pinning,
-    confirming::PINS_PER_CALL,
     contact::Changes,
     inventory::{Held, Inquiry, Strays, Uploads},
+    pages::PINS_PER_CALL,
     pinset_reader::PinsetReader,
     roster::Roster,
     status::ClusterStatus,

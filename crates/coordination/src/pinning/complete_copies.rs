@@ -1,7 +1,7 @@
 //! Finds out which holders of a pin have a complete copy, so that an edit can drop the others first. Edits that run at the
 //! same time share their calls.
 
-use crate::{Confirming, confirming::PINS_PER_CALL, roster::Roster};
+use crate::{Confirming, pages::PINS_PER_CALL, roster::Roster};
 use cluster_core::{PeerId, PinKey};
 use futures_util::future::join_all;
 use parking_lot::Mutex;

@@ -1,7 +1,7 @@
 //! The worker of the planner's state machine. Every peer runs it, and on all but one it only watches the pings.
 
 use super::Repairs;
-use crate::confirming::PINS_PER_CALL;
+use crate::pages::PINS_PER_CALL;
 use cluster_core::{
     Backoff, Pin, PinKey,
     pinset::counters::Counters,

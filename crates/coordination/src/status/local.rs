@@ -2,10 +2,11 @@
 
 use super::{
     as_global, count,
-    rows::{RecentChecks, bare, mark_if_lost, of_tracked, on_peer, states_of, unpinned},
+    rows::{RecentChecks, mark_if_lost, of_tracked, on_peer, states_of, unpinned},
 };
 use crate::{
-    IpfsWatch, PeerConfig, PeerParts, TrackerPort,
+    IpfsWatch, PeerConfig, PeerParts,
+    gather::bare,
     pages::{FIRST_PAGE, PAGE, read_store, stream},
 };
 use cluster_core::{
@@ -24,7 +25,7 @@ use cluster_core::{
     },
     tracker::{InFlight, confirmable},
 };
-use cluster_runtime::now;
+use cluster_runtime::{TrackerPort, now};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Memory budget for a page of statuses, in bytes; the size of a status is estimated from the previous page. The budget

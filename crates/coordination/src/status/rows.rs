@@ -1,8 +1,9 @@
 //! Converts the tracker's stored pin states into the statuses reported to clients.
 //! Listing and filtering them is in `local.rs`.
 
+use crate::gather::bare;
 use cluster_core::{
-    Pin, PinKey, StatusFilter, TrackerStatus, UnixMillis,
+    PinKey, StatusFilter, TrackerStatus, UnixMillis,
     pinset::{TrackedState, TrackerRow, read::Tracked},
     ports::cluster_api::{LocalPinStatus, PinStatusOnPeer},
     tracker::InFlightPin,
@@ -117,9 +118,4 @@ pub(crate) fn of_tracked(
     let on_peer = on_peer(template, &row, in_flight.get(&key));
     let created = pin.as_ref().and_then(|pin| pin.timestamp).map_or(row.since, |t| t.millis());
     LocalPinStatus { pin: pin.unwrap_or_else(|| bare(&key)), created, on_peer }
-}
-
-/// Makes a pin without options, for a CID that is not in the pinset.
-pub(crate) fn bare(key: &PinKey) -> Pin {
-    Pin::new(key.cid())
 }

@@ -1,6 +1,6 @@
 //! Carries out one job of the tracker on the IPFS daemon.
 
-use super::{TrackerPort, running};
+use super::running;
 use crate::{Informers, measuring::measure};
 use cluster_core::{
     Pin, TrackerStatus,
@@ -11,6 +11,7 @@ use cluster_core::{
     },
     tracker::{Action, InFlight, InFlightPin, Job, JobResult},
 };
+use cluster_runtime::TrackerPort;
 use parking_lot::Mutex;
 use std::sync::Arc;
 

@@ -1,6 +1,5 @@
 //! Fakes for the add tests: IPFS daemons that accept blocks, hang or fail, and a consensus that records pins.
 
-use cluster_coordination::TrackerPort;
 use cluster_core::{
     Cid, Multiaddr, PeerId, Pin, PinDepth, PinKey, StatusFilter,
     pinset::{TrackerInput, TrackerOutcome},
@@ -23,6 +22,7 @@ use cluster_core::{
     },
     tables::Rows,
 };
+use cluster_runtime::TrackerPort;
 use cluster_unixfs::LongCid;
 use futures_util::StreamExt;
 use std::{

@@ -7,7 +7,7 @@ use super::{
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
     inputs::Inputs,
     joining::Bootstrap,
-    listen, node_pins,
+    listen,
     opened_content::OpenedContent,
     peer_metrics::PinsetMetrics,
     public::Public,
@@ -141,7 +141,7 @@ impl Assembly {
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
         let names = names.resolver(routing.clone());
         if let Some(node) = &content.node {
-            node_pins::await_next_second(node).await;
+            cluster_blockstore::node_pins::await_next_second(node).await;
         }
         let (store, requests) = (opened.store.clone(), in_flight.clone());
         PinsetMetrics::register(&registry, store, requests, board.clone(), id)?;

@@ -5,9 +5,9 @@ use super::{
     assembly::{Assembly, WorkerParts},
     content_metrics,
     joining::{self, Bootstrap},
-    node_pins::NodePins,
-    node_upkeep, raft_member, settings,
+    raft_member, settings,
 };
+use cluster_blockstore::{node_pins::NodePins, upkeep_job};
 use cluster_config::Prepared;
 use cluster_coordination::{
     BlockRelease, Expiry, InformersParts, InformersWorker, IpfsSwarms, LostPins, Scrub, TrackerParts,
@@ -110,7 +110,7 @@ impl Assembly {
                 joins: !bootstrap.addresses.is_empty(),
             };
             jobs.run_until_stop("node pins", OnEnd::Nothing, pins.clone().job());
-            jobs.run_until_stop("node upkeep", OnEnd::Stop, node_upkeep::run(pins, self.peer.clone()));
+            jobs.run_until_stop("node upkeep", OnEnd::Stop, upkeep_job::run(pins, self.peer.clone()));
         } else if let Some(delay) = config.ipfshttp.connect_swarms_delay {
             let swarms = IpfsSwarms {
                 local: prepared.identity.id(),

@@ -7,7 +7,7 @@ use cluster_consensus::{
     crdt::{CrdtBackend, CrdtEngine, CrdtInput, CrdtOutput},
     raft::{RaftBackend, RaftConfig, RaftInput, RaftNode, RaftParts},
 };
-use cluster_coordination::{MetricsBoard, TrackerPort};
+use cluster_coordination::MetricsBoard;
 use cluster_core::{
     PeerId,
     pinset::TrackerSignal,
@@ -15,7 +15,7 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_net::{Swarm, Trusted};
-use cluster_runtime::{Feed, Pinset, WorkerThread, feed, start_pinset};
+use cluster_runtime::{Feed, Pinset, TrackerPort, WorkerThread, feed, start_pinset};
 use cluster_state::writer;
 use std::sync::Arc;
 use tokio::sync::watch;

@@ -14,7 +14,7 @@ use cluster_content::{ContentPeers, FetchingConnector, Sources};
 use cluster_coordination::{
     BlockRelease, ContactConfig, DiskInformer, Expiry, Informers, InformersConfig, InformersParts,
     InformersWorker, IpfsWatch, LostPins, MetricsBoard, OperatorConfig, Peer, PeerConfig, PeerParts, PlaceOn,
-    Scrub, TrackerParts, TrackerPort, TrackerWorker,
+    Scrub, TrackerParts, TrackerWorker,
 };
 use cluster_core::{
     Backoff, Multiaddr, PeerId, ReplicationFactors,
@@ -26,7 +26,7 @@ use cluster_core::{
     tracker::{InFlight, TrackerConfig},
     trust::TrustSet,
 };
-use cluster_runtime::{Effects, FeedSender, feed, simulation::Host, spawn, start_pinset};
+use cluster_runtime::{Effects, FeedSender, TrackerPort, feed, simulation::Host, spawn, start_pinset};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;

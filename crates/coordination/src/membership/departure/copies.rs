@@ -2,8 +2,8 @@
 
 use super::{Departure, Leaving, Purpose, Risk, Stop};
 use crate::{
-    confirming::PINS_PER_CALL,
     inventory::{Held, Inquiry, Root},
+    pages::PINS_PER_CALL,
     pinning::CHANGED_AT_ONCE,
     status::PinCall,
 };

@@ -1,8 +1,7 @@
 //! The background job that tells the embedded node at each start which pins it must keep, once the pinset can be relied on
 //! (reference/embedded-node.md#when-the-index-is-built-again).
 
-use cluster_blockstore::{Node, UnknownPins, pin_adoption};
-use cluster_coordination::TrackerPort;
+use crate::{Node, UnknownPins, pin_adoption};
 use cluster_core::{
     Cid, PinKey, UnixMillis,
     pinset::{
@@ -16,6 +15,7 @@ use cluster_core::{
         ipfs_connector::IpfsError,
     },
 };
+use cluster_runtime::TrackerPort;
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::future::join_all;
 use std::{
@@ -41,16 +41,21 @@ const WARN_EVERY: Duration = Duration::from_mins(10);
 
 /// Compares the node's pins with the pinset.
 #[derive(Clone)]
-pub(super) struct NodePins {
-    pub(super) node: Node,
-    pub(super) store: Arc<dyn Datastore>,
-    pub(super) consensus: Arc<dyn Consensus>,
-    pub(super) tracker: Arc<dyn TrackerPort>,
+pub struct NodePins {
+    /// The embedded node.
+    pub node: Node,
+    /// The store with the pinset.
+    pub store: Arc<dyn Datastore>,
+    /// Says whether the pinset is complete.
+    pub consensus: Arc<dyn Consensus>,
+    /// Is told of copies that the pinset did not know of.
+    pub tracker: Arc<dyn TrackerPort>,
     /// Whether Raft has caught up.
-    pub(super) ready: watch::Receiver<bool>,
-    pub(super) network: Arc<dyn Network>,
+    pub ready: watch::Receiver<bool>,
+    /// Says whether there are other peers.
+    pub network: Arc<dyn Network>,
     /// Whether the peer was started with `--bootstrap`.
-    pub(super) joins: bool,
+    pub joins: bool,
 }
 
 /// Why the pinset cannot be relied on yet.
@@ -70,7 +75,7 @@ enum NotReady {
 
 impl NodePins {
     /// Returns the job, which ends once the node knows its pins. It waits for the pinset only if the index was built again.
-    pub(super) fn job(self) -> impl Future<Output = ()> {
+    pub fn job(self) -> impl Future<Output = ()> {
         let deferral = self.node.defer_collections();
         self.adopt(Some(deferral))
     }
@@ -141,7 +146,7 @@ impl NodePins {
 
     /// Abandons those of the `broken` pins that the pinset does not want here: nobody would repair or remove them. An index
     /// from a backup has such pins. Leaves in `broken` what cannot be decided yet.
-    pub(super) async fn abandon_unwanted(&self, broken: &mut BTreeSet<Cid>) {
+    pub(crate) async fn abandon_unwanted(&self, broken: &mut BTreeSet<Cid>) {
         let has_pins = |store: &dyn Datastore| Ok(Counters::load(&*store.snapshot()?)?.pins() > 0);
         if broken.is_empty()
             || !matches!(self.node.unknown_pins().await, Ok(None))
@@ -190,7 +195,7 @@ impl NodePins {
 
 /// Pins have their time in whole seconds. So if the index was built in this second, waits for the next: no new pin must pass
 /// for one from before.
-pub(super) async fn await_next_second(node: &Node) {
+pub async fn await_next_second(node: &Node) {
     if let Ok(Some(UnknownPins { since, pinset: None })) = node.unknown_pins().await {
         let left = UnixMillis((since.0 / 1000 + 1) * 1000).since(cluster_runtime::now());
         sleep(left.min(Duration::from_secs(1))).await;

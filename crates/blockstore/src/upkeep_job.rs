@@ -1,7 +1,6 @@
 //! The background job of the embedded node (reference/observability.md#background-jobs).
 
-use super::node_pins::NodePins;
-use cluster_coordination::Peer;
+use crate::node_pins::NodePins;
 use cluster_core::{
     Cid, PinKey,
     ports::{ClusterApi, cluster_api::Scope},
@@ -21,17 +20,17 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub(super) async fn run(pins: NodePins, peer: Arc<Peer>) {
+pub async fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) {
     // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
     let mut broken = BTreeSet::new();
     loop {
-        let pause = round(upkeep(&pins, &peer, &mut broken)).await;
+        let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
         tokio::time::sleep(pause).await;
     }
 }
 
 /// Does one round, and returns the pause after it.
-async fn upkeep(pins: &NodePins, peer: &Peer, broken: &mut BTreeSet<Cid>) -> Duration {
+async fn upkeep(pins: &NodePins, peer: &dyn ClusterApi, broken: &mut BTreeSet<Cid>) -> Duration {
     let began = Instant::now();
     match pins.node.upkeep().await {
         Ok(newly_broken) => {
