@@ -162,12 +162,16 @@ async fn a_minority_acknowledges_nothing() {
         cluster.wires.cut_off(cluster.members[number].peer);
     }
     let answer = cluster.members[leader].consensus().submit(add(1)).await;
-    assert!(matches!(answer, Err(SubmitError::Unknown { .. })), "{answer:?}");
-    assert!(cluster.members.iter().all(|member| member.read(&pin(1).key()).is_none()));
+    // After a stall of the machine, it may no longer lead. Then it refuses, and the pin must never appear.
+    let is_refused = matches!(answer, Err(SubmitError::Busy { .. }));
+    assert!(is_refused || matches!(answer, Err(SubmitError::Unknown { .. })), "{answer:?}");
+    let is_absent = |cluster: &Cluster| cluster.members.iter().all(|one| one.read(&pin(1).key()).is_none());
+    assert!(is_absent(&cluster));
     for member in &cluster.members {
         cluster.wires.reconnect(member.peer);
     }
     cluster.working(leader).await;
     cluster.agree().await;
+    assert!(!is_refused || is_absent(&cluster));
     cluster.stop().await;
 }
