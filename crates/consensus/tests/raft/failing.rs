@@ -157,21 +157,25 @@ async fn a_change_whose_leader_is_lost_is_made_by_the_next() {
 #[tokio::test]
 async fn a_minority_acknowledges_nothing() {
     let mut cluster = Cluster::start(1000).await;
-    let leader = cluster.leader().await;
-    for number in (0..3).filter(|number| *number != leader) {
-        cluster.wires.cut_off(cluster.members[number].peer);
-    }
-    let answer = cluster.members[leader].consensus().submit(add(1)).await;
-    // After a stall of the machine, it may no longer lead. Then it refuses, and the pin must never appear.
-    let is_refused = matches!(answer, Err(SubmitError::Busy { .. }));
-    assert!(is_refused || matches!(answer, Err(SubmitError::Unknown { .. })), "{answer:?}");
     let is_absent = |cluster: &Cluster| cluster.members.iter().all(|one| one.read(&pin(1).key()).is_none());
-    assert!(is_absent(&cluster));
-    for member in &cluster.members {
-        cluster.wires.reconnect(member.peer);
+    for round in 1.. {
+        let leader = cluster.leader().await;
+        for number in (0..3).filter(|number| *number != leader) {
+            cluster.wires.cut_off(cluster.members[number].peer);
+        }
+        let answer = cluster.members[leader].consensus().submit(add(1)).await;
+        assert!(is_absent(&cluster));
+        for member in &cluster.members {
+            cluster.wires.reconnect(member.peer);
+        }
+        cluster.working(leader).await;
+        cluster.agree().await;
+        if matches!(answer, Err(SubmitError::Unknown { .. })) {
+            break;
+        }
+        // A stall of the machine can end the term before the change is proposed. Then no leader was tested yet.
+        assert!(matches!(answer, Err(SubmitError::Busy { .. })) && round < 3, "{answer:?}");
+        assert!(is_absent(&cluster));
     }
-    cluster.working(leader).await;
-    cluster.agree().await;
-    assert!(!is_refused || is_absent(&cluster));
     cluster.stop().await;
 }
