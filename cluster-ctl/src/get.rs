@@ -7,6 +7,7 @@ mod car;
 mod files;
 mod interruption;
 mod plan;
+mod read_ahead;
 mod staging;
 
 use crate::{cli::GetArgs, descriptors::is_descriptor, failure::Failure, session::Session, text::plain};
@@ -25,6 +26,7 @@ use std::{
     io::{self, BufWriter, Write},
     os::unix::fs::FileTypeExt,
     path::Path,
+    sync::Arc,
 };
 
 fn failed(problem: impl Display) -> Failure {
@@ -55,7 +57,7 @@ pub(crate) async fn get(session: &mut Session, wanted: &IpfsPath, args: &GetArgs
         }
         _ => parse_cid(root),
     };
-    let blocks = Blocks::new(client, output.progress().count_download());
+    let blocks = Blocks::new(client.clone(), output.progress().count_download());
     let target = resolve(&blocks, cid_format::lengthen(&root.map_err(failed)?), &below.join("/")).await?;
     let path = args.output.as_deref().unwrap_or(Path::new(&name));
     if let Some(stream) =
@@ -84,7 +86,7 @@ fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
 }
 
 async fn write_stream(
-    blocks: &Blocks<'_>,
+    blocks: &Arc<Blocks>,
     cid: LongCid,
     as_car: bool,
     out: impl Write,
@@ -98,7 +100,7 @@ async fn write_stream(
 }
 
 /// Fetches all, and only then puts it in its place. Returns what the user should know.
-async fn fetch(blocks: &Blocks<'_>, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
+async fn fetch(blocks: &Arc<Blocks>, plan: &Plan, args: &GetArgs) -> Result<Vec<String>, Failure> {
     let (mut staging, mut tree) = (Staging::default(), Tree::default());
     let entries = plan.new.iter().map(|(cid, path)| {
         Ok(files::Entry { cid: *cid, staged: staging.place_for(path)?, path: path.clone() })
@@ -117,7 +119,7 @@ async fn fetch(blocks: &Blocks<'_>, plan: &Plan, args: &GetArgs) -> Result<Vec<S
     Ok(tree.finish(&plan.filled))
 }
 
-async fn resolve(blocks: &Blocks<'_>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
+async fn resolve(blocks: &Arc<Blocks>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
     let (mut resolver, mut at) = (Resolver::new(&root, path), root);
     loop {
         match resolver.step().map_err(failed)? {

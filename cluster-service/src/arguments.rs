@@ -82,6 +82,9 @@ pub(crate) struct InitArguments {
     /// Let the embedded node join the public IPFS network. All its content becomes public
     #[arg(long)]
     public: bool,
+    /// Serve the gateway over HTTPS under this domain or IP address, with a certificate from Let's Encrypt. May be repeated
+    #[arg(long = "domain", value_name = "name", value_delimiter = ',', value_parser = cluster_config::certificate_name)]
+    domains: Vec<String>,
     /// Format of the configuration file: toml, or json, which Go IPFS Cluster can read too [default: toml; json if
     /// called ipfs-cluster-service]
     #[arg(long, value_name = "name")]
@@ -320,6 +323,7 @@ impl InitArguments {
             datastore,
             ipfs,
             public,
+            domains,
             format,
             custom_secret,
             credentials_file,
@@ -331,12 +335,13 @@ impl InitArguments {
         } = self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
         let random_ports = randomports;
-        Command::Init(InitOptions {
+        Command::Init(Box::new(InitOptions {
             base,
             consensus,
             datastore,
             ipfs,
             public,
+            domains,
             format,
             peers,
             random_ports,
@@ -345,7 +350,7 @@ impl InitArguments {
             credentials_file,
             source_url,
             join,
-        })
+        }))
     }
 }
 

@@ -103,6 +103,18 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} uses over 80 % of the file descriptors that it may open: raise LimitNOFILE"}
 
+      - alert: ClusterCertificateOverdue
+        expr: ipfscluster_certificates_overdue > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} lacks a certificate, or has not renewed it: cluster-service doctor says why"}
+
+      - alert: ClusterCertificateExpires
+        expr: ipfscluster_certificates_seconds_left < 24 * 3600
+        for: 1h
+        labels: {severity: critical}
+        annotations: {summary: "a certificate of {{ $labels.instance }} is missing, or ends within a day: cluster-service doctor says why"}
+
       # This alert and the next one are only for clusters with Raft.
       - alert: ClusterNoLeader
         expr: sum by (job) (ipfscluster_raft_leader) != 1

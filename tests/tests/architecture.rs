@@ -21,6 +21,7 @@ const MAP: &[(&str, &[&str])] = &[
     ("consensus", &["runtime", "core"]),
     ("kubo", &["unixfs", "runtime", "core"]),
     ("blockstore", &["unixfs", "runtime", "core"]),
+    ("certificates", &["runtime", "core"]),
     ("content", &["unixfs", "runtime", "core"]),
     ("config", &["kubo", "datastore", "runtime", "core"]),
     (
@@ -49,6 +50,7 @@ const MAP: &[(&str, &[&str])] = &[
             "datastore",
             "net",
             "public-net",
+            "certificates",
             "consensus",
             "kubo",
             "blockstore",

@@ -6,22 +6,32 @@ use bytes::Bytes;
 use cluster_client::Client;
 use cluster_unixfs::{LongCid, cid_format};
 use futures_util::future::try_join_all;
-use std::collections::HashMap;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 use tokio::sync::Semaphore;
 
 /// How many requests are under way at once.
 pub(super) const AT_ONCE: usize = 16;
 
-pub(super) struct Blocks<'a> {
-    client: &'a Client,
+pub(super) struct Blocks {
+    client: Client,
     turns: Semaphore,
+    /// Whether a request for several blocks has failed, as it does with an older peer.
+    asks_singly: AtomicBool,
     /// Is told the length of each block.
-    count: Box<dyn Fn(u64)>,
+    count: Box<dyn Fn(u64) + Send + Sync>,
 }
 
-impl<'a> Blocks<'a> {
-    pub(super) fn new(client: &'a Client, count: impl Fn(u64) + 'static) -> Self {
-        Self { client, turns: Semaphore::new(AT_ONCE), count: Box::new(count) }
+impl Blocks {
+    pub(super) fn new(client: Client, count: impl Fn(u64) + Send + Sync + 'static) -> Arc<Self> {
+        Arc::new(Self {
+            client,
+            turns: Semaphore::new(AT_ONCE),
+            asks_singly: false.into(),
+            count: Box::new(count),
+        })
     }
 
     pub(super) async fn get(&self, cid: LongCid) -> Result<Bytes, Failure> {
@@ -40,22 +50,28 @@ impl<'a> Blocks<'a> {
         }
     }
 
-    /// Takes the block `cid` out of `fetched`. If it is not there, it is fetched together with the first of `ahead`.
-    pub(super) async fn take(
-        &self,
-        cid: LongCid,
-        ahead: impl Iterator<Item = LongCid>,
-        fetched: &mut HashMap<LongCid, Bytes>,
-    ) -> Result<Bytes, Failure> {
-        if let Some(block) = fetched.remove(&cid) {
-            return Ok(block);
+    /// Fetches with few requests what the peer stores intact. For each other block, it has the peer search the cluster.
+    pub(super) async fn get_all(&self, cids: &[LongCid]) -> Result<Vec<Bytes>, Failure> {
+        let mut sent = Vec::new();
+        while sent.len() < cids.len() && !self.asks_singly.load(Relaxed) {
+            let _turn = self.turns.acquire().await;
+            match self.client.stored_blocks(&cids[sent.len()..]).await {
+                Ok(blocks) if blocks.is_empty() => break,
+                Ok(blocks) => sent.extend(blocks),
+                Err(_) => self.asks_singly.store(true, Relaxed),
+            }
         }
-        let mut wanted =
-            Vec::from_iter(ahead.take(AT_ONCE).filter(|other| *other != cid && !fetched.contains_key(other)));
-        wanted.dedup();
-        wanted.push(cid);
-        let blocks = try_join_all(wanted.iter().map(|cid| self.get(*cid))).await?;
-        fetched.extend(wanted.into_iter().zip(blocks));
-        Ok(fetched.remove(&cid).unwrap_or_default())
+        let named = cids.to_vec();
+        let check = move || {
+            let matches = cid_format::match_each(named.iter().zip(sent.iter().map(|block| &block[..])));
+            Vec::from_iter(sent.into_iter().zip(matches).map(|(block, matches)| matches.then_some(block)))
+        };
+        let mut intact = tokio::task::spawn_blocking(check).await.map_err(failed)?;
+        intact.resize(cids.len(), None);
+        let or_alone = async |(cid, intact): (LongCid, Option<Bytes>)| match intact {
+            Some(block) => Ok(block).inspect(|block| (self.count)(block.len() as u64)),
+            None => self.get(cid).await,
+        };
+        try_join_all(Vec::from_iter(cids.iter().copied().zip(intact).map(or_alone))).await
     }
 }

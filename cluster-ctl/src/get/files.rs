@@ -7,6 +7,7 @@ use super::{
     attributes::{RUNS_AS_OWNER, apply},
     blocks::{AT_ONCE, Blocks},
     cannot_write, failed,
+    read_ahead::{ReadAhead, Window},
 };
 use crate::failure::Failure;
 use bytes::Bytes;
@@ -16,12 +17,13 @@ use cluster_unixfs::{
 };
 use futures_util::future::try_join_all;
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::BTreeMap,
     ffi::{OsStr, OsString},
     fs::{self, File},
     io::Write,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// Something to fetch.
@@ -46,10 +48,20 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    pub(super) async fn write(&mut self, blocks: &Blocks<'_>, mut open: Vec<Entry>) -> Result<(), Failure> {
+    pub(super) async fn write(&mut self, blocks: &Arc<Blocks>, mut open: Vec<Entry>) -> Result<(), Failure> {
+        let mut first_blocks = ReadAhead::new(blocks, Window::ENTRIES);
         while !open.is_empty() {
-            let next = open.split_off(open.len().saturating_sub(AT_ONCE));
-            let written = try_join_all(next.iter().map(|entry| write_entry(blocks, entry))).await?;
+            let (mut next, mut firsts) = (Vec::new(), Vec::new());
+            while next.len() < AT_ONCE
+                && let Some(entry) = open.pop()
+            {
+                firsts.push(first_blocks.take(entry.cid, open.iter().rev().map(|later| later.cid)).await?);
+                next.push(entry);
+            }
+            let window = if next.len() == 1 { Window::ALONE } else { Window::SHARED };
+            let writing =
+                next.iter().zip(firsts).map(|(entry, first)| write_entry(blocks, window, entry, first));
+            let written = try_join_all(writing).await?;
             for (entry, (inspected, below)) in next.iter().zip(written) {
                 self.on_written(entry, inspected);
                 open.extend(below);
@@ -100,36 +112,42 @@ impl Tree {
 
 /// Writes the bytes of a file.
 pub(super) async fn write_content(
-    blocks: &Blocks<'_>,
+    blocks: &Arc<Blocks>,
     cid: LongCid,
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
-    copy_file(blocks, &cid, blocks.get(cid).await?, out).await
+    copy_file(ReadAhead::new(blocks, Window::ALONE), &cid, blocks.get(cid).await?, out).await
 }
 
 /// Fetches the first block of an entry.
-pub(super) async fn open(blocks: &Blocks<'_>, cid: &LongCid) -> Result<(Inspected, Bytes), Failure> {
+pub(super) async fn open(blocks: &Arc<Blocks>, cid: &LongCid) -> Result<(Inspected, Bytes), Failure> {
     let block = blocks.get(*cid).await?;
-    let inspected =
-        inspect(cid, &block).map_err(|error| failed(format!("{error}. --car takes any content")))?;
-    Ok((inspected, block))
+    Ok((as_entry(cid, &block)?, block))
+}
+
+fn as_entry(cid: &LongCid, block: &Bytes) -> Result<Inspected, Failure> {
+    inspect(cid, block).map_err(|error| failed(format!("{error}. --car takes any content")))
 }
 
 /// Writes one entry. Also returns what is in it, if it is a folder.
 async fn write_entry(
-    blocks: &Blocks<'_>,
+    blocks: &Arc<Blocks>,
+    window: Window,
     Entry { cid, staged, path }: &Entry,
+    block: Bytes,
 ) -> Result<(Inspected, Vec<Entry>), Failure> {
-    let ((inspected, block), mut below) = (open(blocks, cid).await?, Vec::new());
+    let (inspected, mut below) = (as_entry(cid, &block)?, Vec::new());
     match &inspected.content {
         Content::Symlink(target) => {
             std::os::unix::fs::symlink(OsStr::from_bytes(target), staged).map_err(cannot_write(path))?;
         }
         Content::File(_) => {
             let mut file = File::create_new(staged).map_err(cannot_write(path))?;
-            copy_file(blocks, cid, block, &mut file).await.map_err(|failure| match failure {
-                Failure::Output(error) => cannot_write(path)(error),
-                other => other,
+            copy_file(ReadAhead::new(blocks, window), cid, block, &mut file).await.map_err(|failure| {
+                match failure {
+                    Failure::Output(error) => cannot_write(path)(error),
+                    other => other,
+                }
             })?;
         }
         Content::Folder => {
@@ -146,7 +164,7 @@ async fn write_entry(
 }
 
 pub(super) async fn list(
-    blocks: &Blocks<'_>,
+    blocks: &Arc<Blocks>,
     cid: &LongCid,
     block: Bytes,
 ) -> Result<BTreeMap<OsString, Link>, Failure> {
@@ -174,17 +192,17 @@ pub(super) async fn list(
 }
 
 async fn copy_file(
-    blocks: &Blocks<'_>,
+    mut blocks: ReadAhead,
     cid: &LongCid,
     root: Bytes,
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
-    let mut fetched = HashMap::from([(*cid, root)]);
     let mut reader = FileReader::new(cid, ..);
+    reader.supply(root).map_err(failed)?;
     loop {
         match reader.step().map_err(failed)? {
             Step::Need(cid) => {
-                let block = blocks.take(cid, reader.ahead(), &mut fetched).await?;
+                let block = blocks.take(cid, reader.ahead().skip(1)).await?;
                 reader.supply(block).map_err(failed)?;
             }
             Step::Ready(bytes) => out.write_all(&bytes)?,

@@ -16,6 +16,7 @@ use std::{
     io,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// What goes where.
@@ -32,7 +33,7 @@ pub(super) struct Plan {
 impl Plan {
     /// If `path` is a folder, a folder's entries go into it, and anything else gets the `name` there.
     pub(super) async fn make(
-        blocks: &Blocks<'_>,
+        blocks: &Arc<Blocks>,
         cid: LongCid,
         (path, name): (&Path, &str),
         args: &GetArgs,
@@ -83,7 +84,11 @@ impl Plan {
 }
 
 /// Returns about how many bytes `content` has.
-async fn size_in_bytes(blocks: &Blocks<'_>, cid: &LongCid, content: Option<Content>) -> Result<u64, Failure> {
+async fn size_in_bytes(
+    blocks: &Arc<Blocks>,
+    cid: &LongCid,
+    content: Option<Content>,
+) -> Result<u64, Failure> {
     Ok(match content {
         Some(Content::File(size)) => size,
         Some(Content::Folder) => {

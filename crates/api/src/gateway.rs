@@ -34,6 +34,7 @@ use crate::server::{
     config::ServerConfig,
     reply::{ErrorForm, Reply, empty},
     request_body::{self, BodyUse},
+    visitors::Visitor,
 };
 use address::{Host, Route};
 use axum::{
@@ -45,14 +46,17 @@ use axum::{
 use cluster_core::ports::{ContentBlocks, ContentSource};
 use cluster_names::{Denylist, NameError, PublicRouting, Resolver};
 use error::GatewayError;
-use http::{Method, StatusCode, Version, request::Parts};
+use http::{HeaderValue, Method, StatusCode, Version, request::Parts};
 use http_body_util::BodyExt;
-use request::GatewayRequest;
-use std::sync::Arc;
-use tokio::sync::Semaphore;
+use request::{Format, GatewayRequest};
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::Semaphore, time::timeout};
 
-/// How many responses are sent at once. Each holds about two blocks in memory. Further requests get status 429.
+/// How many responses are sent at once. Each holds about 2 MiB, or two larger blocks. Further requests get status 429.
 const MAX_RESPONSES: usize = 256;
+
+/// How long a request waits while its visitor has as many responses as one may have.
+const VISITOR_WAIT: Duration = Duration::from_secs(10);
 
 /// What the gateway serves, and under which hosts.
 pub struct GatewayParts {
@@ -97,6 +101,14 @@ impl HttpServer {
         });
         Self::bind(ApiName::Gateway, respond.layer(limit).with_state(Gateway::new(parts)), config).await
     }
+
+    /// Binds the ports on which this server, which must be the gateway, is served to strangers without a proxy.
+    ///
+    /// # Errors
+    /// As [`HttpServer::bind_gateway`].
+    pub async fn bind_https(&self, config: ServerConfig) -> Result<Self, BindError> {
+        Self::bind(ApiName::Https, self.api.clone(), config).await
+    }
 }
 
 impl Gateway {
@@ -108,7 +120,15 @@ impl Gateway {
     }
 
     async fn answer(&self, head: &Parts, body: Body) -> Result<Reply, GatewayError> {
-        let turn = self.turns.clone().try_acquire_owned().map_err(|_| GatewayError::Busy)?;
+        let of_visitor = match head.extensions.get::<Visitor>() {
+            Some(one) => Some(
+                timeout(VISITOR_WAIT, one.turns.clone().acquire_owned())
+                    .await
+                    .map_err(|_| GatewayError::Busy)?,
+            ),
+            None => None,
+        };
+        let turn = (of_visitor, self.turns.clone().try_acquire_owned().map_err(|_| GatewayError::Busy)?);
         let reply = match self.route(head).await? {
             Route::Routing(_) if !self.parts.routing_api => return Err(GatewayError::NoEndpoint),
             Route::Routing(names) => Box::pin(self.routing(head, &names, body)).await?,
@@ -127,6 +147,13 @@ impl Gateway {
     }
 
     async fn route(&self, head: &Parts) -> Result<Route, GatewayError> {
+        // The announced address must lead to blocks without a redirect, also if its name is that of a website.
+        if head.extensions.get::<Visitor>().is_some()
+            && let Ok(route) = Route::of(head, &[])
+            && is_trustless(head, &route)
+        {
+            return Ok(route);
+        }
         let hosts = &self.parts.subdomain_hosts;
         let route = Route::of(head, hosts);
         let is_for_gateway = !matches!(route, Err(GatewayError::NoContentPath));
@@ -147,8 +174,25 @@ impl Gateway {
     }
 }
 
-async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts, body: Body) -> Reply {
+/// Returns whether a request is for what a client verifies itself. No browser shows such a response, so its origin does not matter.
+fn is_trustless(head: &Parts, route: &Route) -> bool {
+    match route {
+        Route::Content(address) => GatewayRequest::read(head, (**address).clone())
+            .is_ok_and(|request| matches!(request.format, Format::Raw | Format::Car(_) | Format::Record)),
+        Route::Routing(_) => true,
+        Route::Redirect(..) => false,
+    }
+}
+
+async fn respond(State(gateway): State<Arc<Gateway>>, mut head: Parts, body: Body) -> Reply {
+    // This does what the manual asks of a reverse proxy.
+    let is_direct = head.extensions.get::<Visitor>().is_some();
+    if is_direct {
+        head.headers.remove("x-forwarded-host");
+        head.headers.insert("x-forwarded-proto", HeaderValue::from_static("https"));
+    }
     let mut reply = match head.method {
+        Method::PUT | Method::CONNECT if is_direct => GatewayError::Method.reply(),
         Method::GET | Method::HEAD | Method::PUT => {
             gateway.answer(&head, body).await.unwrap_or_else(|error| error.reply())
         }
@@ -160,7 +204,7 @@ async fn respond(State(gateway): State<Arc<Gateway>>, head: Parts, body: Body) -
     if head.method == Method::HEAD {
         *reply.body_mut() = Body::empty();
     }
-    let takes_records = head.uri.path().starts_with("/routing/v1/ipns/");
+    let takes_records = !is_direct && head.uri.path().starts_with("/routing/v1/ipns/");
     let methods = if takes_records { "GET, HEAD, OPTIONS, PUT" } else { "GET, HEAD, OPTIONS" };
     headers::allow_all_origins(reply.headers_mut(), methods);
     reply
@@ -187,8 +231,7 @@ pub(crate) fn fuzz_request(bytes: &[u8]) {
         http::Request::get(target).header(http::header::ACCEPT, value).header(http::header::HOST, value);
     let Ok((head, ())) = request.body(()).map(http::Request::into_parts) else { return };
     if let Ok(Route::Content(address)) = Route::of(&head, &["localhost".to_owned()])
-        && let Ok(GatewayRequest { format: request::Format::Car(options), .. }) =
-            GatewayRequest::read(&head, *address)
+        && let Ok(GatewayRequest { format: Format::Car(options), .. }) = GatewayRequest::read(&head, *address)
     {
         let _ = options.bytes_of(10);
     }

@@ -11,13 +11,14 @@ mod gateway;
 mod metrics_server;
 mod pinsvc;
 mod proxy;
+mod redirect_server;
 mod rest;
 mod server;
 
 pub use gateway::GatewayParts;
 pub use proxy::{ProxyConfig, StartProxyError};
 pub use server::{
-    HttpServer,
+    HttpServer, TakeWebSocket,
     api_name::ApiName,
     bind_error::BindError,
     config::{ConnectionLimits, CorsRules, ServerConfig},

@@ -23,6 +23,7 @@ pub(crate) mod routes;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tls;
+pub(crate) mod visitors;
 mod writable;
 
 use access_log::file::AccessLogFile;
@@ -31,32 +32,69 @@ use axum::extract::Request;
 use bind_error::BindError;
 use config::{ConnectionLimits, ServerConfig};
 use connections::Connections;
-use listener::{HttpStreams, Listener};
+use listener::{ByteStream, HttpStreams, Listener};
 use reply::Reply;
 use request_body::BodyTimeout;
 use responder::{Responder, http_metrics::HttpMetrics};
-use std::{convert::Infallible, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    fmt,
+    net::{IpAddr, SocketAddr},
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
 use tls::Tls;
 use tokio::task::JoinSet;
+use tokio_rustls::rustls::{self, server::ResolvesServerCert};
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tower::{Service, util::BoxCloneSyncService};
 
+/// Takes over a connection whose first request, which is still to be read, asks for a WebSocket.
+pub type TakeWebSocket = Box<dyn Fn(Box<dyn ByteStream>, IpAddr) + Send + Sync>;
+
 /// An HTTP server for one API, already bound to its listen addresses. Connections are not accepted until
 /// [`HttpServer::serve`] runs.
-#[derive(Debug)]
 pub struct HttpServer {
     name: ApiName,
-    api: BoxCloneSyncService<Request, Reply, Infallible>,
+    pub(crate) api: BoxCloneSyncService<Request, Reply, Infallible>,
     read_header_timeout: Option<Duration>,
     max_header_bytes: usize,
     limits: ConnectionLimits,
-    tls: Option<Tls>,
+    tls: Option<Arc<rustls::ServerConfig>>,
+    /// The files of the certificate, if it comes from files.
+    tls_files: Option<Tls>,
+    web_sockets: Option<TakeWebSocket>,
     log: Option<AccessLogFile>,
     listeners: Vec<Listener>,
     metrics: Option<HttpMetrics>,
 }
 
+impl fmt::Debug for HttpServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HttpServer")
+            .field("name", &self.name)
+            .field("listeners", &self.listeners)
+            .finish_non_exhaustive()
+    }
+}
+
 impl HttpServer {
+    /// Serves HTTPS, with the certificate that `certificates` has at the time of each handshake.
+    ///
+    /// # Errors
+    /// When the TLS library cannot be set up.
+    pub fn with_certificates(self, certificates: Arc<dyn ResolvesServerCert>) -> Result<Self, BindError> {
+        let tls = tls::settings(certificates).map_err(|source| BindError::tls(self.name, source))?;
+        Ok(Self { tls: Some(tls), ..self })
+    }
+
+    /// Hands the connections that ask for a WebSocket to `take`.
+    #[must_use]
+    pub fn with_web_sockets(self, take: Option<TakeWebSocket>) -> Self {
+        Self { web_sockets: take, ..self }
+    }
+
     /// Replaces the default limits of connections.
     #[must_use]
     pub fn with_limits(self, limits: ConnectionLimits) -> Self {
@@ -74,6 +112,11 @@ impl HttpServer {
     #[must_use]
     pub fn with_metrics(self, metrics: HttpMetrics) -> Self {
         Self { metrics: Some(metrics), ..self }
+    }
+
+    /// Returns which API it serves.
+    pub fn name(&self) -> ApiName {
+        self.name
     }
 
     /// Returns whether the TCP listeners use HTTPS.
@@ -100,7 +143,7 @@ impl HttpServer {
             + Sync
             + 'static,
     {
-        let tls = config.load_tls(name)?;
+        let tls_files = config.load_tls(name)?;
         let open = |path: PathBuf| {
             AccessLogFile::open(name, path.clone()).map_err(|source| BindError::log(name, path, source))
         };
@@ -112,7 +155,9 @@ impl HttpServer {
             read_header_timeout: config.read_header_timeout,
             max_header_bytes: config.max_header_bytes,
             limits: ConnectionLimits::default(),
-            tls,
+            tls: tls_files.as_ref().map(Tls::settings),
+            tls_files,
+            web_sockets: None,
             log,
             listeners,
             metrics: None,
@@ -125,14 +170,20 @@ impl HttpServer {
     /// # Cancel safety
     /// Dropping the future closes the listeners and all connections.
     pub async fn serve(self, stop: impl Future<Output = ()>) {
-        let Self { name, api, read_header_timeout, max_header_bytes, limits, tls, log, listeners, metrics } =
-            self;
+        let Self {
+            name, api, read_header_timeout, max_header_bytes, limits, log, listeners, metrics, ..
+        } = self;
         let body_timeout = BodyTimeout::new(limits.read_timeout);
-        let responder = Arc::new(Responder { name, api, log, metrics, body_timeout });
-        let acceptor = tls.as_ref().map(Tls::acceptor);
-        let _renewing = tls.map(|tls| AbortOnDropHandle::new(tokio::spawn(tls.renew())));
-        let connections =
-            Arc::new(Connections { responder, tls: acceptor, limits, read_header_timeout, max_header_bytes });
+        let _renewing = self.tls_files.map(|files| AbortOnDropHandle::new(tokio::spawn(files.renew())));
+        let connections = Arc::new(Connections {
+            responder: Arc::new(Responder { name, api, log, metrics, body_timeout }),
+            tls: self.tls.map(Into::into),
+            web_sockets: self.web_sockets,
+            visitors: Default::default(),
+            limits,
+            read_header_timeout,
+            max_header_bytes,
+        });
         let (stopping, mut serving) = (CancellationToken::new(), JoinSet::new());
         for listener in listeners {
             serving.spawn(connections.clone().serve(listener, stopping.clone()));

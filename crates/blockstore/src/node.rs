@@ -183,6 +183,10 @@ impl ContentBlocks for Node {
         Box::pin(self.read(move |store| store.get(&cid)))
     }
 
+    fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>>> {
+        Box::pin(self.read(move |store| store.get_many(&cids, bytes)))
+    }
+
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<()>> {
         Box::pin(self.store_upload(messages))
     }

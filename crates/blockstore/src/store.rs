@@ -102,6 +102,19 @@ impl BlockStore {
         self.locate(&key)?.map_or(Ok(None), |location| self.read(&key, location))
     }
 
+    pub(crate) fn get_many(&self, cids: &[LongCid], bytes: usize) -> Result<Vec<Bytes>> {
+        let (mut blocks, mut read) = (Vec::new(), 0);
+        for cid in cids {
+            let Some(block) = self.get(cid)? else { break };
+            read += block.len();
+            blocks.push(block);
+            if read >= bytes {
+                break;
+            }
+        }
+        Ok(blocks)
+    }
+
     pub(crate) fn blocks_after(&self, last: Option<&cid::Cid>) -> Result<Vec<cid::Cid>> {
         let cursor = last.into_iter().fold(Cursor::all(LOCATIONS), |all, last| all.after(rows::key_of(last)));
         for page in pages(&*self.index, cursor, MAX_PAGE) {

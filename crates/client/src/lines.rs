@@ -170,21 +170,22 @@ pub(crate) async fn read_whole(
     host: &Host,
     request: &str,
 ) -> Result<Bytes, ClientError> {
-    let mut whole = BytesMut::new();
+    let (mut pieces, mut length) = (Vec::new(), 0);
     while let Some(frame) = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await {
         let frame = frame.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
         if let Ok(data) = frame.into_data() {
-            if whole.len() + data.len() > MAX_PIECE {
+            length += data.len();
+            if length > MAX_PIECE {
                 return Err(ClientError::Answer {
                     host: host.clone(),
                     request: request.to_owned(),
                     problem: AnswerProblem::TooLong { limit: MAX_PIECE },
                 });
             }
-            whole.extend_from_slice(&data);
+            pieces.push(data);
         }
     }
-    Ok(whole.freeze())
+    Ok(pieces.concat().into())
 }
 
 #[cfg(test)]

@@ -44,13 +44,13 @@ pub(crate) struct Document {
 
 impl Document {
     /// Creates a document in which every key has its default. It contains all sections, except those for alternatives
-    /// to `engine` and `consensus`, and those that [`Document::add_node`] adds.
+    /// to `engine` and `consensus`, and those that [`Document::add_node`] and [`Document::add_https`] add.
     pub(crate) fn without_file(engine: EngineKind, consensus: ConsensusKind) -> Self {
         let store = if engine == EngineKind::Sled { "datastore.sled" } else { "datastore.fjall" };
         let is_there = |path: &String| match path.split('.').next() {
             Some("datastore") => path == store,
             Some("consensus") => path == consensus.section(),
-            _ => !NODE_SECTIONS.contains(&path.as_str()),
+            _ => !NODE_SECTIONS.contains(&path.as_str()) && path != "api.https",
         };
         let sections = table::SECTIONS.iter().map(|section| section.path.clone()).filter(is_there);
         Self { sections: sections.collect(), ..Self::default() }
@@ -173,7 +173,22 @@ impl Document {
 
     /// Adds the embedded node and the gateway, with their defaults.
     pub(crate) fn add_node(&mut self) {
-        self.sections.extend(NODE_SECTIONS.map(str::to_owned));
+        self.sections.insert(NODE_SECTIONS[0].to_owned());
+        self.add_gateway();
+    }
+
+    /// Adds HTTPS, and the gateway that it serves.
+    pub(crate) fn add_https(&mut self) {
+        self.sections.insert("api.https".to_owned());
+        if !self.has(NODE_SECTIONS[1]) {
+            self.add_gateway();
+            // Kubo's own gateway has the default port.
+            self.set("api.gateway.listen_multiaddress", json!([]), Origin::Default);
+        }
+    }
+
+    fn add_gateway(&mut self) {
+        self.sections.insert(NODE_SECTIONS[1].to_owned());
         // They are off by default, so that an upgrade opens nothing on an existing gateway.
         for key in ["api.gateway.websites", "api.gateway.routing_api"] {
             self.set(key, json!(true), Origin::Default);

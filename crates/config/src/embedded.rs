@@ -2,7 +2,10 @@
 
 use crate::{
     byte_size::ByteSize,
-    notation::{Addresses, AnySize, AtLeast, GatewayUrls, HOUR, OptionalDuration, PeerAddresses, SpaceLimit},
+    notation::{
+        Addresses, AnySize, AtLeast, GatewayUrls, HOUR, MemorySize, OptionalDuration, PeerAddresses,
+        SpaceLimit,
+    },
 };
 use cluster_core::Multiaddr;
 use cluster_kubo::GatewayUrl;
@@ -57,7 +60,7 @@ pub struct EmbeddedConfig {
     /// Join the public IPFS network. Everybody can then find and read all content of this peer, and its pins get
     /// content from strangers.
     pub public: bool,
-    /// Addresses of TCP and QUIC on which a public node listens for strangers.
+    /// Addresses of TCP, QUIC and WebSocket on which a public node listens for strangers.
     #[default(parsed(&PUBLIC_LISTEN))]
     #[serde(with = "Addresses")]
     pub public_listen_multiaddress: Vec<Multiaddr>,
@@ -68,8 +71,15 @@ pub struct EmbeddedConfig {
     #[default(parsed(&PUBLIC_BOOTSTRAP))]
     #[serde(with = "PeerAddresses")]
     pub public_bootstrap: Vec<Multiaddr>,
+    /// Serve the DHT, and be a relay, while strangers can reach this peer directly. Others can then name it in
+    /// public_bootstrap.
+    pub public_dht_server: bool,
+    /// The most that such a server keeps of the records of others. A record has about 70 bytes.
+    #[default(ByteSize::mebibytes(1024))]
+    #[serde(with = "MemorySize")]
+    pub public_dht_storage_max: ByteSize,
     /// Delegated routers, which a public node asks beside the DHT. They learn which CIDs it searches for.
-    #[default(parsed(&["https://delegated-ipfs.dev"]))]
+    #[default(parsed(&["https://delegated-ipfs.dev", "https://cid.contact"]))]
     #[serde(with = "GatewayUrls")]
     pub public_routers: Vec<GatewayUrl>,
     /// With more connections to strangers, the least useful ones are closed.
@@ -95,6 +105,6 @@ const PUBLIC_BOOTSTRAP: [&str; 2] = [
     "/ip4/104.131.131.82/tcp/4001/p2p/QmaCpDMGvV2BGHeYERUEnRQAwe3N8SzbUtfsmvsqQLuvuJ",
 ];
 
-fn parsed<T: FromStr>(texts: &[&str]) -> Vec<T> {
+pub(crate) fn parsed<T: FromStr>(texts: &[&str]) -> Vec<T> {
     texts.iter().filter_map(|text| text.parse().ok()).collect()
 }

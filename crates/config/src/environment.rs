@@ -28,6 +28,12 @@ impl Environment {
         Self(Self::of(pairs).0.into_iter().chain(self.0).collect())
     }
 
+    /// Sets the variables in `pairs`.
+    #[must_use]
+    pub fn with<'a>(self, pairs: impl IntoIterator<Item = (&'a str, String)>) -> Self {
+        Self(self.0.into_iter().chain(Self::of(pairs).0).collect())
+    }
+
     /// Returns the value of the variable `name`, even if it is empty.
     pub fn get(&self, name: &str) -> Option<&OsStr> {
         self.0.get(OsStr::new(name)).map(OsString::as_os_str)

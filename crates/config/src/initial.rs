@@ -2,7 +2,7 @@
 
 use crate::{
     consensus::ConsensusKind, document::Document, embedded::IpfsKind, environment::Environment,
-    error::ConfigError, mistake::Mistake, sections::Config,
+    error::ConfigError, https::DOMAINS_VARIABLE, mistake::Mistake, sections::Config,
 };
 use cluster_datastore::EngineKind;
 use std::path::Path;
@@ -47,7 +47,7 @@ impl Config {
         Self::initial_with(engine, consensus, IpfsKind::Kubo, base, environment)
     }
 
-    /// As [`Config::initial_on`]. A peer with an embedded node also gets a gateway.
+    /// As [`Config::initial_on`]. A peer with an embedded node also gets a gateway, and so does one with domains for HTTPS.
     pub fn initial_with(
         engine: EngineKind,
         consensus: ConsensusKind,
@@ -58,6 +58,9 @@ impl Config {
         let mut document = Document::without_file(engine, consensus);
         if ipfs == IpfsKind::Embedded {
             document.add_node();
+        }
+        if environment.non_empty(DOMAINS_VARIABLE).is_some() {
+            document.add_https();
         }
         document.trust_everyone();
         document.overlay(environment);

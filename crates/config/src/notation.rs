@@ -6,6 +6,7 @@
 use crate::{
     address::AddressUse,
     byte_size::ByteSize,
+    https::certificate_name,
     identity::Identity,
     kind::Kind,
     mistake::{quote, wrong},
@@ -155,6 +156,26 @@ notations! {
     }
     HostNames: Texts as Vec<String> {
         read(list: Vec<String>) => list.into_iter().map(host_name).collect(),
+        write(value) => value,
+    }
+    CertificateNames: Texts as Vec<String> {
+        read(list: Vec<String>) => list.iter()
+            .map(|text| certificate_name(text).map_err(|expected| wrong(quote(text), expected)))
+            .collect(),
+        write(value) => value,
+    }
+    ApiNames: Texts as Vec<String> {
+        read(list: Vec<String>) => match list.iter().find(|name| !["restapi", "pinsvcapi", "ipfsproxy"].contains(&&***name)) {
+            Some(other) => Err(wrong(quote(other), "\"restapi\", \"pinsvcapi\" or \"ipfsproxy\"")),
+            None => Ok(list),
+        },
+        write(value) => value,
+    }
+    HttpsUrl: Label as String {
+        read(text: String) => match text.starts_with("https://") && text.bytes().all(|byte| byte.is_ascii_graphic() && !b"<>`".contains(&byte)) && browser_url(&text).is_ok() {
+            true => Ok(text),
+            false => Err(wrong("another text (not shown)", "a URL that begins with https://, without password or query")),
+        },
         write(value) => value,
     }
     DiskMetricName: Label as DiskMetric {

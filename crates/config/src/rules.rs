@@ -2,7 +2,7 @@
 
 use crate::{consensus::RaftConfig, document::Document, http_api::HttpApiConfig, sections::Config};
 use cluster_core::go_duration::print;
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 /// Minimum `heartbeat_timeout`. Below this, scheduling delays on a busy machine would cause missed heartbeats.
 const LEAST_HEARTBEAT: Duration = Duration::from_millis(5);
@@ -44,6 +44,7 @@ impl Document {
         config.consensus.raft().inspect(|raft| self.check_raft(raft));
         config.restapi.as_ref().inspect(|api| self.check_api("api.restapi", api));
         config.pinsvcapi.as_ref().inspect(|api| self.check_api("api.pinsvcapi", api));
+        config.https.as_ref().inspect(|https| self.check_https(config, https));
         if config.allocator.allocate_by.is_empty() {
             let expected = "at least one metric such as \"freespace\"";
             self.reject("allocator.balanced.allocate_by", "an empty list", expected);
@@ -69,17 +70,22 @@ impl Document {
         }
     }
 
+    pub(crate) fn check_certificate_files(&mut self, section: &str, files: [&Option<PathBuf>; 2]) {
+        let (name, found) = match files {
+            [Some(_), None] => ("ssl_cert_file", "a certificate without ssl_key_file"),
+            [None, Some(_)] => ("ssl_key_file", "a key without ssl_cert_file"),
+            _ => return,
+        };
+        let expected = if section == "api.https" { "both, or none" } else { "both, or none for plain HTTP" };
+        self.reject(&format!("{section}.{name}"), found, expected);
+    }
+
     fn check_api(&mut self, section: &str, api: &HttpApiConfig) {
+        self.check_certificate_files(section, [&api.ssl_cert_file, &api.ssl_key_file]);
         // A private key that was refused is not reported again as missing.
         let is_refused = self.has_mistake_in(&format!("{section}.private_key"));
         let mut reject =
             |name, found: &str, expected| self.reject(&format!("{section}.{name}"), found, expected);
-        let expected = "both, or none for plain HTTP";
-        match (&api.ssl_cert_file, &api.ssl_key_file) {
-            (Some(_), None) => reject("ssl_cert_file", "a certificate without ssl_key_file", expected),
-            (None, Some(_)) => reject("ssl_key_file", "a key without ssl_cert_file", expected),
-            _ => {}
-        }
         if let Some(key) = &api.private_key {
             if let Some(Err(error)) = api.id.map(|id| key.clone().matching(id)) {
                 reject("private_key", &error.to_string(), "the base64 private key of that ID");

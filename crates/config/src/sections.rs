@@ -8,6 +8,7 @@ use crate::{
     format::ConfigFormat,
     gateway::GatewayConfig,
     http_api::HttpApiConfig,
+    https::HttpsConfig,
     informers::InformersConfig,
     ipfs_http::IpfsHttpConfig,
     observations::{MetricsConfig, TracingConfig},
@@ -44,6 +45,9 @@ pub struct Config {
     /// The gateway, which serves the cluster's content over HTTP. Without this section it is off.
     #[serde(rename = "api.gateway")]
     pub gateway: Option<GatewayConfig>,
+    /// HTTPS for the gateway and the APIs, with certificates that the peer gets and renews. Without this section it is off.
+    #[serde(rename = "api.https")]
+    pub https: Option<HttpsConfig>,
     /// The IPFS daemon that holds the content.
     #[serde(rename = "ipfs_connector.ipfshttp")]
     pub ipfshttp: IpfsHttpConfig,

@@ -103,9 +103,14 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "private_key" => text(PEER_KEY),
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
-        "gateway_url" => text("https://gateway.example"),
+        "apis" => list("restapi"),
+        "gateway_url" | "acme_directory" => text("https://gateway.example"),
         "metric_type" => text("reposize"),
-        "memory_budget" | "storage_max" | "repair_max_bytes" | "public_upload_max" => text("64MiB"),
+        "memory_budget"
+        | "storage_max"
+        | "repair_max_bytes"
+        | "public_upload_max"
+        | "public_dht_storage_max" => text("64MiB"),
         "gateways" | "public_routers" => list("https://gateway.example"),
         "peer_addresses" | "public_bootstrap" => list(&format!("/ip4/10.0.0.1/tcp/9096/p2p/{PEER}")),
         "jaeger_agent_endpoint" => text("/ip4/10.0.0.1/udp/1"),
@@ -177,7 +182,7 @@ fn every_variable_takes_effect() {
         ConsensusKind::Crdt,
         IpfsKind::Embedded,
         Path::new("/nowhere"),
-        &nothing(),
+        &Environment::of([(DOMAINS_VARIABLE, "ipfs.example.org")]),
     )
     .unwrap();
     for key in table::keys() {
@@ -186,6 +191,7 @@ fn every_variable_takes_effect() {
             _ if path.starts_with("datastore.sled") => &on_sled,
             _ if path.starts_with("consensus.raft") => &with_raft,
             _ if path.starts_with("ipfs_connector.embedded") || path.starts_with("api.gateway") => &with_node,
+            _ if path.starts_with("api.https") => &with_node,
             _ => &initial,
         };
         let file = initial.to_toml();

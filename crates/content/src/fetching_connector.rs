@@ -313,6 +313,10 @@ impl ContentBlocks for FetchingConnector {
         self.inner.get_block(cid)
     }
 
+    fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>, IpfsError>> {
+        self.inner.get_blocks(cids, bytes)
+    }
+
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(self.pieces.upload(messages))
     }

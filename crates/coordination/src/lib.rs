@@ -8,6 +8,7 @@ mod audit_log;
 mod block_release;
 mod confirming;
 mod contact;
+mod counterparts;
 mod expiry;
 mod gather;
 mod go_repair;
@@ -44,6 +45,7 @@ pub use alerts::raise_alerts;
 pub use block_release::BlockRelease;
 pub use confirming::Confirming;
 pub use contact::Contact;
+pub use counterparts::{Counterparts, Topic};
 pub use expiry::Expiry;
 pub use go_repair::GoRepair;
 pub use informers::{

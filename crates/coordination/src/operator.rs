@@ -6,7 +6,7 @@ mod questions;
 mod tokens;
 
 use crate::{
-    Contact, OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
+    Contact, Counterparts, OperatorConfig, Pinning, Pruning, Tables, Twins, inventory::Inventory, pages,
     pinset_reader::PinsetReader, roster::Roster,
 };
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use cluster_core::{
     ports::{
         BoxFuture, BoxStream, ContentSource, IpfsConnector, Network, OperatorApi,
         cluster_api::ApiError,
+        content::MAX_BLOCK,
         history::{HistoryReport, PruneOptions},
         operator_api::{AuditQuery, AuditTrail, Invited, Presence},
     },
@@ -37,6 +38,7 @@ pub(crate) struct Operator {
     pub(crate) tables: Arc<Tables>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) inventory: Arc<Inventory>,
+    pub(crate) counterparts: Arc<Counterparts>,
     pub(crate) twins: Arc<Twins>,
     pub(crate) trust: Arc<TrustSet>,
     pub(crate) network: Arc<dyn Network>,
@@ -117,6 +119,11 @@ impl OperatorApi for Operator {
                     .and(Err(ApiError::NotFound(format!("no running peer has the block {cid}")))),
             }
         })
+    }
+
+    fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>> {
+        // The client then asks for the next block alone, and learns of the error, or gets another peer's copy.
+        Box::pin(async move { self.ipfs.get_blocks(cids, MAX_BLOCK).await.unwrap_or_default() })
     }
 
     fn gateway_url(&self) -> Option<&str> {

@@ -7,8 +7,8 @@ mod membership_api;
 mod repair_api;
 
 use crate::{
-    Confirming, Contact, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts, Pinning, Pruning,
-    Repairs, Tables, Twins,
+    Confirming, Contact, Counterparts, GoRepair, Informers, Measuring, Membership, PeerConfig, PeerParts,
+    Pinning, Pruning, Repairs, Tables, Twins,
     adding::Adding,
     audit_log::AuditLog,
     contact,
@@ -48,6 +48,8 @@ pub struct Peer {
     pub measuring: Arc<Measuring>,
     /// Prunes the history of the pinset.
     pub pruning: Arc<Pruning>,
+    /// Carries the questions of other parts of the peer.
+    pub counterparts: Arc<Counterparts>,
     operator: Operator,
     adding: Adding,
     status: Arc<ClusterStatus>,
@@ -147,7 +149,14 @@ impl Peer {
             pinset: pinset.clone(),
             consensus: parts.consensus.clone(),
         });
+        let counterparts = Arc::new(Counterparts {
+            roster: roster.clone(),
+            trust: parts.trust.clone(),
+            has_secret: config.operator.secret.is_some(),
+            answerers: Default::default(),
+        });
         let operator = Operator {
+            counterparts: counterparts.clone(),
             contact: contact.clone(),
             pruning: pruning.clone(),
             inventory,
@@ -221,6 +230,7 @@ impl Peer {
             twins,
             measuring,
             pruning,
+            counterparts,
             operator,
             adding,
             status,

@@ -34,6 +34,13 @@ pub enum Question {
     Awaited,
     /// About the tables. It and its answer are in Base64.
     Tables(String),
+    /// For another part of the peer: see [`Counterparts`](crate::Counterparts).
+    Counterpart {
+        /// Says which part.
+        topic: String,
+        /// What only that part understands.
+        question: serde_json::Value,
+    },
     /// Answered with the IDs that the peer has seen two processes use.
     Hello {
         /// The random number of the caller's process.

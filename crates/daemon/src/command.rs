@@ -36,7 +36,7 @@ use std::path::PathBuf;
 #[derive(Debug, Clone)]
 pub enum Command {
     /// Initialise a base folder, which holds a peer's configuration, identity and state.
-    Init(InitOptions),
+    Init(Box<InitOptions>),
     /// Run the peer until it is stopped.
     Daemon(DaemonOptions),
     /// Check or convert the configuration.

@@ -1,11 +1,14 @@
 //! `doctor`: looks for common mistakes, whether the peer runs or not, and changes nothing
 //! (reference/cluster-service.md#doctor).
 
+mod certificates;
 mod content;
 mod machine;
 mod peers;
 mod start;
+mod strangers;
 
+use crate::daemon::HttpsSettings;
 use cluster_config::{Config, Environment, ExecutionLock, Identity, OpenApiError};
 use rustix::process::Pid;
 use serde::Serialize;
@@ -25,6 +28,9 @@ struct Finding {
 pub struct Report {
     running: bool,
     peers_reached: usize,
+    /// Only for a running peer with a public node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    strangers: Option<strangers::Strangers>,
     problems: Vec<Finding>,
 }
 
@@ -53,6 +59,7 @@ impl Report {
             .map_err(|error| report.found("identity", error, "restore identity.json from a backup"));
         report.check_settings(&config);
         report.check_machine(base, &config, process);
+        HttpsSettings::of(&config, base).inspect(|https| report.check_certificates(https));
         crate::daemon::runtime()?.block_on(async {
             if let Ok(identity) = &identity {
                 report.check_start(base, &config, identity.id());
@@ -60,6 +67,9 @@ impl Report {
             report.check_content(base, &config).await;
             if let Ok(identity) = identity {
                 report.check_peers(base, &config, identity.id(), &read_of(process, "cmdline")).await;
+                if let Some(node) = config.embedded.as_ref().filter(|node| node.public && report.running) {
+                    Box::pin(report.check_strangers(base, &config, node, identity.id())).await;
+                }
             }
         });
         Ok(report)
@@ -122,6 +132,7 @@ fn read_of(process: Option<Pid>, file: &str) -> String {
 
 impl Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.strangers.iter().try_for_each(|strangers| writeln!(f, "{strangers}"))?;
         for Finding { check, cause, remedy } in &self.problems {
             writeln!(f, "PROBLEM ({check}): {cause}\n  remedy: {remedy}\n")?;
         }

@@ -13,8 +13,8 @@ pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
 use choices::{parse_consensus, parse_datastore, parse_format, parse_peers, peers_named};
 use cluster_config::{
-    ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, Environment,
-    ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
+    ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, DOMAINS_VARIABLE,
+    Environment, ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
 };
 use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
@@ -41,6 +41,8 @@ pub struct InitOptions {
     pub ipfs: IpfsKind,
     /// Whether the embedded node joins the public IPFS network (`--public`).
     pub public: bool,
+    /// The names that get certificates for HTTPS (`--domain`).
+    pub domains: Vec<String>,
     /// Format of the configuration file (`--format`): `toml` or `json`.
     pub format: String,
     /// Peers to trust and to connect to, separated by commas (`--peers`).
@@ -73,6 +75,8 @@ pub fn init(
     if options.public && options.ipfs != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
     }
+    let domains = (!options.domains.is_empty()).then(|| (DOMAINS_VARIABLE, options.domains.join(",")));
+    let environment = &environment.clone().with(domains);
     let is_piped = |path: Option<&Path>| path == Some(Path::new("-")) && !std::io::stdin().is_terminal();
     if is_piped(options.credentials_file.as_deref())
         && is_piped(options.join.as_ref().map(|word| word.0.as_ref()))
@@ -87,7 +91,7 @@ pub fn init(
         credentials.iter().try_for_each(|text| config.protect_apis(text)).map_err(InitError::Credentials)
     };
     // An invitation works once, so a mistake must show before it is used.
-    if credentials.is_some() {
+    if credentials.is_some() || !options.domains.is_empty() {
         protect(&mut Config::initial(&options.base, environment).map_err(InitError::Environment)?)?;
     }
     let consensus = parse_consensus(&options.consensus)?;
@@ -143,6 +147,9 @@ pub fn init(
         if options.ipfs == IpfsKind::Embedded {
             eprintln!("ignoring --ipfs: the configuration at {url} says what holds the content");
         }
+        if !options.domains.is_empty() {
+            eprintln!("ignoring --domain: the configuration at {url} says which names get certificates");
+        }
         if options.random_ports || options.custom_secret || !peers.is_empty() {
             eprintln!(
                 "ignoring command-line options for ports, secret and trusted peers: these settings come from the \
@@ -172,6 +179,14 @@ pub fn init(
     config.half_protected().inspect(|warning| eprintln!("warning: {warning}"));
     if config.embedded.as_ref().is_some_and(|node| node.public) {
         eprintln!("{ALL_IS_PUBLIC}");
+    }
+    if let Some(https) = config.https.as_ref().filter(|https| https.ssl_cert_file.is_none()) {
+        eprintln!(
+            "this peer will order certificates for {} from {}, and so accept its terms of service. Let the names lead to \
+             this machine, and open the ports 80 and 443. Everybody can then read the content whose CID they know",
+            https.domains.join(", "),
+            https.acme_directory
+        );
     }
     if options.ipfs == IpfsKind::Kubo {
         kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);

@@ -22,7 +22,7 @@ const fn tool(name: &'static str, remedy: &'static str, probe: &'static str) -> 
     Need { name, remedy, is_in_gate: true, probe }
 }
 
-static NEEDS: [Need; 18] = [
+static NEEDS: [Need; 20] = [
     given(
         "go-cluster",
         "CLUSTER_GO_BIN, a folder with the programs of Go IPFS Cluster 1.1.6",
@@ -85,6 +85,16 @@ static NEEDS: [Need; 18] = [
         "node",
         "Node.js 20 or later, with npm",
         "node -e 'process.exit(parseInt(process.versions.node) >= 20 ? 0 : 1)' && npm --version",
+    ),
+    tool(
+        "browser",
+        "Chromium, or CHROMIUM, its path; and the packages of `npm --prefix tests/ui ci`",
+        r#"test -x "${CHROMIUM:-/usr/bin/chromium}" && test -d tests/ui/node_modules/@helia/verified-fetch"#,
+    ),
+    tool(
+        "pebble",
+        "pebble, pebble-challtestsrv and curl",
+        "command -v pebble && command -v pebble-challtestsrv && command -v curl",
     ),
     tool("nginx", "nginx", "nginx -v"),
     tool("faketime", "faketime", "command -v faketime"),

@@ -4,17 +4,19 @@ use cluster_core::Multiaddr;
 use cluster_kubo::GatewayUrl;
 use libp2p::identity::Keypair;
 use sha2::{Digest, Sha256};
-use std::num::NonZeroU64;
+use std::{num::NonZeroU64, path::PathBuf};
 
 /// Settings of the public host (reference/configuration.md#ipfs_connectorembedded).
 #[derive(Debug, Clone)]
 pub struct PublicConfig {
-    /// TCP and QUIC addresses to listen on.
+    /// TCP, QUIC and WebSocket addresses to listen on.
     pub listen: Vec<Multiaddr>,
     /// If there are any, strangers are told these addresses and no others.
     pub announce: Vec<Multiaddr>,
     /// Servers of the DHT through which the others are found.
     pub bootstrap: Vec<Multiaddr>,
+    /// Where servers of the DHT are saved, to join through them at the next start.
+    pub servers_file: Option<PathBuf>,
     /// Delegated routers.
     pub routers: Vec<GatewayUrl>,
     /// With more connections, the least useful ones are closed.

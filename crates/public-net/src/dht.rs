@@ -1,12 +1,16 @@
-//! A client of the public DHT (reference/public-network.md#the-dht). Why it is not libp2p's: adr/0020-strangers-get-a-host-of-their-own.md.
+//! The public DHT (reference/public-network.md#the-dht). Why it is not libp2p's: adr/0020-strangers-get-a-host-of-their-own.md.
 
 mod key;
 pub(crate) mod message;
+mod records;
 mod servers;
+mod service;
 mod table;
 
 pub(crate) use key::Key;
-pub(crate) use servers::{Servers, StreamServers};
+pub use records::DhtRecords;
+pub(crate) use servers::{PROTOCOL, Servers, StreamServers};
+pub(crate) use service::Service;
 
 use cluster_core::PeerId;
 use cluster_names::FoundPeer;
@@ -20,8 +24,12 @@ use tokio::time::{Instant, timeout_at};
 /// How many servers keep each record.
 pub(crate) const COPIES: usize = 20;
 
-/// How many requests a lookup has under way.
+/// How many requests a lookup has under way. Late ones count only towards the second number.
 const AT_ONCE: usize = 10;
+const WITH_LATE: usize = 30;
+
+/// A server that has not answered after this time is late. It may be dead, so the next one is asked too.
+const PATIENCE: Duration = Duration::from_millis(700);
 
 /// A lookup ends after this many requests, and remembers as many servers. Liars can always name more.
 const MAX_REQUESTS: usize = 200;
@@ -33,7 +41,7 @@ pub(crate) struct Dht {
     own: PeerId,
     pub(crate) servers: Arc<dyn Servers>,
     table: Mutex<Table>,
-    /// The bootstrap peers. They are asked while the table is nearly empty.
+    /// They are asked while the table is empty.
     seeds: Mutex<Vec<FoundPeer>>,
 }
 
@@ -48,7 +56,7 @@ pub(crate) struct Closest {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Asked {
     Not,
-    Waiting,
+    Waiting(Instant),
     Answered,
     Failed,
 }
@@ -67,6 +75,17 @@ impl Dht {
         self.table.lock().len()
     }
 
+    /// Returns up to `count` servers of the table, those closest to `key` first.
+    pub(crate) fn nearest(&self, key: &[u8], count: usize) -> Vec<FoundPeer> {
+        self.table.lock().closest(Key::of(key), count)
+    }
+
+    /// Finds the servers around this host, and begins with `others` too.
+    pub(crate) async fn join(&self, others: Vec<FoundPeer>) -> Closest {
+        self.look_up_from(others, &Request::FindNode(self.own.to_bytes()), |_, _| ControlFlow::Continue(()))
+            .await
+    }
+
     /// Finds the servers that are responsible for `key`.
     pub(crate) async fn closest(&self, key: Vec<u8>) -> Closest {
         self.look_up(&Request::FindNode(key), |_, _| ControlFlow::Continue(())).await
@@ -76,13 +95,20 @@ impl Dht {
     pub(crate) async fn look_up(
         &self,
         request: &Request,
+        visit: impl FnMut(&FoundPeer, &Reply) -> ControlFlow<()>,
+    ) -> Closest {
+        let seeds = if self.known() == 0 { self.seeds.lock().clone() } else { Vec::new() };
+        self.look_up_from(seeds, request, visit).await
+    }
+
+    async fn look_up_from(
+        &self,
+        mut named: Vec<FoundPeer>,
+        request: &Request,
         mut visit: impl FnMut(&FoundPeer, &Reply) -> ControlFlow<()>,
     ) -> Closest {
         let (target, deadline) = (Key::of(request.key()), Instant::now() + LOOKUP_LIMIT);
-        let mut named = self.table.lock().closest(target, 2 * COPIES);
-        if named.len() < COPIES {
-            named.extend(self.seeds.lock().iter().cloned());
-        }
+        named.extend(self.nearest(request.key(), 2 * COPIES));
         let (mut known, mut running, mut requests) = (BTreeMap::new(), FuturesUnordered::new(), 0);
         loop {
             for server in named.drain(..).filter(|server| server.id != self.own) {
@@ -91,20 +117,38 @@ impl Dht {
             while known.len() > MAX_REQUESTS {
                 known.pop_last();
             }
-            let mut is_done = true;
-            let alive = known.iter_mut().filter(|(_, (_, asked))| *asked != Asked::Failed);
-            for (&distance, (server, asked)) in alive.take(COPIES) {
-                if *asked == Asked::Not && running.len() < AT_ONCE && requests < MAX_REQUESTS {
-                    (*asked, requests) = (Asked::Waiting, requests + 1);
+            let mut alive = known.values().filter(|(_, asked)| *asked != Asked::Failed).take(COPIES);
+            if alive.all(|(_, asked)| *asked == Asked::Answered) {
+                break;
+            }
+            let now = Instant::now();
+            let late_at =
+                |asked: Asked| if let Asked::Waiting(since) = asked { Some(since + PATIENCE) } else { None };
+            let mut due = Vec::from_iter(
+                known.values().filter_map(|(_, asked)| late_at(*asked)).filter(|at| *at > now),
+            );
+            let is_hopeful =
+                |asked: Asked| asked != Asked::Failed && late_at(asked).is_none_or(|at| at > now);
+            for (&distance, (server, asked)) in
+                known.iter_mut().filter(|(_, (_, asked))| is_hopeful(*asked)).take(COPIES)
+            {
+                if *asked == Asked::Not
+                    && due.len() < AT_ONCE
+                    && running.len() < WITH_LATE
+                    && requests < MAX_REQUESTS
+                {
+                    (*asked, requests) = (Asked::Waiting(now), requests + 1);
+                    due.push(now + PATIENCE);
                     running
                         .push(self.servers.ask(server.clone(), request).map(move |reply| (distance, reply)));
                 }
-                is_done &= *asked == Asked::Answered;
             }
-            if is_done {
-                break;
-            }
-            let Ok(Some((distance, reply))) = timeout_at(deadline, running.next()).await else { break };
+            let (distance, reply) =
+                match timeout_at(due.into_iter().fold(deadline, Instant::min), running.next()).await {
+                    Ok(Some(answered)) => answered,
+                    Err(_) if Instant::now() < deadline => continue,
+                    _ => break,
+                };
             let Some((server, asked)) = known.get_mut(&distance) else { continue };
             let Some(reply) = reply else {
                 *asked = Asked::Failed;
@@ -127,17 +171,5 @@ impl Dht {
         let horizon = if is_sound { last } else { Some(u128::BITS) };
         let answered = known.into_values().filter(|(_, asked)| *asked == Asked::Answered);
         Closest { servers: answered.map(|(server, _)| server).take(COPIES).collect(), horizon }
-    }
-
-    /// Finds the addresses of a peer.
-    pub(crate) async fn find_peer(&self, id: PeerId) -> Option<FoundPeer> {
-        let mut found = None;
-        let visit = |server: &FoundPeer, reply: &Reply| {
-            let mut named = reply.closer.iter().chain([server]);
-            found = named.find(|peer| peer.id == id && !peer.addresses.is_empty()).cloned();
-            if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        };
-        self.look_up(&Request::FindNode(id.to_bytes()), visit).await;
-        found
     }
 }

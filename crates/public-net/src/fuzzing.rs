@@ -1,6 +1,10 @@
 //! The entry point for the fuzzer. A panic is a bug.
 
-use crate::{dht::message::Reply, host::http_url, router::take_peers};
+use crate::{
+    dht::message::{Incoming, Reply},
+    host::http_url,
+    router::take_peers,
+};
 use cluster_net_common::addresses::{ip, is_public_ip};
 
 /// A target: its name, and the function that reads the bytes.
@@ -9,8 +13,9 @@ pub type Target = (&'static str, fn(&[u8]));
 /// All targets.
 pub const TARGETS: [Target; 1] = [("routing", routing)];
 
-/// Reads the bytes as the reply of a server of the DHT, and as that of a delegated router.
+/// Reads the bytes as a request or a reply of the DHT, and as the reply of a delegated router.
 fn routing(bytes: &[u8]) {
+    _ = Incoming::decode(bytes);
     let reply = Reply::decode(bytes).unwrap_or_default();
     for peer in [reply.closer, reply.providers, take_peers(&mut bytes.to_vec())].concat() {
         for address in &peer.addresses {

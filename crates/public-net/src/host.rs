@@ -1,12 +1,14 @@
 //! The libp2p host without the cluster secret.
 
 mod addresses;
+mod autonat;
 mod behaviour;
 mod connections;
 mod dial_filter;
-mod observed;
+mod dials;
 mod reach;
 mod transport;
+mod web_socket;
 mod worker;
 
 pub(crate) use addresses::{http_url, of_stranger};
@@ -23,13 +25,14 @@ use cluster_net_common::{
 use dial_filter::Vouched;
 use libp2p::StreamProtocol;
 use parking_lot::Mutex;
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 use tokio::{
     sync::{Semaphore, mpsc, oneshot, watch},
     time::timeout,
 };
+use web_socket::HandedOver;
 
-/// How many peers are dialled at once. Hosting firms take more for a scan of the network.
+/// How many providers are dialled at once, and how many servers of the DHT. Hosting firms take more for a scan of the network.
 const DIALS_AT_ONCE: usize = 32;
 
 /// How long it may take to connect. Through a relay, that includes punching a hole.
@@ -38,16 +41,32 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(20);
 /// Capacity of the queue of commands. When it is full, callers wait.
 const COMMANDS: usize = 256;
 
+/// Capacity of the queue of connections from the port of HTTPS. When it is full, further ones are closed.
+const HANDED_OVER: usize = 64;
+
 /// A handle of the host.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(crate) struct Host {
     pub(crate) id: PeerId,
     commands: mpsc::Sender<Command>,
+    web_sockets: mpsc::Sender<HandedOver>,
     own: Arc<watch::Sender<OwnAddresses>>,
     /// The peers to which there is a connection without a relay.
-    direct: Arc<Mutex<HashSet<PeerId>>>,
+    direct: Arc<Mutex<HashMap<PeerId, Stranger>>>,
     vouched: Vouched,
     dials: Arc<Semaphore>,
+}
+
+/// What the handles send to the worker.
+pub(crate) struct Inbox(mpsc::Receiver<Command>, mpsc::Receiver<HandedOver>);
+
+/// A connected peer.
+#[derive(Debug, Clone)]
+pub(crate) struct Stranger {
+    /// The other end of its first connection.
+    pub(crate) remote: Multiaddr,
+    /// Where it says that it listens.
+    pub(crate) addresses: Vec<Multiaddr>,
 }
 
 /// The addresses of the host.
@@ -56,6 +75,10 @@ pub(crate) struct OwnAddresses {
     pub(crate) listening: Vec<Multiaddr>,
     /// What strangers are told.
     pub(crate) announced: Vec<Multiaddr>,
+    /// Those that other peers have tried, and whether they got through.
+    pub(crate) checked: Vec<(Multiaddr, bool)>,
+    /// Whether strangers get through without a relay, as far as is known.
+    pub(crate) is_direct: bool,
 }
 
 /// Who has named an address.
@@ -66,23 +89,44 @@ pub(crate) enum NamedBy {
     Stranger,
 }
 
+/// Why there is no connection to a peer.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(crate) enum ConnectError {
+    #[error("it is no address that can be dialled, or its name is not in DNS")]
+    NoAddress,
+    #[error("no answer")]
+    NoAnswer,
+    #[error("{0}")]
+    Failed(String),
+}
+
+type Connected = oneshot::Sender<Result<(), ConnectError>>;
+
 #[derive(Debug)]
 enum Command {
-    /// Answered once there is a connection without a relay. The sender is dropped if dialling fails.
-    Connect(FoundPeer, oneshot::Sender<()>),
+    /// Answered once there is a connection without a relay, or dialling has failed.
+    Connect(FoundPeer, Connected),
     Open(PeerId, &'static [StreamProtocol], oneshot::Sender<Opened>),
     Mapped(Vec<Multiaddr>),
+    Secure(Vec<Multiaddr>),
     Keep(Vec<PeerId>),
 }
 
 impl Host {
-    fn new(id: PeerId) -> (Self, mpsc::Receiver<Command>) {
-        let (commands, received) = mpsc::channel(COMMANDS);
-        let (own, direct, vouched) = Default::default();
-        (
-            Self { id, commands, own, direct, vouched, dials: Arc::new(Semaphore::new(DIALS_AT_ONCE)) },
-            received,
-        )
+    pub(crate) fn new(id: PeerId) -> (Self, Inbox) {
+        let ((commands, received), (web_sockets, handed_over)) =
+            (mpsc::channel(COMMANDS), mpsc::channel(HANDED_OVER));
+        let ((own, direct, vouched), dials) = (Default::default(), Arc::new(Semaphore::new(DIALS_AT_ONCE)));
+        (Self { id, commands, web_sockets, own, direct, vouched, dials }, Inbox(received, handed_over))
+    }
+
+    /// Returns a handle whose dials do not wait for those of the others.
+    pub(crate) fn with_own_dials(&self) -> Self {
+        Self { dials: Arc::new(Semaphore::new(DIALS_AT_ONCE)), ..self.clone() }
+    }
+
+    pub(crate) fn is_direct(&self) -> bool {
+        self.own.borrow().is_direct
     }
 
     pub(crate) fn own_addresses(&self) -> watch::Receiver<OwnAddresses> {
@@ -95,13 +139,17 @@ impl Host {
     }
 
     pub(crate) fn peers(&self) -> Vec<PeerId> {
-        self.direct.lock().iter().copied().collect()
+        self.direct.lock().keys().copied().collect()
     }
 
-    /// Returns whether there is a connection without a relay now. Relays carry too few bytes for content.
-    pub(crate) async fn connect(&self, peer: &FoundPeer, named_by: NamedBy) -> bool {
-        if self.direct.lock().contains(&peer.id) {
-            return true;
+    pub(crate) fn stranger(&self, id: &PeerId) -> Option<Stranger> {
+        self.direct.lock().get(id).cloned()
+    }
+
+    /// Succeeds if there is a connection without a relay now. Relays carry too few bytes for content.
+    pub(crate) async fn connect(&self, peer: &FoundPeer, named_by: NamedBy) -> Result<(), ConnectError> {
+        if self.direct.lock().contains_key(&peer.id) {
+            return Ok(());
         }
         let _turn = self.dials.acquire().await;
         let connecting = async {
@@ -110,16 +158,27 @@ impl Host {
                 resolved.iter().for_each(|address| self.vouched.add(address));
             }
             let (relayed, direct): (Vec<_>, _) = resolved.into_iter().partition(is_relayed);
+            let mut outcome = Err(ConnectError::NoAddress);
             for addresses in [direct, relayed].into_iter().filter(|addresses| !addresses.is_empty()) {
                 let (reply, connected) = oneshot::channel();
                 self.send(Command::Connect(FoundPeer { id: peer.id, addresses }, reply)).await;
-                if connected.await.is_ok() {
-                    return true;
+                outcome = connected.await.unwrap_or(Err(ConnectError::NoAnswer));
+                if outcome.is_ok() {
+                    break;
                 }
             }
-            false
+            outcome
         };
-        timeout(CONNECT_LIMIT, connecting).await.unwrap_or(false)
+        timeout(CONNECT_LIMIT, connecting).await.unwrap_or(Err(ConnectError::NoAnswer))
+    }
+
+    pub(crate) fn accept_web_socket(&self, socket: BoxedStream, remote: IpAddr) {
+        _ = self.web_sockets.try_send((socket, remote));
+    }
+
+    /// Announces these addresses with a certificate, in place of those named before.
+    pub(crate) async fn announce_secure(&self, addresses: Vec<Multiaddr>) {
+        self.send(Command::Secure(addresses)).await;
     }
 
     /// Spares the connections to these peers, in place of those named before.

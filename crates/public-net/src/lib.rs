@@ -10,6 +10,7 @@ mod dht;
 pub mod fuzzing;
 mod holdings;
 mod host;
+mod joining;
 mod network;
 mod provider;
 mod router;
@@ -18,5 +19,6 @@ mod session;
 
 pub use announcer::{AnnouncedKeys, Backlog};
 pub use config::{PublicConfig, PublicError};
+pub use dht::DhtRecords;
 pub use holdings::Holdings;
 pub use network::{PublicFigures, PublicNetwork, PublicParts};

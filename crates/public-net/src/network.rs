@@ -1,12 +1,13 @@
 //! Starts the parts of the public host, and is their handle.
 
 use crate::{
-    AnnouncedKeys, Backlog, Holdings, PublicConfig, PublicError,
+    AnnouncedKeys, Backlog, DhtRecords, Holdings, PublicConfig, PublicError,
     announcer::Announcer,
     config::public_key,
-    dht::{Dht, Key, StreamServers},
+    dht::{Dht, Key, Service, StreamServers},
     holdings::Offered,
-    host::{Host, NamedBy, Worker},
+    host::{Host, Worker},
+    joining::{Joining, by_peer},
     provider::Providers,
     router::Router,
     routing::Routing,
@@ -15,33 +16,23 @@ use crate::{
 use bytes::Bytes;
 use cid::Cid;
 use cluster_core::{
-    Backoff, Multiaddr, PeerId,
+    Multiaddr, PeerId,
     ports::{Blocks, BoxFuture, BoxStream, ContentSource, content::SourceError, ipfs_connector::IpfsId},
 };
 use cluster_names::{Denylist, FoundPeer, IpnsRecord, PublicRouting};
-use cluster_net_common::{
-    addresses::{is_dnsaddr, split},
-    dnsaddr, port_mapping,
-};
+use cluster_net_common::{addresses::split, bitswap::Bitswap, port_mapping};
 use cluster_runtime::WorkerThread;
-use cluster_unixfs::LongCid;
-use futures_util::future::join_all;
+use cluster_unixfs::{LongCid, cid_format};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
-use std::{fmt, sync::Arc, time::Duration};
-use tokio::{sync::oneshot, time::sleep};
-use tokio_util::sync::CancellationToken;
+use std::{fmt, net::IpAddr, sync::Arc};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    sync::oneshot,
+};
+use tokio_util::{compat::TokioAsyncReadCompatExt, sync::CancellationToken};
 
 /// How many threads read and hash blocks for the public host.
 const BLOCKING_THREADS: usize = 4;
-
-/// How often the host looks up its own place, and so refreshes its table.
-const REFRESH_EVERY: Duration = Duration::from_secs(600);
-
-/// The pauses while no server of the DHT answers.
-const REJOINS: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(60) };
-
-/// After this many vain attempts to join, the log says so.
-const WARN_AFTER: u32 = 4;
 
 /// The most origins of a pin that are tried.
 const MAX_ORIGINS: usize = 32;
@@ -56,6 +47,8 @@ pub struct PublicParts {
     pub denylist: Denylist,
     /// The keys to announce.
     pub keys: Arc<AnnouncedKeys>,
+    /// With these, the host serves the DHT.
+    pub records: Option<Arc<DhtRecords>>,
     /// Stops the host.
     pub stop: CancellationToken,
 }
@@ -73,6 +66,8 @@ pub struct PublicFigures {
     pub blocks_sent: u64,
     /// Wanted blocks that have arrived by Bitswap since the start.
     pub blocks_received: u64,
+    /// Bytes of the records that it keeps for others.
+    pub record_bytes: u64,
     /// What waits to be announced.
     pub backlog: Backlog,
 }
@@ -81,7 +76,8 @@ pub struct PublicFigures {
 #[derive(Clone)]
 pub struct PublicNetwork {
     providers: Arc<Providers>,
-    denylist: Denylist,
+    joining: Arc<Joining>,
+    offered: Offered,
     keys: Arc<AnnouncedKeys>,
 }
 
@@ -120,12 +116,52 @@ impl PublicNetwork {
     /// Returns a source for the blocks of one DAG, which tries `origins` first. It searches only once it is asked.
     pub fn session(&self, origins: &[Multiaddr]) -> Arc<dyn ContentSource> {
         let origins = by_peer(origins.iter().take(MAX_ORIGINS).filter_map(split));
-        Arc::new(Session::new(self.providers.clone(), self.denylist.clone(), origins))
+        Arc::new(Session::new(self.providers.clone(), self.offered.denylist.clone(), origins))
     }
 
     /// Sends a root that was just pinned to those who have asked for it before.
     pub fn on_pinned(&self, root: Cid) {
         self.providers.bitswap.announce(root);
+    }
+
+    /// Takes over a connection to the port of HTTPS that asks for a WebSocket. Its request must still be unread.
+    pub fn accept_web_socket(&self, socket: impl AsyncRead + AsyncWrite + Send + 'static, remote: IpAddr) {
+        self.providers.host.accept_web_socket(Box::pin(socket.compat()), remote);
+    }
+
+    /// Announces these addresses of HTTPS and secure WebSocket, in place of those named before.
+    pub async fn announce_secure(&self, addresses: Vec<Multiaddr>) {
+        self.providers.host.announce_secure(addresses).await;
+    }
+
+    /// Returns the addresses of some servers of the DHT, through which another peer can join.
+    pub fn servers(&self) -> Vec<Multiaddr> {
+        self.joining.servers()
+    }
+
+    /// Remembers the [servers](Self::servers) of another peer.
+    pub async fn add_servers(&self, addresses: Vec<Multiaddr>) {
+        self.joining.add_servers(addresses).await;
+    }
+
+    /// Returns the addresses that other peers have tried to dial, and whether they got through.
+    pub fn checked_addresses(&self) -> Vec<(Multiaddr, bool)> {
+        self.providers.host.own_addresses().borrow().checked.clone()
+    }
+
+    /// Returns the root of a pin that strangers may have, if there is one. Blocks.
+    pub fn some_root(&self) -> Option<Cid> {
+        let Offered { holdings, denylist } = &self.offered;
+        let is_offered = |root: &Cid| cid_format::inlined(root).is_none() && !denylist.denies_block(root);
+        holdings.roots_after(None).ok()?.into_iter().find(is_offered)
+    }
+
+    /// Fetches a block from one address of another peer. A connection that is open already would be used instead.
+    ///
+    /// # Errors
+    /// Why that fails, in words.
+    pub async fn try_address(&self, id: PeerId, address: Multiaddr, cid: Cid) -> Result<(), String> {
+        self.providers.try_address(id, address, cid).await
     }
 
     /// Returns the state of the host. Does not block.
@@ -137,6 +173,7 @@ impl PublicNetwork {
             addresses: host.announced().addresses.len(),
             blocks_sent: bitswap.counters().blocks_sent.get(),
             blocks_received: bitswap.counters().blocks_received.get(),
+            record_bytes: routing.service.as_ref().map_or(0, |service| service.records.bytes()),
             backlog: self.keys.backlog(cluster_runtime::now()),
         }
     }
@@ -147,33 +184,51 @@ async fn run(
     parts: PublicParts,
     started: oneshot::Sender<Result<PublicNetwork, PublicError>>,
 ) {
-    let PublicParts { peer_key, holdings, denylist, keys, stop } = parts;
-    let offered = Offered { holdings, denylist: denylist.clone() };
-    let worker = match public_key(&peer_key)
-        .and_then(|key| Worker::new(&key, &config, offered.clone(), stop.clone()))
-    {
+    let PublicParts { peer_key, holdings, denylist, keys, records, stop } = parts;
+    let offered = Offered { holdings, denylist };
+    let key = match public_key(&peer_key) {
+        Ok(key) => key,
+        Err(error) => return drop(started.send(Err(error))),
+    };
+    let (host, inbox) = Host::new(key.public().to_peer_id());
+    let bitswap = Bitswap::among_strangers(
+        Arc::new(host.clone()),
+        Arc::new(offered.clone()),
+        config.upload_max,
+        stop.clone(),
+    );
+    let dht = Arc::new(Dht::new(host.id, Arc::new(StreamServers(host.with_own_dials()))));
+    let service =
+        records.map(|records| Arc::new(Service::new(host.clone(), dht.clone(), records, offered.clone())));
+    let worker = match Worker::new(&key, &config, (host.clone(), inbox), bitswap.clone(), service.clone()) {
         Ok(worker) => worker,
         Err(error) => return drop(started.send(Err(error))),
     };
-    let host = worker.host.clone();
-    let dht = Arc::new(Dht::new(host.id, Arc::new(StreamServers(host.clone()))));
-    let routers = config.routers.into_iter().filter_map(|url| {
-        let client = url.client();
-        let client =
-            client.inspect_err(|error| tracing::warn!(target: "public", %url, %error, "cannot use a router"));
-        Some(Router { client: client.ok()?, url })
-    });
-    let routing = Arc::new(Routing::new(dht.clone(), routers.collect()));
-    let providers = Arc::new(Providers::new(host.clone(), worker.bitswap.clone(), routing));
-    _ = started.send(Ok(PublicNetwork { providers, denylist, keys: keys.clone() }));
+    let routers = config.routers.into_iter().filter_map(Router::new).collect();
+    let routing = Arc::new(Routing::new(dht.clone(), service.clone(), routers));
+    let providers = Arc::new(Providers::new(host.clone(), bitswap, routing));
+    let joining = Arc::new(Joining::new(
+        host.clone(),
+        dht.clone(),
+        config.bootstrap,
+        service.is_some(),
+        config.servers_file,
+    ));
+    _ = started.send(Ok(PublicNetwork {
+        providers,
+        joining: joining.clone(),
+        offered: offered.clone(),
+        keys: keys.clone(),
+    }));
     tracing::info!(target: "public", id = %host.id, "joining the public IPFS network; all content of this peer is public");
 
     let (own, clock) = (Key::of_peer(&host.id), Box::new(cluster_runtime::now));
-    let announcer = Announcer { dht: dht.clone(), keys, offered, own, clock };
+    let announcer = Announcer { dht, keys, offered, own, clock };
     let mut tasks = tokio::task::JoinSet::new();
     tasks.spawn(worker.run());
     tasks.spawn(announcer.run());
-    tasks.spawn(stay_joined(host.clone(), dht, config.bootstrap));
+    tasks.spawn(joining.run());
+    service.into_iter().for_each(|service| _ = tasks.spawn(service.sweep(stop.clone())));
     let changes = host.own_addresses();
     let mapping = config.port_mapping.then(|| tokio::spawn(port_mapping::run(host, changes, stop.clone())));
     // A task ends only by a panic. Then the thread ends, which stops the peer.
@@ -182,44 +237,6 @@ async fn run(
     {
         _ = mapping.await;
     }
-}
-
-/// Keeps the table filled, and stays connected to the closest servers: others ask those for this host's addresses.
-async fn stay_joined(host: Host, dht: Arc<Dht>, bootstrap: Vec<Multiaddr>) {
-    let mut failures = 0;
-    loop {
-        let mut named: Vec<_> = bootstrap.iter().filter_map(split).collect();
-        for domain in bootstrap.iter().filter(|address| is_dnsaddr(address) && split(address).is_none()) {
-            named.extend(dnsaddr::look_up(domain).await.unwrap_or_default());
-        }
-        let seeds = by_peer(named.into_iter());
-        dht.set_seeds(seeds.clone());
-        if dht.known() == 0 {
-            join_all(seeds.iter().map(|seed| host.connect(seed, NamedBy::User))).await;
-        }
-        let closest = dht.closest(host.id.to_bytes()).await.servers;
-        failures = if closest.is_empty() { failures + 1 } else { 0 };
-        if failures == WARN_AFTER {
-            tracing::warn!(
-                target: "public",
-                "cannot reach the public IPFS network, so content is not announced; check the connection, and \
-                 ipfs_connector.embedded.public_bootstrap"
-            );
-        }
-        host.keep(closest.iter().map(|server| server.id).collect()).await;
-        sleep(if failures == 0 { REFRESH_EVERY } else { REJOINS.after(failures) }).await;
-    }
-}
-
-fn by_peer(addresses: impl Iterator<Item = (PeerId, Multiaddr)>) -> Vec<FoundPeer> {
-    let mut peers: Vec<FoundPeer> = Vec::new();
-    for (id, address) in addresses {
-        match peers.iter_mut().find(|peer| peer.id == id) {
-            Some(peer) => peer.addresses.push(address),
-            None => peers.push(FoundPeer { id, addresses: vec![address] }),
-        }
-    }
-    peers
 }
 
 impl PublicRouting for PublicNetwork {

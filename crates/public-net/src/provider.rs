@@ -6,7 +6,7 @@ use crate::{
 };
 use cid::Cid;
 use cluster_core::{
-    PeerId,
+    Multiaddr, PeerId,
     ports::{BoxStream, ContentSource, content::MAX_BLOCK},
 };
 use cluster_kubo::{GatewayUrl, TrustlessGateway};
@@ -75,15 +75,38 @@ impl Providers {
         if id == self.host.id {
             return None;
         }
-        let mut is_connected = self.host.connect(&peer, named_by).await;
+        let mut is_connected = self.host.connect(&peer, named_by).await.is_ok();
         // Records outlive the addresses in them.
         if !is_connected && url.is_none() {
-            is_connected = self.host.connect(&self.routing.peer(id).await?, NamedBy::Stranger).await;
+            is_connected = self.host.connect(&self.routing.peer(id).await?, NamedBy::Stranger).await.is_ok();
         }
         if is_connected && let Some(provider) = self.probe(Provider { id, http: None }, cid).await {
             return Some(provider);
         }
         self.probe(Provider { id, http: Some(self.gateway(url?)?) }, cid).await
+    }
+
+    /// Fetches a block from one address of a peer, as a stranger would. The error says why that fails.
+    pub(crate) async fn try_address(&self, id: PeerId, address: Multiaddr, cid: Cid) -> Result<(), String> {
+        let http = http_url(&address).and_then(|url| self.gateway(url));
+        match &http {
+            Some(gateway) => {
+                _ = gateway.fetch(&[cid_format::lengthen(&cid)]).await.map_err(|error| error.0)?
+            }
+            None => {
+                let peer = FoundPeer { id, addresses: vec![address] };
+                self.host.connect(&peer, NamedBy::Stranger).await.map_err(|error| error.to_string())?;
+            }
+        }
+        // Bitswap is not asked for what a CID holds itself.
+        if cid_format::inlined(&cid).is_some() {
+            return Ok(());
+        }
+        match timeout(PROBE_LIMIT, self.ask(&Provider { id, http }, vec![cid], WantKind::Block).next()).await
+        {
+            Ok(Some((_, Answer::Block(_)))) => Ok(()),
+            _ => Err(format!("it answers, but does not send the block {cid}")),
+        }
     }
 
     /// Returns the same client to every search, so that a pause holds for all of them.

@@ -6,14 +6,22 @@ use cluster_core::{ErrorChain, PeerId, ports::BoxStream};
 use cluster_kubo::GatewayUrl;
 use cluster_names::{FoundPeer, IpnsName, IpnsRecord};
 use futures_util::{FutureExt, StreamExt, stream};
+use parking_lot::Mutex;
 use reqwest::{
     Client, Method, RequestBuilder, Response,
     header::{ACCEPT, CONTENT_TYPE},
 };
 use serde::Deserialize;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
+use tokio::time::Instant;
 
 const REQUEST_LIMIT: Duration = Duration::from_secs(30);
+
+/// A router that has been silent for this long is still asked, but nobody waits for it.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// After this time it gets that patience again. Otherwise one that is always slower than the DHT would never be heard.
+const DEAD_FOR: Duration = Duration::from_mins(10);
 
 /// No more of a list of peers is read, in bytes.
 const MAX_LIST: usize = 512 << 10;
@@ -22,8 +30,10 @@ const IPNS_RECORD: &str = "application/vnd.ipfs.ipns-record";
 
 #[derive(Debug, Clone)]
 pub(crate) struct Router {
-    pub(crate) url: GatewayUrl,
-    pub(crate) client: Client,
+    url: GatewayUrl,
+    client: Client,
+    /// Since when a request has been without an answer, and no other has got one.
+    silent_since: Arc<Mutex<Option<Instant>>>,
 }
 
 /// A record of a peer, or a list of such records.
@@ -54,19 +64,33 @@ pub(crate) fn take_peers(text: &mut Vec<u8>) -> Vec<FoundPeer> {
 }
 
 impl Router {
+    pub(crate) fn new(url: GatewayUrl) -> Option<Self> {
+        let client = url.client();
+        let client =
+            client.inspect_err(|error| tracing::warn!(target: "public", %url, %error, "cannot use a router"));
+        Some(Self { client: client.ok()?, url, silent_since: Arc::default() })
+    }
+
+    /// Returns until when an answer is worth waiting for, once the DHT has nothing more to say.
+    pub(crate) fn worth_waiting_until(&self) -> Instant {
+        let mut since = self.silent_since.lock();
+        since.take_if(|since| since.elapsed() > DEAD_FOR);
+        since.map_or_else(|| Instant::now() + REQUEST_LIMIT, |since| since + PATIENCE)
+    }
+
     pub(crate) fn providers(&self, cid: &Cid) -> BoxStream<'static, FoundPeer> {
         self.list(&format!("providers/{cid}"))
     }
 
-    pub(crate) async fn peer(&self, id: PeerId) -> Option<FoundPeer> {
+    pub(crate) async fn peer(self, id: PeerId) -> Option<FoundPeer> {
         let mut found = self.list(&format!("peers/{}", IpnsName::Key(id)));
         found.next().await.filter(|peer| peer.id == id && !peer.addresses.is_empty())
     }
 
     /// Returns the router's record of a name, unverified.
-    pub(crate) async fn record(&self, name: PeerId) -> Option<Vec<u8>> {
+    pub(crate) async fn record(self, name: PeerId) -> Option<Vec<u8>> {
         let request = self.request(Method::GET, &format!("ipns/{}", IpnsName::Key(name)));
-        let (mut response, mut bytes) = (send(request.header(ACCEPT, IPNS_RECORD)).await?, Vec::new());
+        let (mut response, mut bytes) = (self.send(request.header(ACCEPT, IPNS_RECORD)).await?, Vec::new());
         while let Some(piece) =
             response.chunk().await.ok().filter(|_| bytes.len() <= IpnsRecord::MAX_BYTES)?
         {
@@ -77,7 +101,7 @@ impl Router {
 
     pub(crate) async fn publish(&self, record: &IpnsRecord) -> bool {
         let request = self.request(Method::PUT, &format!("ipns/{}", IpnsName::Key(record.name())));
-        send(request.header(CONTENT_TYPE, IPNS_RECORD).body(record.bytes().clone())).await.is_some()
+        self.send(request.header(CONTENT_TYPE, IPNS_RECORD).body(record.bytes().clone())).await.is_some()
     }
 
     fn request(&self, method: Method, path: &str) -> RequestBuilder {
@@ -95,17 +119,18 @@ impl Router {
                 Some((stream::iter(take_peers(&mut text)), (Some(response), text, read + piece.len())))
             })
         };
-        send(request).map(read).flatten_stream().flatten().boxed()
+        self.send(request).map(read).flatten_stream().flatten().boxed()
     }
-}
 
-async fn send(request: RequestBuilder) -> Option<Response> {
-    let response = request.send().await.and_then(Response::error_for_status);
-    response
-        .inspect_err(
-            |error| tracing::debug!(target: "public", error = %ErrorChain(error), "no answer from a router"),
-        )
-        .ok()
+    fn send(&self, request: RequestBuilder) -> impl Future<Output = Option<Response>> + use<> {
+        let silent_since = self.silent_since.clone();
+        silent_since.lock().get_or_insert_with(Instant::now);
+        async move {
+            let response = request.send().await.inspect(|_| *silent_since.lock() = None);
+            let log = |error: &reqwest::Error| tracing::debug!(target: "public", error = %ErrorChain(error), "no answer from a router");
+            response.and_then(Response::error_for_status).inspect_err(log).ok()
+        }
+    }
 }
 
 #[cfg(test)]

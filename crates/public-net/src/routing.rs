@@ -1,9 +1,9 @@
-//! Asks the DHT and the delegated routers together.
+//! Asks the DHT and the delegated routers together. A dead router holds up no result.
 
 use crate::{
     dht::{
-        Dht,
-        message::{Reply, Request},
+        Dht, Service,
+        message::{Reply, Request, ipns_key},
     },
     router::Router,
 };
@@ -11,12 +11,16 @@ use cid::Cid;
 use cluster_core::{PeerId, ports::BoxStream};
 use cluster_names::{FoundPeer, IpnsRecord};
 use futures_util::{
-    FutureExt, StreamExt,
+    FutureExt, Stream, StreamExt,
     future::{join, join_all, ready},
     stream::{self, FuturesUnordered},
 };
-use std::{ops::ControlFlow, sync::Arc};
-use tokio::sync::{Semaphore, mpsc};
+use std::{ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
+use tokio::{
+    sync::{Semaphore, mpsc},
+    time::{sleep, sleep_until},
+};
+use tokio_util::sync::CancellationToken;
 
 /// The most providers that one search yields.
 const MAX_PROVIDERS: usize = 64;
@@ -27,28 +31,32 @@ const ENOUGH_RECORDS: usize = 16;
 /// How many searches run on the DHT at once. Further ones wait.
 const SEARCHES_AT_ONCE: usize = 16;
 
+/// Once the DHT is through and a record is found, a router has this long to send a newer one.
+const GRACE: Duration = Duration::from_millis(300);
+
 pub(crate) struct Routing {
     pub(crate) dht: Arc<Dht>,
+    pub(crate) service: Option<Arc<Service>>,
     routers: Vec<Router>,
     turns: Semaphore,
 }
 
 impl Routing {
-    pub(crate) fn new(dht: Arc<Dht>, routers: Vec<Router>) -> Self {
-        Self { dht, routers, turns: Semaphore::new(SEARCHES_AT_ONCE) }
+    pub(crate) fn new(dht: Arc<Dht>, service: Option<Arc<Service>>, routers: Vec<Router>) -> Self {
+        Self { dht, service, routers, turns: Semaphore::new(SEARCHES_AT_ONCE) }
     }
 
     /// Yields providers as they are found. One comes again if it is named with other addresses: the first may be lies.
     pub(crate) fn providers(self: Arc<Self>, cid: Cid) -> BoxStream<'static, FoundPeer> {
-        let mut sources: Vec<_> = self.routers.iter().map(|router| router.providers(&cid)).collect();
-        let (found, mut named) = mpsc::channel(MAX_PROVIDERS);
+        let (done, (found, mut named)) = (CancellationToken::new(), mpsc::channel(MAX_PROVIDERS));
+        let mut sources = vec![self.of_routers(&done, move |router| router.providers(&cid)).boxed()];
         let lookup = async move {
-            let _turn = self.turns.acquire().await;
-            let visit = |_: &FoundPeer, reply: &Reply| {
+            let (_turn, _done) = (self.turns.acquire().await, done.drop_guard());
+            let visit = |_: Option<&FoundPeer>, reply: &Reply| {
                 reply.providers.iter().for_each(|provider| _ = found.try_send(provider.clone()));
                 ControlFlow::Continue(())
             };
-            self.dht.look_up(&Request::GetProviders(cid.hash().to_bytes()), visit).await;
+            self.look_up(&Request::GetProviders(cid.hash().to_bytes()), visit).await;
         };
         sources.push(lookup.into_stream().filter_map(|()| ready(None)).boxed());
         sources.push(stream::poll_fn(move |context| named.poll_recv(context)).boxed());
@@ -62,58 +70,114 @@ impl Routing {
     }
 
     pub(crate) async fn peer(&self, id: PeerId) -> Option<FoundPeer> {
+        let done = CancellationToken::new();
+        let of_routers = self.of_routers(&done, |router| router.clone().peer(id).into_stream().boxed());
         // Without a turn: a search for providers may hold one while it waits for this.
-        let mut searches: FuturesUnordered<_> =
-            self.routers.iter().map(|router| router.peer(id).boxed()).collect();
-        searches.push(self.dht.find_peer(id).boxed());
-        while let Some(found) = searches.next().await {
-            if found.is_some() {
-                return found;
-            }
-        }
-        None
+        let lookup = async {
+            let (mut found, _done) = (None, done.drop_guard_ref());
+            let visit = |server: Option<&FoundPeer>, reply: &Reply| {
+                let mut named = reply.closer.iter().chain(server);
+                found = named.find(|peer| peer.id == id && !peer.addresses.is_empty()).cloned();
+                if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            };
+            self.look_up(&Request::FindNode(id.to_bytes()), visit).await;
+            found
+        };
+        pin!(stream::select(of_routers, lookup.into_stream()).filter_map(ready)).next().await
     }
 
     /// Finds the newest record of a name, and sends it to the servers that had an older one.
     pub(crate) async fn record(&self, name: PeerId) -> Option<IpnsRecord> {
         let _turn = self.turns.acquire().await;
         let verified = |bytes: &[u8]| IpnsRecord::verify(name, bytes, cluster_runtime::now()).ok();
-        let mut of_servers = Vec::new();
-        let visit = |server: &FoundPeer, reply: &Reply| {
+        let (done, found) = (CancellationToken::new(), CancellationToken::new());
+        let lookup = async {
+            let (mut of_servers, _done) = (Vec::new(), done.drop_guard_ref());
+            let visit = |server: Option<&FoundPeer>, reply: &Reply| {
+                let record = reply.value.as_deref().and_then(verified).inspect(|_| found.cancel());
+                of_servers.extend(record.map(|record| (server.cloned(), record)));
+                if of_servers.len() < ENOUGH_RECORDS {
+                    ControlFlow::Continue(())
+                } else {
+                    ControlFlow::Break(())
+                }
+            };
+            self.look_up(&Request::GetValue(ipns_key(name)), visit).await;
             of_servers
-                .extend(reply.value.as_deref().and_then(verified).map(|record| (server.clone(), record)));
-            if of_servers.len() < ENOUGH_RECORDS { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
-        let of_routers = join_all(self.routers.iter().map(|router| router.record(name)));
-        let (_, of_routers) =
-            join(self.dht.look_up(&Request::GetValue(ipns_key(name)), visit), of_routers).await;
-        let of_routers = of_routers.iter().flatten().filter_map(|bytes| verified(bytes));
+        let of_routers = self.of_routers(&done, |router| router.clone().record(name).into_stream().boxed());
+        let of_routers = of_routers
+            .filter_map(|bytes| ready(verified(&bytes.unwrap_or_default()).inspect(|_| found.cancel())));
+        let enough = async {
+            join(done.cancelled(), found.cancelled()).await;
+            sleep(GRACE).await;
+        };
+        let (of_servers, of_routers) = join(lookup, of_routers.take_until(enough).collect::<Vec<_>>()).await;
         let all = of_servers.iter().map(|(_, record)| record.clone()).chain(of_routers);
         let newest = all.reduce(|best, next| if next.is_newer_than(&best) { next } else { best })?;
         let stale = of_servers.into_iter().filter(|(_, record)| newest.is_newer_than(record));
-        tokio::spawn(put(self.dht.clone(), stale.map(|(server, _)| server).collect(), newest.clone()));
+        tokio::spawn(put(self.dht.clone(), stale.filter_map(|(server, _)| server).collect(), newest.clone()));
         Some(newest)
     }
 
     /// Returns whether anybody has taken the record.
     pub(crate) async fn publish(&self, record: IpnsRecord) -> bool {
         let _turn = self.turns.acquire().await;
-        let to_servers = async {
-            put(self.dht.clone(), self.dht.closest(ipns_key(record.name())).await.servers, record.clone())
-                .await
+        // These go on by themselves.
+        let to_router = |router: &Router| {
+            let (router, record) = (router.clone(), record.clone());
+            tokio::spawn(async move { router.publish(&record).await })
         };
-        let to_routers = join_all(self.routers.iter().map(|router| router.publish(&record)));
-        let (by_a_server, by_routers) = join(to_servers, to_routers).await;
-        by_a_server || by_routers.contains(&true)
+        let to_routers = FuturesUnordered::from_iter(self.routers.iter().map(to_router));
+        let mut is_kept = false;
+        if let Some(service) = self.service.as_ref().filter(|service| service.is_open()) {
+            is_kept = service.answer_own(&put_request(&record)).await.is_some();
+        }
+        let servers = self.dht.closest(ipns_key(record.name())).await.servers;
+        put(self.dht.clone(), servers, record.clone()).await
+            || is_kept
+            || to_routers.any(|taken| ready(taken.unwrap_or(false))).await
+    }
+
+    /// Shows `visit` the reply of this host's own server, and then those of the others.
+    async fn look_up(
+        &self,
+        request: &Request,
+        mut visit: impl FnMut(Option<&FoundPeer>, &Reply) -> ControlFlow<()>,
+    ) {
+        if let Some(service) = &self.service
+            && service.answer_own(request).await.is_some_and(|reply| visit(None, &reply).is_break())
+        {
+            return;
+        }
+        self.dht.look_up(request, |server, reply| visit(Some(server), reply)).await;
+    }
+
+    /// Yields what all routers answer. Those that seem dead are given up once the lookup in the DHT is `done`.
+    fn of_routers<T: 'static, F: Fn(&Router) -> BoxStream<'static, T>>(
+        &self,
+        done: &CancellationToken,
+        ask: F,
+    ) -> impl Stream<Item = T> + use<T, F> {
+        stream::select_all(self.routers.iter().map(|router| {
+            let (done, waited_for) = (done.clone(), router.clone());
+            let given_up = async move {
+                done.cancelled().await;
+                while waited_for.worth_waiting_until() > tokio::time::Instant::now() {
+                    sleep_until(waited_for.worth_waiting_until()).await;
+                }
+            };
+            ask(router).take_until(given_up).boxed()
+        }))
     }
 }
 
-fn ipns_key(name: PeerId) -> Vec<u8> {
-    [b"/ipns/", &name.to_bytes()[..]].concat()
+fn put_request(record: &IpnsRecord) -> Request {
+    Request::PutValue(ipns_key(record.name()), record.bytes().to_vec())
 }
 
 async fn put(dht: Arc<Dht>, servers: Vec<FoundPeer>, record: IpnsRecord) -> bool {
-    let request = Request::PutValue(ipns_key(record.name()), record.bytes().to_vec());
+    let request = put_request(&record);
     join_all(servers.into_iter().map(|server| dht.servers.ask(server, &request)))
         .await
         .iter()

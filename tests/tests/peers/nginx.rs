@@ -19,7 +19,7 @@ use std::{
 const UNBUFFERED: &str = "proxy_http_version 1.1; proxy_request_buffering off;";
 
 /// An nginx before the REST API and the IPFS proxy of a peer.
-struct Nginx {
+pub(crate) struct Nginx {
     child: Child,
     folder: tempfile::TempDir,
     ports: [u16; 2],
@@ -27,7 +27,7 @@ struct Nginx {
 
 impl Nginx {
     /// `servers` gets nginx's folder, its two ports, and those of the peer.
-    fn start(peer: &ContentPeer, servers: impl Fn(&Path, [u16; 2], [u16; 2]) -> String) -> Self {
+    pub(crate) fn start(peer: &ContentPeer, servers: impl Fn(&Path, [u16; 2], [u16; 2]) -> String) -> Self {
         let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
         let behind = ["CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS"];
         let servers = servers(folder.path(), ports, behind.map(|name| port_in(&peer.peer, name).unwrap()));

@@ -1,15 +1,18 @@
 //! Measures the embedded node beside Kubo, on the same disk, and exchanges much content between them (`cargo node-speed`).
 //! Machine speed drifts, so the two take turns and their total times are compared.
 
-use super::add_speed::{GIB, fill, memory, remove, timed};
-use cluster_tests::{
-    content_peer::{ContentPeer, Holder},
-    http::Connection,
+use super::{
+    add_speed::{GIB, fill, memory, remove, timed},
+    nginx::Nginx,
 };
+use cluster_testkit::ports::{free_ports, loopback};
+use cluster_tests::content_peer::{ContentPeer, Holder};
 use sha2::{Digest, Sha256};
 use std::{
+    fs,
     io::{self, BufRead, BufReader, Read, Write},
     net::TcpStream,
+    process::Command,
     thread,
     time::Duration,
 };
@@ -39,7 +42,7 @@ pub(crate) fn compare(what: &str, mut round: impl FnMut(usize) -> Duration) {
 
 #[test]
 #[ignore = "measures speed: cargo node-speed"]
-fn adding_reading_and_memory_beside_kubo() {
+fn adding_and_memory_beside_kubo() {
     let peers = [start(Holder::Node), start(Holder::Kubo)];
     let (ipfs, path) = (peers[1].kubo.as_ref().unwrap(), peers[0].path("content"));
     // Both commands return when the content is pinned.
@@ -55,24 +58,6 @@ fn adding_reading_and_memory_beside_kubo() {
             let (_, taken) = timed(|| add(side));
             remove(&path);
             taken
-        });
-    }
-
-    fill(&path, 256, 1 << 20);
-    let folder = add(0);
-    assert_eq!(add(1), folder);
-    for clients in [1, 8] {
-        let read = |side: usize| {
-            let mut connection = Connection::open(peers[side].gateway).unwrap();
-            for number in (0..256).cycle().take(1024 / clients) {
-                assert_eq!(
-                    connection.request("GET", &format!("/ipfs/{folder}/{number}")).unwrap().body.len(),
-                    1 << 20
-                );
-            }
-        };
-        compare(&format!("reading files of 1 MiB from the gateway, {clients} at a time"), |side| {
-            timed(|| thread::scope(|scope| (0..clients).for_each(|_| drop(scope.spawn(|| read(side)))))).1
         });
     }
 
@@ -92,6 +77,80 @@ fn adding_reading_and_memory_beside_kubo() {
         peer.peer.stop().and_then(|()| peer.peer.start()).unwrap();
     }
     report("a restart", &peers);
+}
+
+#[test]
+#[ignore = "measures speed: cargo node-speed"]
+fn reading_beside_kubo() {
+    let (folder, [https, by_nginx]) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
+    let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let [cert, key, path, copy] =
+        ["cert", "key", "content", "copy"].map(|name| folder.path().join(name).display().to_string());
+    fs::write(&cert, own.cert.pem()).and_then(|()| fs::write(&key, own.key_pair.serialize_pem())).unwrap();
+    let variables = [
+        ("CLUSTER_HTTPS_DOMAINS", "127.0.0.1"),
+        ("CLUSTER_HTTPS_LISTENMULTIADDRESS", &loopback(https)),
+        ("CLUSTER_HTTPS_REDIRECTLISTENMULTIADDRESS", ""),
+        ("CLUSTER_HTTPS_SSLCERTFILE", &cert),
+        ("CLUSTER_HTTPS_SSLKEYFILE", &key),
+    ];
+    let (node, beside) =
+        (patient(ContentPeer::start(Holder::Node, &variables).unwrap()), start(Holder::Kubo));
+    let kubo = beside.kubo.as_ref().unwrap();
+    let _nginx = Nginx::start(&beside, |_, [_, probed], _| {
+        format!(
+            "upstream kubo {{ server 127.0.0.1:{}; keepalive 16; }} server {{ listen 127.0.0.1:{probed}; \
+             listen 127.0.0.1:{by_nginx} ssl http2; ssl_protocols TLSv1.3; ssl_certificate {cert}; ssl_certificate_key {key}; \
+             location / {{ proxy_pass http://kubo; proxy_http_version 1.1; proxy_set_header Connection ''; \
+             proxy_buffering off; proxy_buffer_size 256k; proxy_buffers 4 256k; }} }}",
+            beside.gateway
+        )
+    });
+    let add = |files, size| {
+        fill(path.as_ref(), files, size);
+        let cid = node.add(path.as_ref(), &[]).unwrap();
+        node.until_pinned(&cid).unwrap();
+        assert_eq!(kubo.ipfs(&["add", "-rQ", &path]).unwrap(), cid);
+        remove(path.as_ref());
+        cid
+    };
+    let (large, small, medium) = (add(1, 256 << 20), add(2_000, 8 << 10), add(256, 1 << 20));
+    for (what, cid) in [("a file of 256 MiB", &large), ("2,000 files of 8 KiB", &small)] {
+        compare(&format!("getting {what}"), |side| {
+            let arguments = ["get", "-o", &copy, cid];
+            let (_, taken) =
+                timed(|| if side == 0 { node.ctl(&arguments) } else { kubo.ipfs(&arguments) }.unwrap());
+            remove(copy.as_ref());
+            taken
+        });
+    }
+    for (scheme, ports) in [("http", [node.gateway, beside.gateway]), ("https", [https, by_nginx])] {
+        for (what, path, clients) in [
+            ("a file of 256 MiB", format!("{large}?[1-4]"), 1),
+            ("files of 1 MiB", format!("{medium}/[0-255]?[1-4]"), 1),
+            ("files of 1 MiB, 8 at a time", format!("{medium}/[0-127]"), 8),
+        ] {
+            let read = |side: usize| {
+                let url = format!("{scheme}://127.0.0.1:{}/ipfs/{path}", ports[side]);
+                let mut curl = Command::new("curl");
+                curl.args([
+                    "-sSf",
+                    "--fail-early",
+                    "--noproxy",
+                    "*",
+                    "--cacert",
+                    &cert,
+                    "-o",
+                    "/dev/null",
+                    &url,
+                ]);
+                assert!(curl.status().unwrap().success());
+            };
+            compare(&format!("reading {what} by {scheme}"), |side| {
+                timed(|| thread::scope(|scope| (0..clients).for_each(|_| drop(scope.spawn(|| read(side)))))).1
+            });
+        }
+    }
 }
 
 #[test]

@@ -1,12 +1,16 @@
 //! The embedded node on a closed copy of the public IPFS network, made of real Kubos (reference/public-network.md).
 //! Every test runs in a network namespace without a route out.
 
+mod browser;
 mod closed_network;
 mod gateway;
 mod hostile;
+mod https;
 mod named_addresses;
+mod pebble;
 mod reach;
 mod speed;
+mod standing_alone;
 
 use closed_network::{ClosedNetwork, QUIC, TCP, gauge, public_id, until};
 use cluster_testkit::{content::random_bytes, kubo::Kubo};
@@ -97,6 +101,15 @@ fn strangers_and_the_peer_exchange_content_and_nothing_else() {
 #[ignore = "needs namespaces"]
 fn content_flows_over_quic_alone() {
     let Some(network) = ClosedNetwork::enter("content_flows_over_quic_alone", QUIC, 1) else { return };
+    content_flows_both_ways(&network);
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn content_flows_over_web_sockets_alone() {
+    let Some(network) = ClosedNetwork::enter("content_flows_over_web_sockets_alone", "tcp/4001/ws", 1) else {
+        return;
+    };
     content_flows_both_ways(&network);
 }
 

@@ -31,7 +31,7 @@ pub(super) fn of_bytes(
     Ok(reply(bytes.into(), part, size, media_type))
 }
 
-/// Streams a file, one block at a time. If a later block is missing, the connection is cut, so that the client notices.
+/// Streams a file. If a later block is missing, the connection is cut, so that the client notices.
 pub(super) async fn of_dag(
     request: &GatewayRequest<'_>,
     version: &Version,
@@ -69,7 +69,10 @@ pub(super) fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pi
         stream::try_unfold((FileReader::new(root, bytes), blocks), async |(mut reader, mut blocks)| {
             loop {
                 match reader.step()? {
-                    Step::Need(cid) => reader.supply(blocks.get(cid).await?)?,
+                    Step::Need(cid) => {
+                        let block = blocks.next_of(cid, reader.ahead()).await?;
+                        reader.supply(block)?;
+                    }
                     Step::Ready(piece) => return Ok::<_, GatewayError>(Some((piece, (reader, blocks)))),
                     Step::End => return Ok(None),
                 }

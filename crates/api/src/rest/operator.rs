@@ -10,7 +10,7 @@ use crate::server::{
     admission::auth::{HasPassword, caller},
     reply::{Reply, empty, object},
 };
-use axum::extract::State;
+use axum::{body::Body, extract::State};
 use cluster_api_types::{
     AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Timestamp, Token, TokenInfo,
 };
@@ -23,6 +23,7 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{HeaderValue, StatusCode, header, request::Parts};
+use std::convert::Infallible;
 
 /// The longest name of a token.
 const MAX_NAME: usize = 64;
@@ -124,17 +125,40 @@ pub(crate) async fn restore_pin(State(api): Cluster, head: Parts) -> Answer {
 }
 
 pub(crate) async fn get_block(State(api): Cluster, head: Parts) -> Answer {
-    let mut reply = Reply::new(api.operator()?.block(path::block_cid(&head.uri)?).await?.into());
-    // A block may be a web page. No browser may show it, because it would run with the origin of this API.
+    let block = api.operator()?.block(path::block_cid(&head.uri)?).await?;
+    Ok(never_shown(block.into(), "application/vnd.ipld.raw"))
+}
+
+pub(crate) async fn list_blocks(State(api): Cluster, head: Parts) -> Answer {
+    let query = Query::parse(head.uri.query());
+    let cids = query
+        .get("cids")
+        .unwrap_or_default()
+        .split(',')
+        .map(path::parse_block_cid)
+        .collect::<Result<_, _>>()?;
+    let blocks = api.operator()?.stored_blocks(cids).await;
+    let length: usize = blocks.iter().map(|block| 4 + block.len()).sum();
+    let pieces =
+        blocks.into_iter().flat_map(|block| [(block.len() as u32).to_be_bytes().to_vec().into(), block]);
+    let body = Body::from_stream(stream::iter(pieces.map(Ok::<_, Infallible>)));
+    let mut reply = never_shown(body, "application/octet-stream");
+    reply.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    Ok(reply)
+}
+
+/// A block may be a web page. No browser may show it, because it would run with the origin of this API.
+fn never_shown(body: Body, media_type: &'static str) -> Reply {
+    let mut reply = Reply::new(body);
     for (name, value) in [
-        (header::CONTENT_TYPE, "application/vnd.ipld.raw"),
+        (header::CONTENT_TYPE, media_type),
         (header::CONTENT_DISPOSITION, "attachment"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"),
     ] {
         reply.headers_mut().insert(name, HeaderValue::from_static(value));
     }
-    Ok(reply)
+    reply
 }
 
 fn names(scopes: Scopes) -> Vec<String> {

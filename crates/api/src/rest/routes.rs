@@ -85,6 +85,7 @@ pub(crate) fn table() -> Vec<Endpoint<Arc<dyn ClusterApi>>> {
         get("/presence", Permission::AnyOf(Scopes::READ | Scopes::PIN), operator::list_presence)
             .operation("listPresence"),
         get("/resolve", Permission::READ, pins::get_resolved).operation("resolve"),
+        get("/blocks", Permission::READ, operator::list_blocks).operation("listBlocks"),
         get("/blocks/{hash}", Permission::READ, operator::get_block).operation("getBlock"),
     ];
     table.extend(["/ui", "/ui/", "/ui/{*file}"].map(|path| get(path, Permission::Open, web_page::get_file)));

@@ -11,6 +11,10 @@ pub enum ApiName {
     Proxy,
     /// The gateway.
     Gateway,
+    /// The gateway over HTTPS, without a proxy before it.
+    Https,
+    /// The port that leads from HTTP to HTTPS.
+    Redirect,
     /// The metrics for Prometheus.
     Metrics,
 }
@@ -22,7 +26,7 @@ impl ApiName {
             Self::Rest => "restapi",
             Self::Pinning => "pinsvcapi",
             Self::Proxy => "ipfsproxy",
-            Self::Gateway => "gateway",
+            Self::Gateway | Self::Https | Self::Redirect => "gateway",
             Self::Metrics => "cluster",
         }
     }
@@ -34,6 +38,7 @@ impl ApiName {
             Self::Pinning => "api.pinsvcapi",
             Self::Proxy => "api.ipfsproxy",
             Self::Gateway => "api.gateway",
+            Self::Https | Self::Redirect => "api.https",
             Self::Metrics => "observations.metrics",
         }
     }
@@ -45,6 +50,8 @@ impl ApiName {
             Self::Pinning => "api.pinsvcapi.http_listen_multiaddress",
             Self::Proxy => "api.ipfsproxy.listen_multiaddress",
             Self::Gateway => "api.gateway.listen_multiaddress",
+            Self::Https => "api.https.listen_multiaddress",
+            Self::Redirect => "api.https.redirect_listen_multiaddress",
             Self::Metrics => "observations.metrics.prometheus_endpoint",
         }
     }
@@ -55,6 +62,11 @@ impl ApiName {
         format!("{}.{key}", self.section())
     }
 
+    /// Returns whether strangers connect directly, so that each of them can be told by its address.
+    pub(crate) fn faces_strangers(self) -> bool {
+        matches!(self, Self::Https | Self::Redirect)
+    }
+
     /// Returns whether this API's access log is enabled at the current log level.
     pub(crate) fn logs_requests(self) -> bool {
         match self {
@@ -62,7 +74,9 @@ impl ApiName {
             Self::Pinning => tracing::enabled!(target: "pinsvcapilog", tracing::Level::INFO),
             Self::Proxy => tracing::enabled!(target: "ipfsproxylog", tracing::Level::INFO),
             // One web page makes dozens of requests, which would crowd out the rest of the log.
-            Self::Gateway => tracing::enabled!(target: "gateway", tracing::Level::DEBUG),
+            Self::Gateway | Self::Https | Self::Redirect => {
+                tracing::enabled!(target: "gateway", tracing::Level::DEBUG)
+            }
             Self::Metrics => false,
         }
     }
@@ -73,7 +87,7 @@ impl ApiName {
             Self::Rest => tracing::info!(target: "restapilog", "{line}"),
             Self::Pinning => tracing::info!(target: "pinsvcapilog", "{line}"),
             Self::Proxy => tracing::info!(target: "ipfsproxylog", "{line}"),
-            Self::Gateway => tracing::debug!(target: "gateway", "{line}"),
+            Self::Gateway | Self::Https | Self::Redirect => tracing::debug!(target: "gateway", "{line}"),
             Self::Metrics => {}
         }
     }
@@ -87,8 +101,8 @@ macro_rules! log {
             $crate::server::api_name::ApiName::Rest => tracing::$level!(target: "restapi", $($event)+),
             $crate::server::api_name::ApiName::Pinning => tracing::$level!(target: "pinsvcapi", $($event)+),
             $crate::server::api_name::ApiName::Proxy => tracing::$level!(target: "ipfsproxy", $($event)+),
-            $crate::server::api_name::ApiName::Gateway => tracing::$level!(target: "gateway", $($event)+),
             $crate::server::api_name::ApiName::Metrics => tracing::$level!(target: "cluster", $($event)+),
+            _ => tracing::$level!(target: "gateway", $($event)+),
         }
     };
 }

@@ -51,6 +51,18 @@ pub enum BindError {
         /// The path of the socket.
         path: PathBuf,
     },
+    /// A port below 1024 needs a permission.
+    #[error(
+        "cannot listen on {address}: permission denied. Choose another port in {setting}, or allow low ports: with \
+         systemd, add AmbientCapabilities=CAP_NET_BIND_SERVICE to [Service] with `systemctl edit cluster-service`; \
+         otherwise run `setcap cap_net_bind_service=+ep` on the program"
+    )]
+    LowPort {
+        /// The configured address.
+        address: Multiaddr,
+        /// The key that names it.
+        setting: &'static str,
+    },
     /// Binding failed with another I/O error.
     #[error("cannot listen on {address}: {source}")]
     Io {
@@ -86,6 +98,10 @@ pub enum BindError {
 impl BindError {
     pub(super) fn log(name: ApiName, path: PathBuf, source: io::Error) -> Self {
         Self::Log { setting: name.log_file_setting(), path, source }
+    }
+
+    pub(super) fn tls(name: ApiName, source: TlsError) -> Self {
+        Self::Tls { section: name.section(), source: Box::new(source) }
     }
 
     pub(super) fn io(address: &Multiaddr, source: io::Error) -> Self {

@@ -20,6 +20,6 @@ impl ServerConfig {
 
     pub(super) fn load_tls(&self, name: ApiName) -> Result<Option<Tls>, BindError> {
         let tls = self.tls.clone().map(|files| Tls::load(name, files)).transpose();
-        tls.map_err(|source| BindError::Tls { section: name.section(), source: Box::new(source) })
+        tls.map_err(|source| BindError::tls(name, source))
     }
 }

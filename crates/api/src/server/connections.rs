@@ -6,12 +6,14 @@
 mod watched_stream;
 
 use super::{
+    TakeWebSocket,
     activity::Activity,
     api_name::{self, ApiName},
     config::ConnectionLimits,
     listener::{Accepted, ByteStream, Listener},
     responder::Responder,
     tls::plain_http::refuse_plain_http,
+    visitors::{Visitor, Visitors},
 };
 use http::{Method, Request};
 use hyper::{
@@ -67,6 +69,8 @@ const MAX_BUFFER: usize = 128 << 10;
 pub(crate) struct Connections {
     pub(crate) responder: Arc<Responder>,
     pub(crate) tls: Option<TlsAcceptor>,
+    pub(crate) web_sockets: Option<TakeWebSocket>,
+    pub(crate) visitors: Visitors,
     pub(crate) limits: ConnectionLimits,
     pub(crate) read_header_timeout: Option<Duration>,
     pub(crate) max_header_bytes: usize,
@@ -133,18 +137,27 @@ impl Connections {
         activity: &Arc<Activity>,
         stopping: &CancellationToken,
     ) -> io::Result<()> {
+        let visitor = self.responder.name.faces_strangers().then(|| self.visitors.admit(remote));
+        let visitor = visitor.map(|admitted| admitted.ok_or(io::ErrorKind::QuotaExceeded)).transpose()?;
         // The TLS handshake needs no timeout of its own: it counts towards the first request's header timeout.
         let Some(stream) = self.secured(stream).await? else { return Ok(()) };
         let mut stream = WatchedStream::new(stream, activity.clone());
         // `hyper_util` has one builder for both HTTP versions, but it can limit the size of request headers only by
         // keeping the whole read buffer small.
         let Some(is_http2) = stopping.run_until_cancelled(stream.is_http2()).await else { return Ok(()) };
+        let max_head = self.max_header_bytes.saturating_add(HEADER_SLACK);
+        if let Some(take) = self.web_sockets.as_ref().filter(|_| !is_http2)
+            && stream.asks_for_web_socket(max_head).await
+        {
+            take(Box::new(stream), remote);
+            return Ok(());
+        }
         let asked_for_tunnel = AtomicBool::new(false);
-        let service = service_fn(|request: Request<Incoming>| {
+        let service = service_fn(|mut request: Request<Incoming>| {
+            visitor.iter().for_each(|visitor| _ = request.extensions_mut().insert(Visitor::clone(visitor)));
             asked_for_tunnel.store(request.method() == Method::CONNECT, Ordering::Relaxed);
             self.responder.clone().answer(remote, activity.clone(), stopping.clone(), request)
         });
-        let max_head = self.max_header_bytes.saturating_add(HEADER_SLACK);
         let served = if is_http2 {
             let mut http2 = http2::Builder::new(TokioExecutor::new());
             http2.timer(TokioTimer::new()).max_header_list_size(u32::try_from(max_head).unwrap_or(u32::MAX));

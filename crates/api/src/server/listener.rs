@@ -66,6 +66,12 @@ impl Listener {
                         false => BindError::Taken { address, setting },
                     }
                 }
+                BindError::Io { address, source }
+                    if source.kind() == io::ErrorKind::PermissionDenied
+                        && own.is_some_and(|own| own.port() < 1024) =>
+                {
+                    BindError::LowPort { address, setting }
+                }
                 error => error,
             })?);
         }

@@ -9,14 +9,11 @@ use arc_swap::ArcSwap;
 use certificate::{FileStates, TlsFiles};
 use error::TlsError;
 use std::{sync::Arc, time::Duration};
-use tokio_rustls::{
-    TlsAcceptor,
-    rustls::{
-        ServerConfig,
-        crypto::ring,
-        server::{ClientHello, ResolvesServerCert},
-        sign::CertifiedKey,
-    },
+use tokio_rustls::rustls::{
+    ServerConfig,
+    crypto::ring,
+    server::{ClientHello, ResolvesServerCert},
+    sign::CertifiedKey,
 };
 
 /// How often to poll the certificate and key files for changes. A renewal writes them one after the other, so they are
@@ -46,17 +43,11 @@ impl Tls {
         // Stat the files before reading them. In the opposite order, a change between the two steps would go unnoticed.
         let read = files.states();
         let served = Arc::new(Served(ArcSwap::from_pointee(files.load(name)?)));
-        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(TlsError::Library)?
-            .with_no_client_auth()
-            .with_cert_resolver(served.clone());
-        config.alpn_protocols = PROTOCOLS.map(<[u8]>::to_vec).to_vec();
-        Ok(Self { name, files, read, served, config: Arc::new(config) })
+        Ok(Self { name, files, read, config: settings(served.clone())?, served })
     }
 
-    pub(crate) fn acceptor(&self) -> TlsAcceptor {
-        self.config.clone().into()
+    pub(crate) fn settings(&self) -> Arc<ServerConfig> {
+        self.config.clone()
     }
 
     /// Watches the files until the future is dropped, and uses a renewed certificate within seconds. If the new files
@@ -97,6 +88,16 @@ impl Tls {
             }
         }
     }
+}
+
+pub(super) fn settings(certificates: Arc<dyn ResolvesServerCert>) -> Result<Arc<ServerConfig>, TlsError> {
+    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(TlsError::Library)?
+        .with_no_client_auth()
+        .with_cert_resolver(certificates);
+    config.alpn_protocols = PROTOCOLS.map(<[u8]>::to_vec).to_vec();
+    Ok(Arc::new(config))
 }
 
 #[derive(Debug)]

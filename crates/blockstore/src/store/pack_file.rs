@@ -3,7 +3,10 @@
 
 use super::{Result, file_failed, rows::Location};
 use bytes::Bytes;
-use rustix::io::Errno;
+use rustix::{
+    buffer::spare_capacity,
+    io::{Errno, pread, retry_on_intr},
+};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -58,9 +61,9 @@ pub(super) fn head(key: &[u8], block: &[u8]) -> Vec<u8> {
 /// Reads a block; `None` if the pack is gone, or does not hold the block intact at `location`.
 pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Option<Bytes>> {
     let path = path(folder, location.pack);
-    let mut record = vec![0; record_length(key, location.length) as usize];
-    match File::open(&path).and_then(|file| file.read_exact_at(&mut record, location.offset)) {
-        Ok(()) => {
+    let length = record_length(key, location.length) as usize;
+    match File::open(&path).and_then(|file| read_range(&file, location.offset, length)) {
+        Ok(record) => {
             let (stored_head, block) = record.split_at(HEADER + key.len());
             let is_intact = stored_head == head(key, block);
             Ok(is_intact.then(|| Bytes::from(record).slice(HEADER + key.len()..)))
@@ -68,6 +71,19 @@ pub(super) fn read(folder: &Path, key: &[u8], location: Location) -> Result<Opti
         Err(error) if is_damage(&error) => Ok(None),
         Err(error) => Err(file_failed(&path, &error)),
     }
+}
+
+/// Unlike `read_exact_at`, this needs no buffer that was filled with zeros first.
+fn read_range(file: &File, offset: u64, length: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(length);
+    while bytes.len() < length {
+        let at = offset + bytes.len() as u64;
+        if retry_on_intr(|| pread(file, spare_capacity(&mut bytes), at))? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    bytes.truncate(length);
+    Ok(bytes)
 }
 
 /// Tells lost data from failures that will pass, such as too many open files.

@@ -2,7 +2,7 @@
 
 use super::{Answer, Call, Client};
 use crate::{Cid, ClientError, Lines, lines::read_whole};
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use cluster_api_types::{
     AuditTrail, ContentPresence, Invitation, Pin, RemovedPin, Session, Token, TokenInfo,
 };
@@ -118,5 +118,24 @@ impl Client {
         let Answer { host, request, body, .. } =
             self.send(Call::new(Method::GET, &format!("/blocks/{cid}"))).await?;
         read_whole(body, &host, &request).await
+    }
+
+    /// Returns the first few of `cids`, unverified (`GET /blocks`). The answer ends after about 4 MiB, or before a block that the
+    /// peer does not store itself.
+    ///
+    /// # Errors
+    /// [`ClientError`]; code 404 from a peer before 0.4.0.
+    pub async fn stored_blocks(&self, cids: &[impl Display + Sync]) -> Result<Vec<Bytes>, ClientError> {
+        let list = Vec::from_iter(cids.iter().map(ToString::to_string)).join(",");
+        let Answer { host, request, body, .. } =
+            self.send(Call::new(Method::GET, "/blocks").query([("cids", &*list)])).await?;
+        let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
+        while let Ok(length) = rest.try_get_u32()
+            && length as usize <= rest.len()
+            && blocks.len() < cids.len()
+        {
+            blocks.push(rest.split_to(length as usize));
+        }
+        Ok(blocks)
     }
 }

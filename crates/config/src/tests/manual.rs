@@ -66,6 +66,7 @@ fn list() -> String {
             let meaning = key.about.replace('<', "\\<").replace('\n', " ").replace('|', "\\|");
             let default = match key.name.as_str() {
                 "peername" => "the host's name".to_owned(),
+                _ if section.path == "api.https" => shown(&key.value),
                 _ => shown(&effective(config, &key.path)),
             };
             let _ = writeln!(

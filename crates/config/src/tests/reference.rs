@@ -256,7 +256,7 @@ fn every_key_has_the_variable_and_the_default_of_the_reference() {
     // Keys missing from `ROWS` must be marked `ours` or `hidden`. Otherwise they would be written to every
     // `service.json`, which Go IPFS Cluster must be able to read.
     let known: BTreeSet<&str> = ROWS.iter().map(|(path, ..)| *path).collect();
-    let written_only_if_chosen = ["datastore.", "api.gateway.", "ipfs_connector.embedded."];
+    let written_only_if_chosen = ["datastore.", "api.gateway.", "api.https.", "ipfs_connector.embedded."];
     for key in table::keys()
         .filter(|key| !written_only_if_chosen.iter().any(|section| key.path.starts_with(section)))
     {

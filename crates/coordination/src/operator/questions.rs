@@ -29,6 +29,9 @@ impl Operator {
             Question::Tables(question) => {
                 serde_json::to_vec(&Box::pin(self.tables.answer(&from, &question)).await?)
             }
+            Question::Counterpart { topic, question } => {
+                serde_json::to_vec(&self.counterparts.answer(&from, &topic, question).await?)
+            }
             Question::Awaited => serde_json::to_vec(&Box::pin(self.contact.awaited()).await),
             Question::Hello { process } => serde_json::to_vec(&self.twins.on_hello(from, process)),
             Question::Audit(_) | Question::Inventory(_) if !self.roster.is_trusted(&from) => {

@@ -99,6 +99,20 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// Reads a block; `None` if it is not stored.
     fn get_block(&self, cid: LongCid) -> BoxFuture<'_, Result<Option<Bytes>, IpfsError>>;
 
+    /// Reads the first few of `cids`, in order. It stops before one that is not stored, and once it has `bytes`.
+    fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>, IpfsError>> {
+        Box::pin(async move {
+            let (mut blocks, mut cids) = (Vec::new(), cids.into_iter());
+            while blocks.iter().map(Bytes::len).sum::<usize>() < bytes
+                && let Some(cid) = cids.next()
+                && let Some(block) = self.get_block(cid).await?
+            {
+                blocks.push(block);
+            }
+            Ok(blocks)
+        })
+    }
+
     /// Verifies blocks against their CIDs and stores them. When this succeeds, all are on disk. They are protected from
     /// garbage collection until they are [released](super::KeptBlocks). An upload without blocks is an error.
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>>;

@@ -140,6 +140,9 @@ pub trait OperatorApi: Send + Sync + 'static {
     /// Reads a block from this peer, or else from another.
     fn block(&self, cid: LongCid) -> BoxFuture<'_, Result<Bytes, ApiError>>;
 
+    /// Reads the first few of `cids` that this peer stores, without hashing them. It stops before one that it cannot read.
+    fn stored_blocks(&self, cids: Vec<LongCid>) -> BoxFuture<'_, Vec<Bytes>>;
+
     /// Returns where the gateway of this peer, or that of its Kubo, listens.
     fn gateway(&self) -> BoxFuture<'_, Option<Multiaddr>>;
 

@@ -5,6 +5,7 @@ use super::{
     consensus::{OpenedConsensus, RunningConsensus},
     drops::Drops,
     events::{ForeignPeers, SwarmEvents, UntrustedPeers},
+    https::{Https, HttpsSettings},
     inputs::Inputs,
     joining::Bootstrap,
     listen,
@@ -14,7 +15,7 @@ use super::{
     raft_metrics::RaftMetrics,
     settings,
 };
-use cluster_api::{GatewayParts, HttpMetrics, HttpServer};
+use cluster_api::{GatewayParts, HttpMetrics, HttpServer, ProxyConfig};
 use cluster_blockstore::Node;
 use cluster_config::{GatewayConfig, Prepared};
 use cluster_consensus::StoredBlocks;
@@ -30,6 +31,7 @@ use cluster_core::{
 };
 use cluster_names::{DenylistFolders, PublicRouting, Resolver};
 use cluster_net::{Swarm, SwarmParts, Trusted};
+use cluster_public_net::PublicNetwork;
 use cluster_runtime::{Feed, Tasks, WorkerThread};
 use cluster_state::OpenedState;
 use prometheus::Registry;
@@ -49,6 +51,7 @@ pub(super) struct Assembly {
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
+    pub(super) https: Option<Https>,
     others: Arc<Sources>,
     /// The gateways outside the cluster.
     gateways: Vec<Arc<dyn ContentSource>>,
@@ -76,7 +79,8 @@ pub(super) struct Servers {
     pub(super) rest: Option<HttpServer>,
     pub(super) pinning: Option<HttpServer>,
     pub(super) proxy: Option<HttpServer>,
-    pub(super) gateway: Option<HttpServer>,
+    /// The gateway, its port of HTTPS, and the port that redirects there.
+    pub(super) for_visitors: Vec<HttpServer>,
 }
 
 /// The handles and channels needed to start the peer's workers.
@@ -134,6 +138,9 @@ impl Assembly {
         };
         let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
         let registry = Registry::new();
+        let https = HttpsSettings::of(config, &prepared.base)
+            .map(|https| Https::open(https, &registry))
+            .transpose()?;
         let content = OpenedContent::open(prepared, denylists.denylist(), gateways, &registry).await?;
         if content.public.is_some() {
             informers.report_public_node();
@@ -202,6 +209,7 @@ impl Assembly {
             ipfs,
             node: content.node,
             public: content.public,
+            https,
             others,
             gateways: content.gateways,
             routing,
@@ -226,34 +234,55 @@ impl Assembly {
     pub(super) async fn bind(&self, prepared: &Prepared, tasks: &Tasks) -> Result<Servers, DaemonError> {
         let metrics = HttpMetrics::register(&self.registry)?;
         let (config, base) = (&prepared.config, &prepared.base);
-        let mut servers = Servers { rest: None, pinning: None, proxy: None, gateway: None };
+        let mut servers = Servers { rest: None, pinning: None, proxy: None, for_visitors: Vec::new() };
+        let https = self.https.as_ref();
         if let Some(api) = &config.pinsvcapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = HttpServer::bind_pinning(settings, self.peer.clone()).await;
+            let bind = async |settings| HttpServer::bind_pinning(settings, self.peer.clone()).await;
+            let server = Https::bind_api(https, "pinsvcapi", settings, bind).await;
             let server = server.map_err(DaemonError::BindPinning)?.with_limits(limits);
             let server = server.with_metrics(metrics.clone());
             servers.pinning = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         if let Some(proxy) = &config.ipfsproxy {
             let (settings, limits) = listen::proxy_config(proxy, base, config, prepared.identity.id());
-            let server = HttpServer::bind_proxy(settings, self.peer.clone()).await?;
+            let server = settings.server.clone();
+            let bind = async |server| {
+                HttpServer::bind_proxy(ProxyConfig { server, ..settings }, self.peer.clone()).await
+            };
+            let server = Https::bind_api(https, "ipfsproxy", server, bind).await?;
             servers.proxy = Some(server.with_limits(limits).with_metrics(metrics.clone()));
         }
         if let Some(gateway) = &config.gateway {
-            let (settings, limits) = listen::gateway_config(gateway, base);
-            let server = HttpServer::bind_gateway(settings, self.gateway_parts(gateway))
-                .await
-                .map_err(DaemonError::BindGateway)?;
-            servers.gateway = Some(server.with_limits(limits));
+            let server =
+                HttpServer::bind_gateway(listen::gateway_config(config, base), self.gateway_parts(gateway));
+            servers
+                .for_visitors
+                .push(server.await.map_err(DaemonError::BindGateway)?.with_limits(listen::GATEWAY_LIMITS));
+        }
+        if let Some(https) = https {
+            let bound = https
+                .bind(
+                    servers.for_visitors.first(),
+                    listen::gateway_config(config, base),
+                    self.public_network(),
+                )
+                .await;
+            servers.for_visitors.extend(bound.map_err(DaemonError::BindHttps)?);
         }
         // Bind the REST API last: scripts wait for its port, and then assume that the other APIs are up too.
         if let Some(api) = &config.restapi {
             let (settings, limits) = listen::server_config(api, base);
-            let server = HttpServer::bind_rest(settings, self.peer.clone()).await?;
+            let bind = async |settings| HttpServer::bind_rest(settings, self.peer.clone()).await;
+            let server = Https::bind_api(https, "restapi", settings, bind).await?;
             let server = server.with_limits(limits).with_metrics(metrics);
             servers.rest = Some(Box::pin(listen::with_libp2p(server, api, tasks)).await?);
         }
         Ok(servers)
+    }
+
+    pub(super) fn public_network(&self) -> Option<PublicNetwork> {
+        self.public.as_ref().map(|public| public.network().clone())
     }
 
     fn gateway_parts(&self, config: &GatewayConfig) -> GatewayParts {

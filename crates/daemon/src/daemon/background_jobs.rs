@@ -125,8 +125,9 @@ impl Assembly {
         }
         jobs.run_until_stop("denylists", OnEnd::Stop, self.denylists.clone().watch());
         if let Some(public) = &self.public {
-            jobs.run_until_stop("public network", OnEnd::Stop, public.ended().cancelled_owned());
+            public.start_jobs(self.peer.counterparts.clone(), jobs);
         }
+        self.https.iter().for_each(|https| https.start_jobs(&self.peer, self.public_network(), jobs));
         jobs.run_until_stop("drops", OnEnd::Stop, self.drops.clone().run());
         jobs.run_until_stop("tidying", OnEnd::Stop, tidy(self.opened.store.clone()));
         let release = BlockRelease { store: self.opened.store.clone(), ipfs: self.ipfs.clone() };

@@ -41,15 +41,18 @@ pub enum DaemonError {
     /// The gateway cannot bind its port.
     #[error("starting the gateway: {0}")]
     BindGateway(BindError),
+    /// The ports of HTTPS cannot be bound, or its certificate cannot be read.
+    #[error("starting HTTPS: {0}")]
+    BindHttps(BindError),
     /// A denylist cannot be read.
     #[error(transparent)]
     Denylist(#[from] cluster_names::DenylistError),
     /// The host on the public IPFS network cannot start.
     #[error("joining the public IPFS network (ipfs_connector.embedded.public_listen_multiaddress): {0}")]
     Public(#[from] cluster_public_net::PublicError),
-    /// The store of the keys to announce cannot be opened.
-    #[error("opening the folder `announced`, which may be deleted: {0}")]
-    AnnouncedKeys(cluster_core::ports::datastore::StoreError),
+    /// A store of the public host cannot be opened.
+    #[error("opening the folder `{0}`, which may be deleted: {1}")]
+    PublicStore(&'static str, StoreError),
     /// The stored IPNS records cannot be read.
     #[error("reading the IPNS records in {}: {cause}", path.display())]
     Records {

@@ -1,6 +1,6 @@
 //! Reads and checks what a start needs besides its stores and ports. A start and the doctor both use it.
 
-use super::{DaemonError, forgotten_file::ForgottenFile, listen, names};
+use super::{DaemonError, HttpsSettings, forgotten_file::ForgottenFile, listen, names};
 use cluster_api::ApiName;
 use cluster_config::Config;
 use cluster_core::{PeerId, ports::ContentSource};
@@ -53,7 +53,15 @@ fn check_listeners(base: &Path, config: &Config, id: PeerId) -> Vec<DaemonError>
     let gateway = config
         .gateway
         .iter()
-        .find_map(|api| listen::gateway_config(api, base).0.check(ApiName::Gateway).err());
+        .find_map(|_| listen::gateway_config(config, base).check(ApiName::Gateway).err());
+    let https = HttpsSettings::of(config, base).and_then(|https| {
+        let [secure, redirect] = https.servers(listen::gateway_config(config, base));
+        secure
+            .check(ApiName::Https)
+            .and(redirect.check(ApiName::Redirect))
+            .err()
+            .filter(|_| gateway.is_none())
+    });
     let has_tcp =
         config.cluster.listen_multiaddress.iter().flatten().any(|part| matches!(part, Protocol::Tcp(_)));
     let errors = [
@@ -61,6 +69,7 @@ fn check_listeners(base: &Path, config: &Config, id: PeerId) -> Vec<DaemonError>
         check(&config.pinsvcapi, ApiName::Pinning).map(DaemonError::BindPinning),
         proxy.map(DaemonError::BindProxy),
         gateway.map(DaemonError::BindGateway),
+        https.map(DaemonError::BindHttps),
         check(&config.restapi, ApiName::Rest).map(DaemonError::Bind),
     ];
     errors.into_iter().flatten().collect()

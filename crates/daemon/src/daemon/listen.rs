@@ -5,7 +5,7 @@ use cluster_api::{
     ByteStream, ConnectionLimits, CorsRules, Credentials, HttpServer, HttpStreams,
     ProxyConfig as ProxySettings, ServerConfig, TlsFiles,
 };
-use cluster_config::{Config, GatewayConfig, HttpApiConfig, HttpLimits, ProxyConfig, SecretText};
+use cluster_config::{Config, HttpApiConfig, HttpLimits, ProxyConfig, SecretText};
 use cluster_core::PeerId;
 use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
 use cluster_runtime::Tasks;
@@ -92,28 +92,25 @@ pub(super) fn proxy_config(
     (settings, connection_limits(&proxy.limits))
 }
 
-/// Makes the settings and limits of the gateway. Strangers may use it, so no client can hold on to much for long.
-pub(super) fn gateway_config(gateway: &GatewayConfig, base: &Path) -> (ServerConfig, ConnectionLimits) {
+/// Strangers may use the gateway, so no client can hold on to much for long.
+pub(super) const GATEWAY_LIMITS: ConnectionLimits = {
     let limit = Some(Duration::from_secs(30));
-    let settings = ServerConfig {
-        listen: gateway.listen_multiaddress.clone(),
+    ConnectionLimits { read_timeout: limit, write_timeout: limit, idle_timeout: limit, max_connections: 512 }
+};
+
+/// Makes the settings of the gateway.
+pub(super) fn gateway_config(config: &Config, base: &Path) -> ServerConfig {
+    let gateway = config.gateway.clone().unwrap_or_default();
+    ServerConfig {
+        listen: gateway.listen_multiaddress,
         tls: None,
-        read_header_timeout: limit,
+        read_header_timeout: GATEWAY_LIMITS.read_timeout,
         max_header_bytes: 16 << 10,
         credentials: None,
-        log_file: gateway.log_file.as_ref().map(|file| base.join(file)),
+        log_file: gateway.log_file.map(|file| base.join(file)),
         headers: BTreeMap::new(),
         cors: CorsRules::default(),
-    };
-    (
-        settings,
-        ConnectionLimits {
-            read_timeout: limit,
-            write_timeout: limit,
-            idle_timeout: limit,
-            max_connections: 512,
-        },
-    )
+    }
 }
 
 fn credentials(users: Option<&BTreeMap<String, SecretText>>) -> Option<Credentials> {

@@ -1,7 +1,9 @@
-//! Prometheus metrics of the embedded node, read on each scrape (reference/observability.md#metrics).
+//! Prometheus metrics of the embedded node and the certificates, read on each scrape (reference/observability.md#metrics).
 
+use super::HttpsSettings;
 use cluster_blockstore::{Node, NodeFigures};
 use cluster_public_net::{PublicFigures, PublicNetwork};
+use cluster_runtime::now;
 use prometheus::{PullingGauge, Registry};
 
 /// A name, a help text, and how the value is taken from the figures.
@@ -20,9 +22,12 @@ pub(super) fn register(registry: &Registry, node: &Node) -> prometheus::Result<(
 }
 
 pub(super) fn register_public(registry: &Registry, network: &PublicNetwork) -> prometheus::Result<()> {
-    let gauges: [Gauge<PublicFigures>; 9] = [
+    let gauges: [Gauge<PublicFigures>; 10] = [
         ("peers", "Strangers that are connected", |all| all.peers as u64),
         ("dht_servers", "Servers in the table of the public DHT", |all| all.servers as u64),
+        ("dht_record_bytes", "Bytes of the records that this server of the DHT keeps", |all| {
+            all.record_bytes
+        }),
         ("addresses", "Addresses that strangers are told", |all| all.addresses as u64),
         ("blocks_sent", "Blocks sent to strangers since the start", |all| all.blocks_sent),
         ("blocks_received", "Wanted blocks that came by public Bitswap since the start", |all| {
@@ -37,6 +42,19 @@ pub(super) fn register_public(registry: &Registry, network: &PublicNetwork) -> p
     ];
     let network = network.clone();
     register_all(registry, "public", &gauges, move || network.figures())
+}
+
+pub(super) fn register_certificates(registry: &Registry, https: HttpsSettings) -> prometheus::Result<()> {
+    let gauges: [Gauge<HttpsSettings>; 2] = [
+        ("overdue", "Certificates that are missing, or should have been renewed", |https| {
+            https.statuses().iter().filter(|status| https.is_overdue(status, now())).count() as u64
+        }),
+        ("seconds_left", "Time until the first certificate expires; 0 if one is missing", |https| {
+            let ends = https.statuses().into_iter().map(|status| status.validity.map_or(0, |it| it.until.0));
+            ends.min().unwrap_or(0).saturating_sub(now().0) / 1000
+        }),
+    ];
+    register_all(registry, "certificates", &gauges, move || https.clone())
 }
 
 fn register_all<F: 'static>(

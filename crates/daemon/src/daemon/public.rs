@@ -3,30 +3,77 @@
 use super::{DaemonError, node_metrics, settings};
 use cluster_blockstore::{Node, PublicHost};
 use cluster_config::{Config, EmbeddedConfig, Prepared};
+use cluster_coordination::{Counterparts, Topic};
 use cluster_core::{
-    Cid, PeerId,
+    Cid, Multiaddr, PeerId,
     ports::{
+        Datastore,
         datastore::StoreError,
         ipfs_connector::{IpfsError, IpfsId},
     },
+    tables::Audience,
 };
 use cluster_datastore::FjallStore;
-use cluster_names::Denylist;
-use cluster_public_net::{AnnouncedKeys, Holdings, PublicConfig, PublicNetwork, PublicParts};
-use cluster_runtime::WorkerThread;
+use cluster_names::{Denylist, FoundPeer, PublicRouting};
+use cluster_public_net::{AnnouncedKeys, DhtRecords, Holdings, PublicConfig, PublicNetwork, PublicParts};
+use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use prometheus::Registry;
-use std::{num::NonZeroU64, path::Path, sync::Arc};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::{num::NonZeroU64, path::Path, sync::Arc, time::Duration};
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// The folder of the keys to announce, below the peer's.
+/// The folders of the keys to announce and of the records of others, below the peer's.
 pub(crate) const KEYS_FOLDER: &str = "announced";
+pub(crate) const DHT_FOLDER: &str = "dht-records";
 
-/// Memory for the caches and buffers of their store, in bytes.
-const KEYS_MEMORY: u64 = 16 << 20;
+const SERVERS_FILE: &str = "dht-servers";
+
+/// Memory for the caches and buffers of each of their stores, in bytes.
+const STORE_MEMORY: u64 = 16 << 20;
+
+/// Answered with [`PublicState`], for other peers and the doctor.
+pub(crate) const STATE_TOPIC: Topic = Topic { name: "public", audience: Audience::Open };
+
+/// How often the other peers are asked for servers of the DHT: while this one knows none, and otherwise.
+const WHILE_ALONE: Duration = Duration::from_secs(5);
+const OTHERWISE: Duration = Duration::from_mins(10);
+
+/// What a public host says of itself.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PublicState {
+    pub(crate) id: String,
+    pub(crate) announced: Vec<Multiaddr>,
+    /// The addresses that other peers have dialled, and whether they got through.
+    pub(crate) checked: Vec<(Multiaddr, bool)>,
+    /// Servers of the DHT.
+    pub(crate) servers: Vec<Multiaddr>,
+    /// The root of one of its pins.
+    pub(crate) root: Option<String>,
+    /// How many roots wait to be announced.
+    pub(crate) waiting: u64,
+}
+
+impl PublicState {
+    fn of(network: &PublicNetwork) -> Self {
+        let FoundPeer { id, addresses: announced } = network.this_peer();
+        Self {
+            id: id.to_string(),
+            announced,
+            checked: network.checked_addresses(),
+            servers: network.servers(),
+            root: network.some_root().map(|root| root.to_string()),
+            waiting: network.figures().backlog.new_roots,
+        }
+    }
+}
 
 /// A running public host. Dropping it stops the host.
 pub(super) struct Public {
     face: Arc<Face>,
+    records: Option<Arc<DhtRecords>>,
     thread: WorkerThread,
     stop: DropGuard,
 }
@@ -44,45 +91,70 @@ impl Public {
         denylist: Denylist,
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
-        let keys = Arc::new(open_keys(&prepared.base.join(KEYS_FOLDER)).map_err(DaemonError::AnnouncedKeys)?);
+        let (base, max_bytes) = (&prepared.base, embedded.public_dht_storage_max.bytes());
+        let keys = open_store(base, KEYS_FOLDER, AnnouncedKeys::open)?;
+        let records = || open_store(base, DHT_FOLDER, |store| Ok(DhtRecords::new(store, max_bytes)));
+        let records = embedded.public_dht_server.then(records).transpose()?;
         let stop = CancellationToken::new();
         let parts = PublicParts {
             peer_key: prepared.identity.keypair().clone(),
             holdings: Arc::new(NodeHoldings(node.clone())),
             denylist,
             keys: keys.clone(),
+            records: records.clone(),
             stop: stop.clone(),
         };
         let stop = stop.drop_guard();
-        let (network, thread) = PublicNetwork::start(config(&prepared.config, embedded), parts).await?;
+        let (network, thread) = PublicNetwork::start(config(&prepared.config, embedded, base), parts).await?;
         node_metrics::register_public(registry, &network)?;
         let face = Arc::new(Face { network, keys });
         node.go_public(Arc::<Face>::downgrade(&face));
-        Ok(Self { face, thread, stop })
+        Ok(Self { face, records, thread, stop })
     }
 
     pub(super) fn network(&self) -> &PublicNetwork {
         &self.face.network
     }
 
-    /// Returns a token that is cancelled when the host has ended, also by a failure.
-    pub(super) fn ended(&self) -> CancellationToken {
-        self.thread.ended()
+    /// Has the peer stop if the host fails, and share the servers of the DHT with the other peers.
+    pub(super) fn start_jobs(&self, others: Arc<Counterparts>, jobs: &Tasks) {
+        jobs.run_until_stop("public network", OnEnd::Stop, self.thread.ended().cancelled_owned());
+        let (answering, network) = (self.network().clone(), self.network().clone());
+        others.answer_with(STATE_TOPIC, move |_| json!(PublicState::of(&answering)));
+        jobs.run_until_stop("dht servers", OnEnd::Stop, async move {
+            let mut asked = Instant::now();
+            loop {
+                if network.figures().servers == 0 || asked.elapsed() > OTHERWISE {
+                    for state in others
+                        .ask(STATE_TOPIC, json!(null))
+                        .await
+                        .into_iter()
+                        .flat_map(serde_json::from_value::<PublicState>)
+                    {
+                        network.add_servers(state.servers).await;
+                    }
+                    asked = Instant::now();
+                }
+                sleep(WHILE_ALONE).await;
+            }
+        });
     }
 
     /// Returns whether all went well.
     pub(super) async fn stop(self) -> bool {
-        let Self { face, thread, stop } = self;
+        let Self { face, records, thread, stop } = self;
         drop(stop);
-        thread.wait().await & matches!(cluster_runtime::blocking(move || face.keys.close()).await, Ok(Ok(())))
+        let close = move || face.keys.close().and(records.map_or(Ok(()), |records| records.close()));
+        thread.wait().await & matches!(cluster_runtime::blocking(close).await, Ok(Ok(())))
     }
 }
 
-pub(super) fn config(config: &Config, embedded: &EmbeddedConfig) -> PublicConfig {
+pub(super) fn config(config: &Config, embedded: &EmbeddedConfig, base: &Path) -> PublicConfig {
     PublicConfig {
         listen: embedded.public_listen_multiaddress.clone(),
         announce: embedded.public_announce_multiaddress.clone(),
         bootstrap: embedded.public_bootstrap.clone(),
+        servers_file: Some(base.join(SERVERS_FILE)),
         routers: embedded.public_routers.clone(),
         max_connections: embedded.public_max_connections,
         memory_bytes: config.cluster.resource_manager.memory_limit_bytes.unwrap_or(0),
@@ -93,13 +165,19 @@ pub(super) fn config(config: &Config, embedded: &EmbeddedConfig) -> PublicConfig
     }
 }
 
-/// A damaged store is begun anew, because the node knows all that it held.
-fn open_keys(folder: &Path) -> Result<AnnouncedKeys, StoreError> {
-    let open = || AnnouncedKeys::open(Arc::new(FjallStore::open_with_whole_keys(folder, KEYS_MEMORY)?));
-    open().or_else(|error| match error {
-        StoreError::Damaged { .. } if std::fs::remove_dir_all(folder).is_ok() => open(),
+/// A damaged store is begun anew: the node knows all keys, and others renew their records.
+fn open_store<T>(
+    base: &Path,
+    name: &'static str,
+    make: impl Fn(Arc<dyn Datastore>) -> Result<T, StoreError>,
+) -> Result<Arc<T>, DaemonError> {
+    let folder = base.join(name);
+    let open = || make(Arc::new(FjallStore::open_with_whole_keys(&folder, STORE_MEMORY)?));
+    let opened = open().or_else(|error| match error {
+        StoreError::Damaged { .. } if std::fs::remove_dir_all(&folder).is_ok() => open(),
         error => Err(error),
-    })
+    });
+    opened.map(Arc::new).map_err(|error| DaemonError::PublicStore(name, error))
 }
 
 impl PublicHost for Face {

@@ -1,27 +1,17 @@
 //! Reads one file from the public IPFS network, with a host that lives only for that. A follower's own node cannot do it,
 //! because it needs the configuration to start (reference/cluster-follow.md#without-kubo).
 
-use super::{names, public};
+use super::{PublicGuest, names};
 use cluster_config::{Config, PublicFile};
-use cluster_core::{
-    Cid,
-    ports::{ContentSource, ipfs_connector::IpfsError},
-};
-use cluster_datastore::MemoryStore;
-use cluster_names::{Denylist, Resolved};
-use cluster_public_net::{AnnouncedKeys, Holdings, PublicConfig, PublicNetwork, PublicParts};
+use cluster_core::ports::ContentSource;
+use cluster_names::Resolved;
 use cluster_unixfs::{
     LongCid, cid_format,
     read::{FileReader, PathReader, Step},
 };
 use futures_util::{TryFutureExt, future::LocalBoxFuture};
-use libp2p_identity::Keypair;
-use std::{error::Error, path::Path, sync::Arc, time::Duration};
-use tokio::time::{sleep, timeout};
-use tokio_util::{bytes::Bytes, sync::CancellationToken};
-
-/// How long to wait for a server of the DHT. Without one, the delegated routers may still know the file.
-const JOIN_LIMIT: Duration = Duration::from_secs(10);
+use std::{error::Error, path::Path, sync::Arc};
+use tokio_util::bytes::Bytes;
 
 type Failure = Box<dyn Error + Send + Sync>;
 
@@ -36,24 +26,10 @@ pub(crate) fn read_public_file<'a>(
 
 async fn read(file: PublicFile<'_>, config: &Config, base: &Path) -> Result<Vec<u8>, Failure> {
     let node = config.embedded.as_ref().filter(|node| node.public).ok_or(PublicFile::NO_NODE)?;
-    let stop = CancellationToken::new();
-    let _stop = stop.clone().drop_guard();
-    let parts = PublicParts {
-        peer_key: Keypair::generate_ed25519(),
-        holdings: Arc::new(Nothing),
-        denylist: Denylist::default(),
-        keys: Arc::new(AnnouncedKeys::open(Arc::new(MemoryStore::new()))?),
-        stop,
-    };
-    let (listen, announce) = Default::default();
-    let only_dials = PublicConfig { listen, announce, port_mapping: false, ..public::config(config, node) };
-    let (network, _thread) = PublicNetwork::start(only_dials, parts).await?;
-    let joined = async {
-        while network.figures().servers == 0 {
-            sleep(Duration::from_millis(50)).await;
-        }
-    };
-    _ = timeout(JOIN_LIMIT, joined).await;
+    let guest = PublicGuest::start(PublicGuest::config(config, node, base)).await?;
+    // Without the DHT, the delegated routers may still know the file.
+    guest.joined().await;
+    let network = &guest.network;
     let (root, path) = if file.namespace == "ipns" {
         let resolver = names::Stored::read(config, base)?.resolver(Some(Arc::new(network.clone())));
         let Resolved { root, path, .. } = resolver.resolve(&file.root.parse()?, file.path.as_bytes()).await?;
@@ -86,25 +62,4 @@ async fn block(source: &dyn ContentSource, cid: LongCid) -> Result<Bytes, Failur
     let block = source.fetch(&[cid]).await?.pop().flatten();
     let block = block.filter(|block| cid_format::matches(&cid, block) == Some(true));
     Ok(block.ok_or_else(|| format!("nobody on the public IPFS network has sent the block {cid}"))?)
-}
-
-/// The holdings of a host that only fetches.
-struct Nothing;
-
-impl Holdings for Nothing {
-    fn read(&self, _: &Cid) -> Result<Option<Vec<u8>>, IpfsError> {
-        Ok(None)
-    }
-
-    fn has(&self, _: &Cid) -> Result<bool, IpfsError> {
-        Ok(false)
-    }
-
-    fn blocks_after(&self, _: Option<&Cid>) -> Result<Vec<Cid>, IpfsError> {
-        Ok(Vec::new())
-    }
-
-    fn roots_after(&self, _: Option<&Cid>) -> Result<Vec<Cid>, IpfsError> {
-        Ok(Vec::new())
-    }
 }

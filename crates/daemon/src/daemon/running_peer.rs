@@ -10,10 +10,11 @@ use super::{
     shared_settings,
     traces::Traces,
 };
-use cluster_api::HttpServer;
+use cluster_api::{ApiName, HttpServer};
 use cluster_config::Prepared;
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
+use futures_util::{FutureExt, future::join_all};
 use std::{sync::Arc, time::Duration};
 
 /// How many threads read blocks for the gateway.
@@ -48,7 +49,7 @@ impl RunningPeer {
         // Bind the ports before starting any worker, so that a peer whose ports are in use fails without having changed
         // anything on the IPFS daemon.
         let (serving, tasks) = (Tasks::new(), Tasks::new());
-        let servers = match assembly.bind(prepared, &tasks).await {
+        let servers = match Box::pin(assembly.bind(prepared, &tasks)).await {
             Ok(servers) => servers,
             Err(error) => {
                 assembly.swarm.stop().await;
@@ -80,7 +81,9 @@ impl RunningPeer {
         serve("proxy", servers.proxy, &serving, |_, address| {
             tracing::info!(target: "ipfsproxy", "IPFS proxy: {address}");
         });
-        threads.extend(servers.gateway.map(|gateway| serve_gateway(gateway, &serving)).transpose()?);
+        if !servers.for_visitors.is_empty() {
+            threads.push(serve_visitors(servers.for_visitors, &serving)?);
+        }
         Ok(Self { assembly, tasks, serving, threads, traces })
     }
 
@@ -171,11 +174,21 @@ fn web_page(rest: &HttpServer) -> Option<String> {
 }
 
 /// Serves the gateway on a thread of its own, so that no number of its requests delays the peer's other work.
-fn serve_gateway(server: HttpServer, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
-    server.listening().for_each(|address| tracing::info!(target: "gateway", "Gateway (HTTP): {address}"));
-    let stop = serving.stopping().cancelled_owned();
-    let thread = WorkerThread::start_with_io("gateway", GATEWAY_THREADS, || server.serve(stop))
-        .map_err(DaemonError::Runtime)?;
+fn serve_visitors(servers: Vec<HttpServer>, serving: &Tasks) -> Result<WorkerThread, DaemonError> {
+    for server in &servers {
+        let what = match server.name() {
+            ApiName::Https => "Gateway (HTTPS)",
+            ApiName::Redirect => "Redirect to HTTPS",
+            _ => "Gateway (HTTP)",
+        };
+        server.listening().for_each(|address| tracing::info!(target: "gateway", "{what}: {address}"));
+    }
+    let stop = serving.stopping();
+    let serve = move || {
+        join_all(servers.into_iter().map(|server| server.serve(stop.clone().cancelled_owned()))).map(drop)
+    };
+    let thread =
+        WorkerThread::start_with_io("gateway", GATEWAY_THREADS, serve).map_err(DaemonError::Runtime)?;
     serving.spawn("gateway", OnEnd::Stop, thread.ended().cancelled_owned());
     Ok(thread)
 }

@@ -76,6 +76,11 @@ impl Report {
                 config.ipfsproxy.as_ref().map(|api| &api.listen_multiaddress),
             ),
             ("api.gateway.listen_multiaddress", config.gateway.as_ref().map(|api| &api.listen_multiaddress)),
+            ("api.https.listen_multiaddress", config.https.as_ref().map(|https| &https.listen_multiaddress)),
+            (
+                "api.https.redirect_listen_multiaddress",
+                config.https.as_ref().map(|https| &https.redirect_listen_multiaddress),
+            ),
             (
                 "api.restapi.libp2p_listen_multiaddress",
                 config.restapi.as_ref().map(|api| &api.libp2p_listen_multiaddress),
@@ -107,7 +112,12 @@ impl Report {
                     Err(error) => self.found(
                         "port",
                         format!("the peer cannot listen on {address}: {}", error.kind()),
-                        format!("stop the program that has the port, or change {key}"),
+                        match error.kind() {
+                            std::io::ErrorKind::PermissionDenied => format!(
+                                "give the peer CAP_NET_BIND_SERVICE, unless systemd does, or change {key}"
+                            ),
+                            _ => format!("stop the program that has the port, or change {key}"),
+                        },
                     ),
                 }
             }

@@ -2,7 +2,7 @@
 
 use super::Report;
 use crate::{
-    daemon::{DaemonError, Inputs, KEYS_FOLDER, RECORDS_FOLDER},
+    daemon::{CERTIFICATES_FOLDER, DHT_FOLDER, DaemonError, Inputs, KEYS_FOLDER, RECORDS_FOLDER},
     init::join,
 };
 use cluster_api::{BindError, StartProxyError};
@@ -41,7 +41,16 @@ impl Report {
     /// Returns whether the peer may write to all its folders.
     fn check_folders(&mut self, base: &Path, config: &Config) -> bool {
         let owner = base.metadata().map_or(0, |folder| folder.uid());
-        let names = ["cluster.lock", "audit", "kept-blocks", RECORDS_FOLDER, KEYS_FOLDER].map(Path::new);
+        let names = [
+            "cluster.lock",
+            "audit",
+            "kept-blocks",
+            RECORDS_FOLDER,
+            KEYS_FOLDER,
+            DHT_FOLDER,
+            CERTIFICATES_FOLDER,
+        ]
+        .map(Path::new);
         let node = config.embedded.iter().map(|node| &*node.folder);
         let stores = Vec::from_iter(node.chain([&*config.datastore.folder]).map(|folder| base.join(folder)));
         let mut faults = Vec::from_iter(fault(base, owner).map(|cause| (base.to_owned(), cause)));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The components (`tracing` targets) affected by a bare level, as in `--loglevel debug`.
-const COMPONENTS: [&str; 31] = [
+const COMPONENTS: [&str; 32] = [
     "cluster",
     "restapi",
     "restapilog",
@@ -35,6 +35,7 @@ const COMPONENTS: [&str; 31] = [
     "swarm",
     "bitswap",
     "public",
+    "https",
     "informers",
 ];
 

@@ -13,7 +13,7 @@ pub(super) const FRAME_DEADLINE: Duration = Duration::from_secs(30);
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     /// The length is not a valid varint, or above the limit.
-    #[error("the length of a message is invalid or above {MAX_MESSAGE} bytes")]
+    #[error("the length of a message is invalid or above the limit")]
     TooLong,
     /// The message was not complete in time.
     #[error("a message took longer than {} s to arrive", FRAME_DEADLINE.as_secs())]
@@ -27,12 +27,23 @@ pub enum FrameError {
 #[derive(Debug)]
 pub struct FrameReader<S> {
     stream: BufReader<S>,
+    max_length: usize,
 }
 
 impl<S: AsyncRead + Unpin> FrameReader<S> {
     /// Wraps a stream that is at the beginning of a message.
     pub fn new(stream: S) -> Self {
-        Self { stream: BufReader::new(stream) }
+        Self::limited(stream, MAX_MESSAGE)
+    }
+
+    /// Does the same for a protocol whose messages are shorter than those of Bitswap.
+    pub fn limited(stream: S, max_length: usize) -> Self {
+        Self { stream: BufReader::new(stream), max_length }
+    }
+
+    /// Returns the stream, for writing.
+    pub fn stream(&mut self) -> &mut S {
+        self.stream.get_mut()
     }
 
     /// Returns the stream. Bytes that were read ahead are lost.
@@ -73,7 +84,7 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
             length |= u64::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {
                 let length = usize::try_from(length).map_err(|_| FrameError::TooLong)?;
-                return if length <= MAX_MESSAGE { Ok(length) } else { Err(FrameError::TooLong) };
+                return if length <= self.max_length { Ok(length) } else { Err(FrameError::TooLong) };
             }
             shift += 7;
             if shift > 56 {

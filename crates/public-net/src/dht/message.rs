@@ -10,6 +10,9 @@ use prost::Message as _;
 /// The most providers that are read from one reply.
 const MAX_PROVIDERS: usize = 40;
 
+/// The longest key: a multihash of 64 bytes with its prefixes.
+const MAX_KEY: usize = 80;
+
 /// A request that a server answers. Each names a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Request {
@@ -17,6 +20,14 @@ pub(crate) enum Request {
     GetProviders(Vec<u8>),
     GetValue(Vec<u8>),
     PutValue(Vec<u8>, Vec<u8>),
+}
+
+/// What a server is sent.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Incoming {
+    Request(Request),
+    /// A multihash, and who has that block.
+    AddProvider(Vec<u8>, FoundPeer),
 }
 
 /// A server's reply, with only the addresses that a stranger may name.
@@ -27,6 +38,8 @@ pub(crate) struct Reply {
     /// Not verified.
     pub(crate) value: Option<Vec<u8>>,
 }
+
+const IPNS: &[u8] = b"/ipns/";
 
 const PUT_VALUE: i32 = 0;
 const GET_VALUE: i32 = 1;
@@ -74,6 +87,10 @@ impl Request {
 
     /// Encodes the request with its length.
     pub(crate) fn encode(&self) -> Vec<u8> {
+        self.message().encode_length_delimited_to_vec()
+    }
+
+    fn message(&self) -> Message {
         let (kind, record) = match self {
             Self::FindNode(_) => (FIND_NODE, None),
             Self::GetProviders(_) => (GET_PROVIDERS, None),
@@ -83,14 +100,37 @@ impl Request {
             }
         };
         Message { kind, key: self.key().to_vec(), record, ..Message::default() }
-            .encode_length_delimited_to_vec()
     }
+}
+
+impl Incoming {
+    /// Reads a message whose length is limited; `None` if it is malformed.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let Message { kind, key, record, providers, .. } = Message::decode(bytes).ok()?;
+        Some(Self::Request(match kind {
+            _ if key.is_empty() || key.len() > MAX_KEY => return None,
+            FIND_NODE => Request::FindNode(key),
+            GET_PROVIDERS => Request::GetProviders(key),
+            GET_VALUE => Request::GetValue(key),
+            PUT_VALUE => Request::PutValue(key, record?.value),
+            ADD_PROVIDER => return Some(Self::AddProvider(key, read_peer(providers.first()?)?)),
+            _ => return None,
+        }))
+    }
+}
+
+/// Returns the key under which the records of a name are kept.
+pub(crate) fn ipns_key(name: PeerId) -> Vec<u8> {
+    [IPNS, &name.to_bytes()].concat()
+}
+
+pub(crate) fn name_in(key: &[u8]) -> Option<PeerId> {
+    PeerId::from_bytes(key.strip_prefix(IPNS)?).ok()
 }
 
 /// Encodes one message for each multihash, which says that `provider` has that block. Servers do not answer these.
 pub(crate) fn add_provider(provider: &FoundPeer, multihashes: &[&[u8]]) -> Vec<u8> {
-    let addresses = provider.addresses.iter().map(Multiaddr::to_vec).collect();
-    let providers = vec![Peer { id: provider.id.to_bytes(), addresses }.encode_to_vec()];
+    let providers = vec![write_peer(provider)];
     let (mut message, mut all) =
         (Message { kind: ADD_PROVIDER, providers, ..Message::default() }, Vec::new());
     for multihash in multihashes {
@@ -102,6 +142,15 @@ pub(crate) fn add_provider(provider: &FoundPeer, multihashes: &[&[u8]]) -> Vec<u
 }
 
 impl Reply {
+    /// Encodes the reply to `request` with its length.
+    pub(crate) fn encode(self, request: &Request) -> Vec<u8> {
+        let mut message = request.message();
+        message.record = self.value.map(|value| Record { key: message.key.clone(), value });
+        message.closer = self.closer.iter().map(write_peer).collect();
+        message.providers = self.providers.iter().map(write_peer).collect();
+        message.encode_length_delimited_to_vec()
+    }
+
     /// Reads a reply; `None` if it is malformed.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut reply = Self::default();
@@ -120,7 +169,12 @@ impl Reply {
     }
 }
 
-fn read_peer(bytes: &[u8]) -> Option<FoundPeer> {
+pub(super) fn write_peer(peer: &FoundPeer) -> Vec<u8> {
+    Peer { id: peer.id.to_bytes(), addresses: peer.addresses.iter().map(Multiaddr::to_vec).collect() }
+        .encode_to_vec()
+}
+
+pub(super) fn read_peer(bytes: &[u8]) -> Option<FoundPeer> {
     let parts = || fields::<Peer>(bytes).map_while(Result::ok);
     let id = parts().find_map(|part| PeerId::from_bytes(&part.id).ok())?;
     let addresses = parts().flat_map(|part| part.addresses).filter_map(|bytes| bytes.try_into().ok());

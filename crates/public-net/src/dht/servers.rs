@@ -14,7 +14,7 @@ use libp2p::StreamProtocol;
 use std::time::Duration;
 use tokio::{sync::Semaphore, time::timeout};
 
-const PROTOCOL: &[StreamProtocol] = &[StreamProtocol::new("/ipfs/kad/1.0.0")];
+pub(crate) const PROTOCOL: &[StreamProtocol] = &[StreamProtocol::new("/ipfs/kad/1.0.0")];
 
 /// How long a server may take to answer, or to read on.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
@@ -48,7 +48,7 @@ pub(crate) struct StreamServers(pub(crate) Host);
 
 impl StreamServers {
     async fn open(&self, server: &FoundPeer) -> Option<BoxedStream> {
-        self.0.connect(server, NamedBy::Stranger).await.then_some(())?;
+        self.0.connect(server, NamedBy::Stranger).await.ok()?;
         Some(self.0.open(server.id, PROTOCOL).await.ok()?.1)
     }
 }

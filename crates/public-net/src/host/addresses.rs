@@ -1,5 +1,6 @@
 //! Makes something to dial of the addresses that others name.
 
+use super::web_socket::Endpoint;
 use cluster_core::{Multiaddr, PeerId};
 use cluster_kubo::GatewayUrl;
 use cluster_names::FoundPeer;
@@ -33,14 +34,17 @@ pub(crate) fn of_stranger(id: PeerId, addresses: impl Iterator<Item = Multiaddr>
     FoundPeer { id, addresses }
 }
 
-/// Returns whether an address is one of TCP or QUIC, or leads to a relay by these.
-fn is_dialable(address: &Multiaddr) -> bool {
+/// Returns whether an address is one of TCP, QUIC or WebSocket, or leads to a relay by these.
+pub(super) fn is_dialable(address: &Multiaddr) -> bool {
     use Protocol::{P2p, P2pCircuit, QuicV1, Tcp, Udp};
-    let parts: Vec<_> = address.iter().skip(1).collect();
-    match &parts[..] {
-        [Tcp(_), rest @ ..] | [Udp(_), QuicV1, rest @ ..] => matches!(rest, [] | [P2p(_), P2pCircuit]),
-        _ => is_dnsaddr(address),
-    }
+    let parts: Vec<_> = address.iter().collect();
+    let length = match (Endpoint::of(address), &parts[..]) {
+        (Some((_, length)), _) => length,
+        (_, [_, Tcp(_), ..]) => 2,
+        (_, [_, Udp(_), QuicV1, ..]) => 3,
+        _ => return is_dnsaddr(address),
+    };
+    matches!(parts[length..], [] | [P2p(_), P2pCircuit])
 }
 
 /// Returns the addresses of `peer` that can be dialled, with IP addresses in place of names.
@@ -68,8 +72,15 @@ pub(super) async fn resolve(peer: &FoundPeer) -> Vec<Multiaddr> {
             }
         };
         let ips = names::ips(&name).await.into_iter().filter(is_wanted).take(2);
-        resolved.extend(ips.filter_map(|ip| address.replace(0, |_| Some(ip.into()))));
+        resolved.extend(ips.filter_map(|ip| match Endpoint::of(&address) {
+            Some((endpoint, length)) => {
+                Some(endpoint.at(ip, &name).iter().chain(address.iter().skip(length)).collect())
+            }
+            None => address.replace(0, |_| Some(ip.into())),
+        }));
     }
+    // A WebSocket costs more round trips and copies.
+    resolved.sort_by_key(|address| Endpoint::of(address).is_some());
     resolved.truncate(MAX_ADDRESSES);
     resolved
 }
@@ -117,6 +128,15 @@ mod tests {
         let kept = of_stranger(id, named.iter().map(|text| text.parse().unwrap())).addresses;
         assert_eq!((kept.len(), kept[0].to_string()), (MAX_ADDRESSES, "/ip6/3fff::1/tcp/1".to_owned()));
         assert!(kept.iter().all(|address| address.to_string().starts_with("/ip6/3fff::1/")));
+    }
+
+    #[tokio::test]
+    async fn a_web_socket_keeps_its_name_when_that_is_resolved() {
+        let named = ["/dns4/localhost/tcp/443/wss", "/ip4/127.0.0.1/tcp/1/tls/http", "/ip4/127.0.0.1/tcp/1"];
+        let addresses = named.map(|text| text.parse().unwrap()).to_vec();
+        let resolved = resolve(&FoundPeer { id: PeerId::random(), addresses }).await;
+        let resolved = Vec::from_iter(resolved.iter().map(ToString::to_string));
+        assert_eq!(resolved, [named[2], "/ip4/127.0.0.1/tcp/443/tls/sni/localhost/ws"]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The protocols and limits of the public host. This list is all that a stranger can reach.
 
-use super::observed::Observed;
-use crate::PublicConfig;
+use super::autonat::{AutoNat, DIAL_BACK};
+use crate::{PublicConfig, dht};
 use cluster_core::PeerId;
 use cluster_net_common::{
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
@@ -11,14 +11,17 @@ use cluster_net_common::{
     streams::{InboundStreams, Streams},
 };
 use libp2p::{
-    StreamProtocol, autonat,
+    StreamProtocol,
     connection_limits::{self, ConnectionLimits},
     dcutr, identify,
     identity::Keypair,
     ping, relay,
-    swarm::NetworkBehaviour,
+    swarm::{NetworkBehaviour, behaviour::toggle::Toggle},
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 /// Limit on the handshakes in each direction.
 const MAX_PENDING: u32 = 128;
@@ -32,10 +35,11 @@ pub(super) struct Behaviour {
     limits: connection_limits::Behaviour,
     memory: MemoryGate,
     pub(super) streams: Streams,
-    pub(super) observed: Observed,
+    pub(super) identify: identify::Behaviour,
     ping: ping::Behaviour,
-    pub(super) autonat: autonat::Behaviour,
     relay: relay::client::Behaviour,
+    /// For peers without a public address. By default, libp2p relays 128 KiB for each call, which suffices to punch a hole.
+    pub(super) relaying: Toggle<relay::Behaviour>,
     pub(super) dcutr: dcutr::Behaviour,
 }
 
@@ -45,7 +49,7 @@ impl Behaviour {
         config: &PublicConfig,
         max_connections: usize,
         relay: relay::client::Behaviour,
-        bitswap: Bitswap,
+        inbound: Inbound,
     ) -> Self {
         let own = key.public().to_peer_id();
         let limits = ConnectionLimits::default()
@@ -58,36 +62,48 @@ impl Behaviour {
             .with_agent_version(config.agent.clone())
             .with_hide_listen_addrs(true)
             .with_cache_size(0);
-        let autonat = autonat::Config {
-            boot_delay: Duration::from_secs(5),
-            retry_interval: Duration::from_secs(20),
-            // Only those are asked who say that they serve it.
-            use_connected: false,
-            ..autonat::Config::default()
-        };
+        let mut relaying =
+            inbound.dht.is_some().then(|| relay::Behaviour::new(own, relay::Config::default()));
+        relaying.iter_mut().for_each(|relaying| relaying.set_status(Some(relay::Status::Disable)));
         Self {
             gate: InboundGate::default(),
             limits: connection_limits::Behaviour::new(limits),
             // Below the limit of the swarm, so that the cluster's peers are still let in when strangers no longer are.
             memory: MemoryGate::new(config.memory_bytes, config.store_bytes / 2),
-            streams: Streams::new(Arc::new(OnlyBitswap(bitswap)), Arc::new(())),
-            observed: Observed::new(identify::Behaviour::new(identify)),
+            streams: Streams::new(Arc::new(inbound), Arc::new(())),
+            identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(Duration::from_secs(30))),
-            autonat: autonat::Behaviour::new(own, autonat),
             relay,
+            relaying: relaying.into(),
             dcutr: dcutr::Behaviour::new(own),
         }
     }
 }
 
-struct OnlyBitswap(Bitswap);
+/// Serves the streams that strangers open.
+pub(super) struct Inbound {
+    pub(super) bitswap: Bitswap,
+    pub(super) autonat: AutoNat,
+    pub(super) dht: Option<Arc<dht::Service>>,
+}
 
-impl InboundStreams for OnlyBitswap {
+/// That of the DHT is the last.
+static PROTOCOLS: LazyLock<Vec<StreamProtocol>> =
+    LazyLock::new(|| [&BITSWAP_PROTOCOLS[..], &[DIAL_BACK], dht::PROTOCOL].concat());
+
+impl InboundStreams for Inbound {
     fn protocols(&self) -> &'static [StreamProtocol] {
-        &BITSWAP_PROTOCOLS
+        let serves_dht = self.dht.as_ref().is_some_and(|dht| dht.is_open());
+        &PROTOCOLS[..PROTOCOLS.len() - usize::from(!serves_dht)]
     }
 
-    fn on_stream(&self, peer: PeerId, _: StreamProtocol, stream: BoxedStream) {
-        self.0.on_stream(peer, stream);
+    fn on_stream(&self, peer: PeerId, protocol: StreamProtocol, stream: BoxedStream) {
+        match &self.dht {
+            Some(dht) if dht::PROTOCOL.contains(&protocol) => {
+                _ = tokio::spawn(dht.clone().serve(peer, stream))
+            }
+            _ if protocol == DIAL_BACK => self.autonat.on_dial_back(stream),
+            _ => self.bitswap.on_stream(peer, stream),
+        }
     }
 }

@@ -1,6 +1,9 @@
-//! The transports: QUIC, and TCP or a relay with TLS or Noise.
+//! The transports: QUIC, and TCP, WebSocket or a relay with TLS or Noise.
 
-use super::dial_filter::{DialFilter, Vouched};
+use super::{
+    dial_filter::{DialFilter, Vouched},
+    web_socket::WebSockets,
+};
 use crate::PublicError;
 use cluster_core::{PeerId, ports::BoxFuture};
 use cluster_net_common::{multiplexer::Multiplexer, open_streams::BoxedStream, own_port::OwnPortTcp};
@@ -41,6 +44,7 @@ const TLS: &str = "/tls/1.0.0";
 pub(super) fn build(
     key: &Keypair,
     vouched: &Vouched,
+    web_sockets: WebSockets,
 ) -> Result<(Boxed<(PeerId, StreamMuxerBox)>, relay::client::Behaviour), PublicError> {
     let (relay, relay_behaviour) = relay::client::new(key.public().to_peer_id());
     let security = Security {
@@ -48,7 +52,7 @@ pub(super) fn build(
         noise: noise::Config::new(key).map_err(PublicError::encryption)?,
     };
     let streams = relay
-        .or_transport(DialFilter::new(OwnPortTcp::default(), vouched.clone()))
+        .or_transport(DialFilter::new(OwnPortTcp::default().or_transport(web_sockets), vouched.clone()))
         .upgrade(Version::V1)
         .authenticate(security)
         .multiplex(Multiplexer { max_streams: MAX_STREAMS as usize, max_unread: MAX_UNREAD as usize })

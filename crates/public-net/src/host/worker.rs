@@ -1,16 +1,18 @@
 //! The task that drives the libp2p swarm of the public host.
 
 use super::{
-    Command, Host, OwnAddresses,
-    behaviour::{Behaviour, BehaviourEvent},
+    Command, Host, Inbox, OwnAddresses, Stranger,
+    autonat::{self, AutoNat},
+    behaviour::{Behaviour, BehaviourEvent, Inbound},
     connections::{Connection, Connections},
+    dials::Dials,
     of_stranger,
-    reach::Reach,
+    reach::{Reach, Witness},
     transport,
+    web_socket::WebSockets,
 };
-use crate::{PublicConfig, PublicError, holdings::Offered};
+use crate::{PublicConfig, PublicError, dht};
 use cluster_core::{ErrorChain, Multiaddr, PeerId, ports::swarm::PeerEvent};
-use cluster_names::FoundPeer;
 use cluster_net_common::{
     addresses::{ip, is_public, is_relayed, split},
     bitswap::{BITSWAP_PROTOCOLS, Bitswap},
@@ -19,8 +21,7 @@ use cluster_net_common::{
 };
 use futures_util::StreamExt;
 use libp2p::{
-    Swarm, TransportError,
-    autonat::{self, NatStatus},
+    StreamProtocol, Swarm, TransportError,
     core::{ConnectedPoint, transport::ListenerId},
     identify,
     identity::Keypair,
@@ -32,16 +33,16 @@ use libp2p::{
     },
 };
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{HashMap, HashSet},
     num::NonZeroU8,
     sync::Arc,
     time::Duration,
 };
 use tokio::{
-    sync::{mpsc, oneshot},
+    sync::mpsc,
+    task::JoinSet,
     time::{Instant, interval},
 };
-use tokio_util::sync::CancellationToken;
 
 /// How many relays the host uses while it needs them.
 const RELAYS: usize = 2;
@@ -54,26 +55,25 @@ const MAX_NEGOTIATING: usize = 32;
 
 const TICK: Duration = Duration::from_secs(2);
 
-/// Those who wait for a connection to one peer. The addresses of the first are being dialled.
-#[derive(Default)]
-struct Dial {
-    connection: Option<ConnectionId>,
-    waiting: VecDeque<(Vec<Multiaddr>, oneshot::Sender<()>)>,
-}
-
 pub(crate) struct Worker {
-    pub(crate) host: Host,
-    pub(crate) bitswap: Bitswap,
+    host: Host,
+    bitswap: Bitswap,
+    dht: Option<Arc<dht::Service>>,
     swarm: Swarm<Behaviour>,
     commands: mpsc::Receiver<Command>,
     connections: Connections,
     max_connections: usize,
-    dials: HashMap<PeerId, Dial>,
+    dials: Dials,
     kept: Vec<PeerId>,
     reach: Reach,
+    autonat: AutoNat,
+    /// The check of an address that is under way, if any.
+    checking: JoinSet<(Multiaddr, Option<bool>)>,
     /// Connected peers that offer to relay, and have not been tried since they said so.
     possible_relays: HashMap<PeerId, Multiaddr>,
     relays: HashMap<ListenerId, PeerId>,
+    /// The peers that use this host as their relay.
+    relayed: HashSet<PeerId>,
 }
 
 impl Worker {
@@ -81,38 +81,42 @@ impl Worker {
     pub(crate) fn new(
         key: &Keypair,
         config: &PublicConfig,
-        offered: Offered,
-        stop: CancellationToken,
+        (host, Inbox(commands, handed_over)): (Host, Inbox),
+        bitswap: Bitswap,
+        dht: Option<Arc<dht::Service>>,
     ) -> Result<Self, PublicError> {
-        let (host, commands) = Host::new(key.public().to_peer_id());
-        let bitswap =
-            Bitswap::among_strangers(Arc::new(host.clone()), Arc::new(offered), config.upload_max, stop);
         // Strangers must leave most descriptors to the stores, the APIs and the cluster.
         let descriptors = usize::try_from(descriptors::raise_limit() / 8).unwrap_or(usize::MAX);
         let max_connections = config.max_connections.min(descriptors);
-        let (transport, relay) = transport::build(key, &host.vouched)?;
-        let behaviour = Behaviour::new(key, config, max_connections, relay, bitswap.clone());
+        let (transport, relay) = transport::build(key, &host.vouched, WebSockets::new(handed_over))?;
+        let autonat = AutoNat::default();
+        let inbound = Inbound { bitswap: bitswap.clone(), autonat: autonat.clone(), dht: dht.clone() };
+        let behaviour = Behaviour::new(key, config, max_connections, relay, inbound);
         let settings = swarm::Config::with_tokio_executor()
             .with_dial_concurrency_factor(ADDRESSES_AT_ONCE)
             .with_max_negotiating_inbound_streams(MAX_NEGOTIATING);
         let mut swarm = Swarm::new(transport, behaviour, host.id, settings);
         listen(&mut swarm, &config.listen)?;
-        let (listening, mapped, connections, dials, kept, possible_relays, relays) = Default::default();
-        let reach =
-            Reach { configured: config.announce.clone(), listening, mapped, status: NatStatus::Unknown };
-        Ok(Self {
+        let (connections, dials, kept, checking, possible_relays, relays, relayed) = Default::default();
+        let mut worker = Self {
             host,
             bitswap,
+            dht,
             swarm,
             commands,
             connections,
             max_connections,
             dials,
             kept,
-            reach,
+            reach: Reach::new(config.announce.clone()),
+            autonat,
+            checking,
             possible_relays,
             relays,
-        })
+            relayed,
+        };
+        worker.update_addresses();
+        Ok(worker)
     }
 
     pub(crate) async fn run(mut self) {
@@ -121,6 +125,11 @@ impl Worker {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.on_event(event),
                 Some(command) = self.commands.recv() => self.on_command(command),
+                Some(Ok((address, is_reached))) = self.checking.join_next() => {
+                    tracing::debug!(target: "public", %address, ?is_reached, "another peer was asked to dial an address");
+                    is_reached.into_iter().for_each(|is_reached| self.reach.on_checked(&address, is_reached));
+                    self.check_next();
+                }
                 _ = ticks.tick() => self.on_tick(),
             }
             // A flood of events must not keep the connections, which share the thread, from running.
@@ -130,11 +139,10 @@ impl Worker {
 
     fn on_command(&mut self, command: Command) {
         match command {
-            Command::Connect(peer, reply) if self.host.direct.lock().contains(&peer.id) => _ = reply.send(()),
-            Command::Connect(FoundPeer { id, addresses }, reply) => {
-                self.dials.entry(id).or_default().waiting.push_back((addresses, reply));
-                self.dial_next(id);
+            Command::Connect(peer, reply) if self.host.direct.lock().contains_key(&peer.id) => {
+                _ = reply.send(Ok(()))
             }
+            Command::Connect(peer, reply) => self.dials.add(&mut self.swarm, peer, reply),
             Command::Open(peer, protocols, reply) => {
                 // Any stranger can have a stream for Bitswap opened, so there only blocks count as use.
                 if protocols != BITSWAP_PROTOCOLS {
@@ -144,29 +152,27 @@ impl Worker {
                 self.swarm.behaviour_mut().streams.open(peer, protocols, reply);
             }
             Command::Mapped(outside) => {
-                let autonat = &mut self.swarm.behaviour_mut().autonat;
-                outside.iter().for_each(|address| autonat.probe_address(address.clone()));
                 self.reach.mapped = outside;
+                self.update_addresses();
+            }
+            Command::Secure(addresses) => {
+                self.reach.secure = addresses;
                 self.update_addresses();
             }
             Command::Keep(peers) => self.kept = peers,
         }
     }
 
-    /// Dials for the first who waits for `peer`, unless that is under way.
-    fn dial_next(&mut self, peer: PeerId) {
-        let Some(dial) = self.dials.get_mut(&peer) else { return };
-        while dial.connection.is_none()
-            && let Some((addresses, _)) = dial.waiting.front()
+    /// Has an address checked, if one is due and no check is under way.
+    fn check_next(&mut self) {
+        if self.checking.is_empty()
+            && let Some((address, witness)) = self.reach.next_check(|peer| self.swarm.is_connected(peer))
         {
-            let options = DialOpts::peer_id(peer).addresses(addresses.clone());
-            let options = options.condition(PeerCondition::Always).build();
-            let connection = options.connection_id();
-            match self.swarm.dial(options) {
-                Ok(()) => dial.connection = Some(connection),
-                Err(_) => _ = dial.waiting.pop_front(),
-            }
+            let (autonat, host) = (self.autonat.clone(), self.host.clone());
+            self.checking
+                .spawn(async move { (address.clone(), autonat.check(&host, &witness, &address).await) });
         }
+        self.update_addresses();
     }
 
     fn on_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
@@ -187,18 +193,12 @@ impl Worker {
                 if num_established == 0 {
                     self.bitswap.on_peer(&PeerEvent::Disconnected(peer_id));
                     self.possible_relays.remove(&peer_id);
-                    self.swarm.behaviour_mut().autonat.remove_server(&peer_id);
+                    self.relayed.remove(&peer_id);
                 }
             }
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), connection_id, error } => {
                 tracing::debug!(target: "public", %peer, %error, "cannot connect to a stranger");
-                if let Some(dial) = self.dials.get_mut(&peer)
-                    && dial.connection.take_if(|ours| *ours == connection_id).is_some()
-                    && let Some((failed, _)) = dial.waiting.pop_front()
-                {
-                    dial.waiting.retain(|(addresses, _)| *addresses != failed);
-                    self.dial_next(peer);
-                }
+                self.dials.on_failed(&mut self.swarm, peer, connection_id, &error);
             }
             SwarmEvent::NewListenAddr { address, .. } => {
                 // A relay may name any addresses for itself.
@@ -226,24 +226,11 @@ impl Worker {
 
     fn on_behaviour(&mut self, event: BehaviourEvent) {
         match event {
-            BehaviourEvent::Observed(identify::Event::Received { peer_id, connection_id, info }) => {
-                self.call_back(connection_id, info.listen_addrs);
-                // Only of a peer that this host has dialled is it known that others can reach it too.
-                let dialled = self.connections.0.get(&connection_id).filter(|one| !one.is_incoming);
-                let Some(dialled) = dialled.filter(|one| is_public(&one.remote)) else { return };
-                if info.protocols.contains(&relay::HOP_PROTOCOL_NAME) {
-                    self.possible_relays.insert(peer_id, without_peer(&dialled.remote));
-                }
-                if info.protocols.contains(&autonat::DEFAULT_PROTOCOL_NAME) {
-                    self.swarm.behaviour_mut().autonat.add_server(peer_id, None);
-                }
+            BehaviourEvent::Identify(identify::Event::Received { peer_id, connection_id, info }) => {
+                self.on_identified(peer_id, connection_id, info);
             }
-            BehaviourEvent::Autonat(autonat::Event::StatusChanged { new, .. }) => {
-                self.reach.status = match new {
-                    NatStatus::Public(address) => NatStatus::Public(without_peer(&address)),
-                    other => other,
-                };
-                self.update_addresses();
+            BehaviourEvent::Relaying(relay::Event::ReservationReqAccepted { src_peer_id, .. }) => {
+                self.relayed.insert(src_peer_id);
             }
             BehaviourEvent::Ping(ping::Event { connection, result: Err(ping::Failure::Timeout), .. }) => {
                 self.swarm.close_connection(connection);
@@ -255,6 +242,31 @@ impl Worker {
         }
     }
 
+    fn on_identified(&mut self, id: PeerId, connection: ConnectionId, info: identify::Info) {
+        let serves = |protocols: &[StreamProtocol]| info.protocols.contains(&protocols[0]);
+        let peer = of_stranger(id, info.listen_addrs.into_iter());
+        if let Some(known) = self.host.direct.lock().get_mut(&id) {
+            known.addresses.clone_from(&peer.addresses);
+        }
+        if let Some(service) = self.dht.as_ref().filter(|_| serves(dht::PROTOCOL)) {
+            service.on_server(peer.clone());
+        }
+        self.call_back(connection, peer.addresses);
+        // Only of a peer that this host has dialled is it known that others can reach it too.
+        let dialled = self.connections.0.get(&connection).filter(|one| !one.is_incoming);
+        let Some(dialled) = dialled.filter(|one| is_public(&one.remote)) else { return };
+        if serves(&[relay::HOP_PROTOCOL_NAME]) {
+            self.possible_relays.insert(id, without_peer(&dialled.remote));
+        }
+        let (has_v1, has_v2) = (serves(autonat::V1), serves(autonat::V2));
+        self.reach.on_witness(Witness {
+            id,
+            sees: info.observed_addr.iter().take(3).collect(),
+            has_v1,
+            has_v2,
+        });
+    }
+
     fn on_connected(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
         let (remote, is_relayed) = (endpoint.get_remote_address().clone(), endpoint.is_relayed());
         let is_incoming = endpoint.is_listener();
@@ -262,18 +274,15 @@ impl Worker {
             self.swarm.close_connection(id);
             return;
         }
+        let stranger = Stranger { remote: remote.clone(), addresses: Vec::new() };
         let one = Connection { peer, remote, is_incoming, is_relayed, since: Instant::now(), used: None };
         self.connections.0.insert(id, one);
         if !is_relayed {
-            self.host.direct.lock().insert(peer);
-            self.dials
-                .remove(&peer)
-                .into_iter()
-                .flat_map(|dial| dial.waiting)
-                .for_each(|(_, reply)| _ = reply.send(()));
+            self.host.direct.lock().entry(peer).or_insert(stranger);
+            self.dials.on_connected(&peer);
         }
         // New streams take the newest connection, which must not be one through a relay.
-        if self.host.direct.lock().contains(&peer) {
+        if self.host.direct.lock().contains_key(&peer) {
             for (relayed, _) in self.connections.of(peer).filter(|(_, one)| one.is_relayed) {
                 self.swarm.close_connection(relayed);
             }
@@ -285,11 +294,10 @@ impl Worker {
 
     /// Dials a peer that has come through a relay, once. libp2p's hole punching over TCP fails if that peer is not behind
     /// a NAT itself, because then both sides wait for the other to begin the handshake.
-    fn call_back(&mut self, id: ConnectionId, listening: Vec<Multiaddr>) {
+    fn call_back(&mut self, id: ConnectionId, mut addresses: Vec<Multiaddr>) {
         let relayed = self.connections.0.get_mut(&id).filter(|one| one.is_relayed && one.is_incoming);
         let Some(one) = relayed.filter(|one| one.used.is_none()) else { return };
         one.used = Some(Instant::now());
-        let mut addresses = of_stranger(one.peer, listening.into_iter()).addresses;
         addresses.retain(|address| matches!(address.iter().last(), Some(Protocol::Tcp(_))));
         let options = DialOpts::peer_id(one.peer).addresses(addresses).condition(PeerCondition::Always);
         _ = self.swarm.dial(options.allocate_new_port().build());
@@ -297,7 +305,9 @@ impl Worker {
 
     fn trim(&mut self) {
         let of_use = |peer: &PeerId| {
-            let is_kept = self.kept.contains(peer) || self.relays.values().any(|relay| relay == peer);
+            let is_kept = self.kept.contains(peer)
+                || self.relayed.contains(peer)
+                || self.relays.values().any(|relay| relay == peer);
             if is_kept { Some(Instant::now()) } else { self.bitswap.last_block(peer) }
         };
         for id in self.connections.trim(self.max_connections, of_use) {
@@ -306,8 +316,9 @@ impl Worker {
     }
 
     fn on_tick(&mut self) {
-        self.dials.retain(|_, dial| dial.waiting.iter().any(|(_, reply)| !reply.is_closed()));
+        self.dials.forget_abandoned();
         self.trim();
+        self.check_next();
         if !self.reach.needs_relays() {
             self.relays.keys().for_each(|listener| _ = self.swarm.remove_listener(*listener));
             return;
@@ -347,10 +358,24 @@ impl Worker {
             for address in announced.iter().filter(|new| !before.contains(new)) {
                 tracing::info!(target: "public", %address, "announcing an address on the public IPFS network");
             }
-            self.swarm.behaviour_mut().observed.identify.push(self.host.peers());
+            self.swarm.behaviour_mut().identify.push(self.host.peers());
         }
         let listening = self.reach.listening.iter().filter(|address| !is_relayed(address)).cloned().collect();
-        self.host.own.send_replace(OwnAddresses { listening, announced });
+        let checked =
+            self.reach.checked().map(|(address, is_reached)| (address.clone(), is_reached)).collect();
+        let own = OwnAddresses { listening, announced, checked, is_direct: !self.reach.needs_relays() };
+        if own.is_direct != self.host.is_direct()
+            && let Some(relaying) = self.swarm.behaviour_mut().relaying.as_mut()
+        {
+            relaying.set_status(Some(if own.is_direct {
+                relay::Status::Enable
+            } else {
+                relay::Status::Disable
+            }));
+        }
+        if own != *self.host.own.borrow() {
+            self.host.own.send_replace(own);
+        }
     }
 }
 
@@ -363,7 +388,9 @@ fn listen(swarm: &mut Swarm<Behaviour>, addresses: &[Multiaddr]) -> Result<(), P
         let free = check_free(address).map_err(TransportError::Other);
         let cause = match free.and_then(|()| swarm.listen_on(address.clone())) {
             Ok(_) => continue,
-            Err(TransportError::MultiaddrNotSupported(_)) => "it is no address of TCP or QUIC".to_owned(),
+            Err(TransportError::MultiaddrNotSupported(_)) => {
+                "it is no address of TCP, QUIC or WebSocket".to_owned()
+            }
             Err(TransportError::Other(error)) => ErrorChain(&error).to_string(),
         };
         // The defaults name IPv6, which not every machine has.

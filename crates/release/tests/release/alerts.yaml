@@ -150,3 +150,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="ClusterNoLeader"}', value: 1}
           - {labels: '{alertname="ClusterNotReady", instance="b"}', value: 1}
+  - name: a renewal fails
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_certificates_overdue{job="cluster", instance="a"}', values: 0 1x200}
+      - {series: 'ipfscluster_certificates_seconds_left{job="cluster", instance="a"}', values: 93600-60x200}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 0m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="ClusterCertificateOverdue", instance="a"}', value: 1}
+      - expr: *firing
+        eval_time: 190m
+        exp_samples:
+          - {labels: '{alertname="ClusterCertificateOverdue", instance="a"}', value: 1}
+          - {labels: '{alertname="ClusterCertificateExpires", instance="a"}', value: 1}

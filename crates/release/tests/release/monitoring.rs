@@ -40,13 +40,14 @@ fn prometheus_scrapes_real_peers() {
     }
     let folder = tempfile::tempdir().unwrap();
     let peers = Peers { programs, folder: folder.path() };
-    // One cluster of three embedded nodes. Another has Raft, and one peer whose Kubo is down.
+    // One cluster of three embedded nodes. Another has Raft, and one peer whose Kubo is down and that gets no certificate.
     let embedded = ["--ipfs", "embedded"];
     let first = peers.start(1, &embedded, &[]);
     let id = peers.ctl(1, &["id"]);
     let address = format!("{}/p2p/{}", port(1, 0), id.split(' ').next().unwrap());
     let [second, third] = [2, 3].map(|number| peers.start(number, &embedded, &["--bootstrap", &address]));
-    let _running = (first, second, peers.start(4, &["--consensus", "raft"], &[]));
+    let _running =
+        (first, second, peers.start(4, &["--consensus", "raft", "--domain", "ipfs.example.org"], &[]));
 
     let job = |name: &str, numbers: &[u8]| {
         let targets = Vec::from_iter(numbers.iter().map(|number| format!("127.0.0.1:100{number}5")));

@@ -136,6 +136,15 @@ impl RawPeer {
         Ok(RawStream(stream))
     }
 
+    /// Opens a stream of the public DHT.
+    ///
+    /// # Errors
+    /// If the victim does not serve it.
+    pub async fn open_dht(&self) -> Result<RawStream> {
+        const DHT: &[StreamProtocol] = &[StreamProtocol::new("/ipfs/kad/1.0.0")];
+        Ok(RawStream(self.host.open(self.victim, DHT).await?.1))
+    }
+
     /// Opens a stream for a standard libp2p protocol, sends `bytes`, and closes the write half.
     ///
     /// # Errors

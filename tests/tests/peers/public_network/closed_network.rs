@@ -24,7 +24,9 @@ pub(super) const QUIC: &str = "udp/4001/quic-v1";
 
 pub(super) struct ClosedNetwork {
     pub(super) servers: Vec<Kubo>,
-    bootstrap: Vec<String>,
+    pub(super) bootstrap: Vec<String>,
+    pub(super) own: OwnNetwork,
+    /// One, or several with commas between them.
     transport: &'static str,
     binary: KuboBinary,
     machines: Cell<u16>,
@@ -35,9 +37,9 @@ impl ClosedNetwork {
     pub(super) fn enter(test: &str, transport: &'static str, servers: usize) -> Option<Self> {
         // Nothing can be downloaded in there.
         let (_, binary) = (Programs::build().unwrap(), KuboBinary::find_or_build(None).unwrap());
-        OwnNetwork::enter(&format!("public_network::{test}")).unwrap()?;
+        let own = OwnNetwork::enter(&format!("public_network::{test}")).unwrap()?;
         let mut network =
-            Self { servers: Vec::new(), bootstrap: Vec::new(), transport, binary, machines: 0.into() };
+            Self { servers: Vec::new(), bootstrap: Vec::new(), own, transport, binary, machines: 0.into() };
         for _ in 0..servers {
             let server = network.kubo("server");
             network.bootstrap.push(address_of(&server));
@@ -59,9 +61,19 @@ impl ClosedNetwork {
         self.kubo("client")
     }
 
+    /// Returns the addresses of all transports on a new machine.
+    fn new_addresses(&self) -> Vec<String> {
+        let ip = self.new_ip();
+        self.transport.split(',').map(|transport| format!("/ip6/{ip}/{transport}")).collect()
+    }
+
     fn kubo(&self, mode: &str) -> Kubo {
+        self.kubo_with(mode, |_| ())
+    }
+
+    pub(super) fn kubo_with(&self, mode: &str, change: impl FnOnce(&mut Value)) -> Kubo {
         let edit = |config: &mut Value| {
-            config["Addresses"]["Swarm"] = json!([format!("/ip6/{}/{}", self.new_ip(), self.transport)]);
+            config["Addresses"]["Swarm"] = json!(self.new_addresses());
             config["Bootstrap"] = json!(self.bootstrap);
             // The public DHT alone: that of the local network could hide its failure.
             let router = json!({"Type": "dht", "Parameters": {"Mode": mode, "PublicIPNetwork": true}});
@@ -74,6 +86,7 @@ impl ClosedNetwork {
             config["Swarm"]["ResourceMgr"]["Enabled"] = false.into();
             config["AutoNAT"]["ServiceMode"] = "enabled".into();
             config["Internal"]["Libp2pForceReachability"] = "public".into();
+            change(config);
         };
         Kubo::start_with(&self.binary, edit).unwrap()
     }
@@ -81,10 +94,7 @@ impl ClosedNetwork {
     /// Returns the variables that put a node on this network, at a new address.
     pub(super) fn variables(&self) -> Vec<(&'static str, String)> {
         vec![
-            (
-                "CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS",
-                format!("/ip6/{}/{}", self.new_ip(), self.transport),
-            ),
+            ("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", self.new_addresses().join(",")),
             ("CLUSTER_EMBEDDED_PUBLICBOOTSTRAP", self.bootstrap.join(",")),
             ("CLUSTER_EMBEDDED_PUBLICROUTERS", String::new()),
         ]
@@ -149,10 +159,24 @@ pub(super) fn public_address(peer: &ContentPeer) -> String {
 
 /// Reads the metric `ipfscluster_public_<name>`.
 pub(super) fn gauge(peer: &ContentPeer, name: &str) -> u64 {
+    metric(peer, &format!("public_{name}"))
+}
+
+pub(super) fn metric(peer: &ContentPeer, name: &str) -> u64 {
     let (_, address) = peer.peer.variables().iter().find(|(name, _)| name == METRICS).unwrap();
     let port = address.rsplit('/').next().unwrap().parse().unwrap();
     let text =
         String::from_utf8(Connection::open(port).unwrap().request("GET", "/metrics").unwrap().body).unwrap();
-    let name = format!("ipfscluster_public_{name} ");
+    let name = format!("ipfscluster_{name} ");
     text.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
+}
+
+pub(super) fn doctor(peer: &ContentPeer) -> Value {
+    serde_json::from_slice(&peer.peer.command(&["doctor", "--json"]).unwrap().stdout).unwrap()
+}
+
+/// Returns the cause of the problem that the doctor finds by `check`.
+pub(super) fn problem(report: &Value, check: &str) -> Option<String> {
+    let found = report["problems"].as_array().unwrap().iter().find(|problem| problem["check"] == check)?;
+    Some(found["cause"].to_string())
 }

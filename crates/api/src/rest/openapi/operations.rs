@@ -307,6 +307,13 @@ fn copies() -> Vec<Operation> {
             .takes(&[CID])
             .json::<Pin>("The pin.")
             .fails(&[404, 412]),
+        operation("listBlocks", "Read several blocks that this peer stores")
+            .takes(&[ROOTS])
+            .answers(
+                "The first few blocks, unverified, each after its length in four bytes, big-endian.",
+                |_| json!({ "application/octet-stream": { "schema": bytes() } }),
+            )
+            .fails(&[412]),
         operation("getBlock", "Read a block from the cluster")
             .takes(&[CID])
             .answers("The block.", |_| json!({ "application/vnd.ipld.raw": { "schema": bytes() } }))

@@ -30,7 +30,11 @@ pub(crate) fn cid(uri: &Uri) -> Result<Cid, RestError> {
 
 /// Parses the CID in the second segment of the path as that of a block.
 pub(crate) fn block_cid(uri: &Uri) -> Result<LongCid, RestError> {
-    segment(uri, 1)?.parse().map_err(|error| bad_request(format!("error decoding Cid: {error}")))
+    parse_block_cid(&segment(uri, 1)?)
+}
+
+pub(crate) fn parse_block_cid(text: &str) -> Result<LongCid, RestError> {
+    text.parse().map_err(|error| bad_request(format!("error decoding Cid: {error}")))
 }
 
 /// Parses the CID in the second segment of the path as the key of a pin.

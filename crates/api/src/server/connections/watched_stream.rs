@@ -28,7 +28,7 @@ pub(super) struct WatchedStream<S> {
     activity: Arc<Activity>,
     /// The end of a response with its trailers, which hyper counts as written. The next write or flush sends it.
     unsent: Bytes,
-    /// Bytes that were read to find out the HTTP version. The next read returns them again.
+    /// Bytes that were read to find out the protocol. The next read returns them again.
     peeked: Vec<u8>,
 }
 
@@ -47,6 +47,26 @@ impl<S: AsyncRead + Unpin> WatchedStream<S> {
             }
         }
         self.peeked.starts_with(HTTP2_PREFACE)
+    }
+
+    /// Waits for the head of the first request, and returns whether that asks for a WebSocket.
+    pub(super) async fn asks_for_web_socket(&mut self, max_head: usize) -> bool {
+        loop {
+            let mut headers = [httparse::EMPTY_HEADER; 32];
+            let mut request = httparse::Request::new(&mut headers);
+            match request.parse(&self.peeked) {
+                Ok(httparse::Status::Complete(_)) => {
+                    let mut upgrades =
+                        request.headers.iter().filter(|one| one.name.eq_ignore_ascii_case("upgrade"));
+                    return upgrades.any(|one| one.value.eq_ignore_ascii_case(b"websocket"));
+                }
+                Ok(httparse::Status::Partial) if self.peeked.len() < max_head => self.peeked.reserve(1024),
+                _ => return false,
+            }
+            if !matches!(self.inner.read_buf(&mut self.peeked).await, Ok(1..)) {
+                return false;
+            }
+        }
     }
 }
 

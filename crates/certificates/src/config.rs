@@ -1,0 +1,102 @@
+//! Which certificates a peer has, and where they are kept.
+
+use crate::{Validity, certificate::Certificate};
+use std::{fmt, fs, net::IpAddr, path::PathBuf};
+use zeroize::Zeroizing;
+
+/// Settings for certificates from an authority.
+#[derive(Debug, Clone)]
+pub struct CertificatesConfig {
+    /// Domains, wildcards and IP addresses, in lower case. Nothing else is ever ordered.
+    pub names: Vec<String>,
+    /// Each authority gets a folder in it.
+    pub folder: PathBuf,
+    /// The URL of the authority's ACME directory.
+    pub directory: String,
+    /// The contact address of the account.
+    pub email: Option<String>,
+    /// The program that sets TXT records.
+    pub dns_command: Option<PathBuf>,
+    /// Whether challenges over HTTP reach the peer.
+    pub answers_http: bool,
+}
+
+/// What is on disk of one certificate.
+#[derive(Debug, Clone)]
+pub struct CertificateStatus {
+    /// What it is for.
+    pub names: String,
+    /// `None` if there is no certificate.
+    pub validity: Option<Validity>,
+    /// Why the last order has failed, if none has succeeded since.
+    pub failure: Option<String>,
+}
+
+/// What one certificate is for: a domain, a wildcard, or all IP addresses. A client names no IP address in its handshake, so
+/// these cannot be told apart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Subject(pub(crate) Vec<String>);
+
+impl Subject {
+    pub(crate) fn is_of_ips(&self) -> bool {
+        self.0.iter().all(|name| name.parse::<IpAddr>().is_ok())
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.join(", "))
+    }
+}
+
+impl CertificatesConfig {
+    /// Reads the state of all certificates, and changes nothing. Blocks.
+    pub fn statuses(&self) -> Vec<CertificateStatus> {
+        let status = |subject: Subject| CertificateStatus {
+            names: subject.to_string(),
+            validity: self.read(&subject).map(|certificate| certificate.validity),
+            failure: fs::read_to_string(self.failure_file(&subject)).ok(),
+        };
+        self.subjects().into_iter().map(status).collect()
+    }
+
+    /// In the order of the names.
+    pub(crate) fn subjects(&self) -> Vec<Subject> {
+        let mut subjects: Vec<Subject> = Vec::new();
+        for one in self.names.iter().map(|name| Subject(vec![name.clone()])) {
+            match subjects.iter_mut().find(|known| **known == one || (known.is_of_ips() && one.is_of_ips())) {
+                Some(known) => known.0.extend(one.0),
+                None => subjects.push(one),
+            }
+        }
+        for Subject(names) in &mut subjects {
+            names.sort();
+            names.dedup();
+        }
+        subjects
+    }
+
+    pub(crate) fn read(&self, subject: &Subject) -> Option<Certificate> {
+        Certificate::parse(Zeroizing::new(fs::read_to_string(self.file(subject)).ok()?), subject)
+    }
+
+    /// So a certificate from a trial with a staging server is not served after the trial.
+    pub(crate) fn authority_folder(&self) -> PathBuf {
+        let url = self.directory.trim_start_matches("https://");
+        self.folder.join(url.replace(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c), "_"))
+    }
+
+    /// It has the key and the chain, so both are replaced at once.
+    pub(crate) fn file(&self, subject: &Subject) -> PathBuf {
+        let name = if subject.is_of_ips() {
+            "ip-addresses".to_owned()
+        } else {
+            subject.to_string().replace('*', "_")
+        };
+        self.authority_folder().join(name + ".pem")
+    }
+
+    pub(crate) fn failure_file(&self, subject: &Subject) -> PathBuf {
+        self.file(subject).with_extension("failure")
+    }
+}

@@ -1,0 +1,14 @@
+//! Gets certificates by ACME, renews them, and shares them among the peers behind one name (reference/https.md).
+
+mod authority;
+mod certificate;
+mod certificates;
+mod config;
+mod dns_command;
+mod renewal;
+mod sharing;
+
+pub use certificate::Validity;
+pub use certificates::{Certificates, ServedName};
+pub use config::{CertificateStatus, CertificatesConfig};
+pub use sharing::AskOthers;

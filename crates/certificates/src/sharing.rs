@@ -1,0 +1,70 @@
+//! What the peers behind one name tell each other (reference/wire-protocol.md#questions).
+
+use crate::{
+    Certificates,
+    certificate::Certificate,
+    certificates::{Slot, State},
+};
+use cluster_core::ports::BoxFuture;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use zeroize::Zeroizing;
+
+/// Puts a question to the peers that may know private keys, and returns the answers that come in time.
+pub type AskOthers = dyn Fn(Value) -> BoxFuture<'static, Vec<Value>> + Send + Sync;
+
+#[derive(Serialize, Deserialize)]
+struct Question {
+    directory: String,
+    names: Vec<String>,
+    /// The end of the asker's certificate, in milliseconds since 1970.
+    until: u64,
+    /// A token that the authority is about to ask for, and its answer.
+    challenge: Option<(String, String)>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Answer {
+    is_ordering: bool,
+    /// Key and chain, if they last longer than the asker's.
+    pem: Option<String>,
+}
+
+impl Certificates {
+    /// Answers another peer's question; with `null` unless this peer has listed the same names.
+    pub fn answer(&self, question: Value) -> Value {
+        let Ok(Question { directory, names, until, challenge }) = serde_json::from_value(question) else {
+            return Value::Null;
+        };
+        let Some(slot) = self.slots.iter().find(|slot| slot.subject.0 == names) else { return Value::Null };
+        challenge.into_iter().for_each(|(token, answer)| self.add_challenge(token, answer));
+        slot.state.lock().is_shared = true;
+        self.update_served();
+        let State { certificate, is_ordering, .. } = slot.state.lock().clone();
+        let newer =
+            certificate.filter(|ours| ours.validity.until.0 > until && directory == self.config.directory);
+        json!(Answer { is_ordering, pem: newer.map(|ours| ours.pem.to_string()) })
+    }
+
+    /// Takes a newer certificate from the others, and has them answer `challenge`. Returns whether one of them is ordering.
+    pub(crate) async fn compare(
+        &self,
+        slot: &Slot,
+        others: &AskOthers,
+        challenge: Option<(String, String)>,
+    ) -> bool {
+        let until = || slot.certificate().map_or(0, |ours| ours.validity.until.0);
+        let (directory, names) = (self.config.directory.clone(), slot.subject.0.clone());
+        let answers = others(json!(Question { directory, names, until: until(), challenge })).await;
+        let mut is_ordered = false;
+        for Answer { is_ordering, pem } in answers.into_iter().flat_map(serde_json::from_value) {
+            (slot.state.lock().is_shared, is_ordered) = (true, is_ordered || is_ordering);
+            let theirs = pem.and_then(|pem| Certificate::parse(Zeroizing::new(pem), &slot.subject));
+            if let Some(newer) = theirs.filter(|theirs| theirs.validity.until.0 > until()) {
+                self.take(slot, newer).await;
+                tracing::info!(target: "https", names = %slot.subject, "took over the certificate of another peer");
+            }
+        }
+        is_ordered
+    }
+}

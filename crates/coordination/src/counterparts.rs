@@ -1,0 +1,87 @@
+//! Lets a part of a peer that lies outside this crate talk with the same part of the other peers
+//! (reference/wire-protocol.md#questions).
+
+use crate::{
+    Question,
+    question::UNKNOWN_QUESTION,
+    roster::{Roster, call_failed},
+};
+use cluster_core::{
+    PeerId,
+    ports::rpc::CallError,
+    tables::Audience,
+    trust::{Trust, TrustSet},
+};
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use serde_json::Value;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::timeout;
+
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+
+/// What is talked about, and with whom.
+#[derive(Debug, Clone, Copy)]
+pub struct Topic {
+    /// Its name on the wire.
+    pub name: &'static str,
+    /// Who gets answers.
+    pub audience: Audience,
+}
+
+type Answerer = Arc<dyn Fn(Value) -> Value + Send + Sync>;
+
+/// Asks other peers about a topic, and answers them.
+pub struct Counterparts {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) trust: Arc<TrustSet>,
+    pub(crate) has_secret: bool,
+    pub(crate) answerers: Mutex<BTreeMap<&'static str, (Audience, Answerer)>>,
+}
+
+impl Counterparts {
+    /// Has `answer` answer the questions about `topic`. It runs on a thread that may block.
+    pub fn answer_with(&self, topic: Topic, answer: impl Fn(Value) -> Value + Send + Sync + 'static) {
+        self.answerers.lock().insert(topic.name, (topic.audience, Arc::new(answer)));
+    }
+
+    /// Asks the running writers of this suite, and returns the answers that come in time.
+    pub async fn ask(&self, topic: Topic, question: Value) -> Vec<Value> {
+        let (roster, question) =
+            (&self.roster, &Question::Counterpart { topic: topic.name.to_owned(), question });
+        let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
+        peers.retain(|peer| {
+            *peer != roster.local
+                && roster.is_rust_peer(peer)
+                && roster.is_writer(peer)
+                && self.is_in(topic.audience, peer)
+        });
+        let ask = async |peer| timeout(ANSWER_LIMIT, question.ask(roster.local, &*roster.calls(peer))).await;
+        join_all(peers.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
+    }
+
+    pub(crate) async fn answer(
+        &self,
+        from: &PeerId,
+        topic: &str,
+        question: Value,
+    ) -> Result<Value, CallError> {
+        let (audience, answer) =
+            self.answerers.lock().get(topic).cloned().ok_or_else(|| call_failed(UNKNOWN_QUESTION))?;
+        if !self.is_in(audience, from) {
+            return Err(CallError::Refused { method: "Cluster.Ask" });
+        }
+        cluster_runtime::blocking(move || answer(question)).await.map_err(call_failed)
+    }
+
+    fn is_in(&self, audience: Audience, peer: &PeerId) -> bool {
+        // Without a secret, trusting every peer means trusting whoever connects.
+        let is_closed = self.has_secret || !matches!(self.trust.effective(), Trust::Everyone);
+        audience == Audience::Open
+            || (is_closed && self.roster.is_writer(peer) && self.roster.is_admitted(peer))
+    }
+}
