@@ -25,6 +25,10 @@ mod text;
 use failure::Failure;
 use std::process::ExitCode;
 
+/// `get` frees buffers of some MiB all the time. The C library gives them back to the system, and faults them in again.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let mut words = std::env::args_os();
     let program = program::program(&words.next().unwrap_or_default().to_string_lossy());

@@ -16,6 +16,7 @@ mod headers;
 mod listing;
 mod page;
 mod range;
+mod read_ahead;
 mod redirects;
 mod request;
 mod route;
@@ -52,7 +53,7 @@ use request::{Format, GatewayRequest};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::Semaphore, time::timeout};
 
-/// How many responses are sent at once. Each holds about 2 MiB, or two larger blocks. Further requests get status 429.
+/// How many responses are sent at once. Each holds about 2 MiB, or three larger blocks. Further requests get status 429.
 const MAX_RESPONSES: usize = 256;
 
 /// How long a request waits while its visitor has as many responses as one may have.

@@ -151,6 +151,8 @@ fn companions(path: &str) -> Vec<(&'static str, &'static str)> {
         "api.restapi.ssl_key_file" => vec![("CLUSTER_RESTAPI_SSLCERTFILE", "c")],
         "api.pinsvcapi.ssl_cert_file" => vec![("CLUSTER_PINSVCAPI_SSLKEYFILE", "k")],
         "api.pinsvcapi.ssl_key_file" => vec![("CLUSTER_PINSVCAPI_SSLCERTFILE", "c")],
+        "api.https.ssl_cert_file" => vec![("CLUSTER_HTTPS_SSLKEYFILE", "k")],
+        "api.https.ssl_key_file" => vec![("CLUSTER_HTTPS_SSLCERTFILE", "c")],
         "api.restapi.id" | "api.restapi.libp2p_listen_multiaddress" => {
             vec![("CLUSTER_RESTAPI_PRIVATEKEY", PEER_KEY)]
         }

@@ -102,7 +102,7 @@ fn reading_beside_kubo() {
             "upstream kubo {{ server 127.0.0.1:{}; keepalive 16; }} server {{ listen 127.0.0.1:{probed}; \
              listen 127.0.0.1:{by_nginx} ssl http2; ssl_protocols TLSv1.3; ssl_certificate {cert}; ssl_certificate_key {key}; \
              location / {{ proxy_pass http://kubo; proxy_http_version 1.1; proxy_set_header Connection ''; \
-             proxy_buffering off; proxy_buffer_size 256k; proxy_buffers 4 256k; }} }}",
+             proxy_max_temp_file_size 0; proxy_buffer_size 256k; proxy_buffers 8 256k; }} }}",
             beside.gateway
         )
     });

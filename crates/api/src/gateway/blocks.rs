@@ -2,13 +2,9 @@
 
 use super::{GatewayParts, error::GatewayError};
 use bytes::Bytes;
+use cluster_core::ports::BoxFuture;
 use cluster_unixfs::{LongCid, cid_format};
-use std::{collections::VecDeque, sync::Arc};
-
-/// The blocks of a file are read together, up to this many and about this many bytes. A switch of threads for each would take
-/// as long as reading it.
-const AHEAD: usize = 32;
-const AHEAD_BYTES: usize = 1 << 20;
+use std::sync::Arc;
 
 #[derive(Clone)]
 pub(super) struct Blocks {
@@ -16,33 +12,11 @@ pub(super) struct Blocks {
     only_local: bool,
     /// The block that was read last. A file's root is read to choose the response, and again to send it.
     last: Option<(LongCid, Bytes)>,
-    ahead: VecDeque<(LongCid, Bytes)>,
 }
 
 impl Blocks {
     pub(super) fn new(parts: Arc<GatewayParts>, only_local: bool) -> Self {
-        Self { parts, only_local, last: None, ahead: VecDeque::new() }
-    }
-
-    /// Gets `cid`, which is the first of `coming`. Some of the others are read with it, if this peer has them.
-    pub(super) async fn next_of(
-        &mut self,
-        cid: LongCid,
-        coming: impl Iterator<Item = LongCid>,
-    ) -> Result<Bytes, GatewayError> {
-        if self.ahead.front().is_none_or(|(next, _)| *next != cid) {
-            let allowed =
-                Vec::from_iter(coming.take(AHEAD).take_while(|cid| !self.parts.denylist.denies_block(cid)));
-            self.ahead.clear();
-            if allowed.len() > 1 && allowed[0] == cid {
-                let read = self.parts.local.get_blocks(allowed.clone(), AHEAD_BYTES).await;
-                self.ahead.extend(allowed.into_iter().zip(read.unwrap_or_default()));
-            }
-        }
-        match self.ahead.pop_front() {
-            Some((_, block)) => Ok(block),
-            None => self.get(cid).await,
-        }
+        Self { parts, only_local, last: None }
     }
 
     pub(super) async fn get(&mut self, cid: LongCid) -> Result<Bytes, GatewayError> {
@@ -67,6 +41,23 @@ impl Blocks {
         let block = found?.ok_or_else(|| GatewayError::NotHeld(cid.into()))?;
         self.last = Some((cid, block.clone()));
         Ok(block)
+    }
+
+    /// Reads the first few of `cids` that this peer has, and that are not denied.
+    pub(super) fn stored(
+        &self,
+        cids: impl Iterator<Item = LongCid>,
+        bytes: usize,
+    ) -> BoxFuture<'static, Vec<(LongCid, Bytes)>> {
+        let parts = self.parts.clone();
+        let cids = Vec::from_iter(cids.take_while(|cid| !parts.denylist.denies_block(cid)));
+        // After a failure, `get` reports it, or finds another peer's copy.
+        Box::pin(async move {
+            cids.clone()
+                .into_iter()
+                .zip(parts.local.get_blocks(cids, bytes).await.unwrap_or_default())
+                .collect()
+        })
     }
 
     /// Like [`Blocks::get`], for a CID that may hold its block itself.

@@ -2,7 +2,7 @@
 
 use super::{
     blocks::Blocks, conditions::Version, content_type, error::GatewayError, headers::set, range,
-    request::GatewayRequest,
+    read_ahead::ReadAhead, request::GatewayRequest,
 };
 use crate::server::reply::Reply;
 use axum::body::Body;
@@ -65,19 +65,23 @@ pub(super) async fn of_dag(
 pub(super) type Pieces = BoxStream<'static, Result<Bytes, GatewayError>>;
 
 pub(super) fn pieces_of(root: &LongCid, bytes: Range<u64>, blocks: Blocks) -> Pieces {
-    let pieces =
-        stream::try_unfold((FileReader::new(root, bytes), blocks), async |(mut reader, mut blocks)| {
+    let pieces = stream::try_unfold(
+        (FileReader::new(root, bytes), ReadAhead::default(), blocks),
+        async |(mut reader, mut ahead, mut blocks)| {
             loop {
                 match reader.step()? {
                     Step::Need(cid) => {
-                        let block = blocks.next_of(cid, reader.ahead()).await?;
+                        let block = ahead.next(cid, &reader, &mut blocks).await?;
                         reader.supply(block)?;
                     }
-                    Step::Ready(piece) => return Ok::<_, GatewayError>(Some((piece, (reader, blocks)))),
+                    Step::Ready(piece) => {
+                        return Ok::<_, GatewayError>(Some((piece, (reader, ahead, blocks))));
+                    }
                     Step::End => return Ok(None),
                 }
             }
-        });
+        },
+    );
     Box::pin(pieces.fuse())
 }
 

@@ -74,7 +74,7 @@ pub(super) fn make_answers(shared: &Shared, session: &Session, dialect: Dialect)
         answer(shared, session, dialect, cid, due, &mut answers);
     }
     shared.update_ledger(session, LedgerInput::Answered(session.peer));
-    answers.messages.iter().map(|message| message.encode(dialect)).collect()
+    answers.messages.into_iter().map(|message| message.encode(dialect)).collect()
 }
 
 fn answer(shared: &Shared, session: &Session, dialect: Dialect, cid: Cid, due: Due, answers: &mut Answers) {

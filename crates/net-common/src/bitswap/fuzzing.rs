@@ -24,7 +24,7 @@ fn one(bytes: &[u8]) {
     let blocks = Message::decode_with(bytes, any_cid).map(|message| message.blocks).unwrap_or_default();
     assert!(blocks.iter().all(|(cid, data)| cluster_unixfs::cid_format::matches(cid, data) == Some(true)));
     (message.foreign, message.skipped) = (0, 0);
-    let frame = message.encode(Dialect::Current);
+    let frame = message.clone().encode(Dialect::Current);
     // Skip the varint length prefix.
     let start = frame.iter().take_while(|byte| **byte >= 0x80).count() + 1;
     let body = frame.get(start..).unwrap_or_default();
@@ -33,6 +33,6 @@ fn one(bytes: &[u8]) {
         assert_eq!(Message::decode(body).as_ref(), Ok(&message));
     }
     for dialect in [Dialect::Oldest, Dialect::Current] {
-        assert!(!message.encode(dialect).is_empty());
+        assert!(!message.clone().encode(dialect).is_empty());
     }
 }

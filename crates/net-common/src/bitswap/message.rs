@@ -162,7 +162,7 @@ impl Message {
     }
 
     /// Encodes the message with a length prefix, omitting anything that `dialect` does not support.
-    pub(super) fn encode(&self, dialect: Dialect) -> Vec<u8> {
+    pub(super) fn encode(self, dialect: Dialect) -> Vec<u8> {
         let is_current = dialect == Dialect::Current;
         let entries = self.wants.iter().map(|want| Entry {
             cid: want.cid.to_bytes(),
@@ -177,15 +177,15 @@ impl Message {
             presences: presences
                 .map(|(cid, have)| Presence { cid: cid.to_bytes(), is_missing: !have })
                 .collect(),
-            announcement: self.announcement.clone(),
+            announcement: self.announcement,
             ..Envelope::default()
         };
-        for (cid, data) in &self.blocks {
-            let data = Bytes::copy_from_slice(data);
+        for (cid, data) in self.blocks {
+            let data = Bytes::from(data);
             if dialect == Dialect::Oldest {
                 envelope.bare_blocks.push(data);
             } else {
-                envelope.blocks.push(Block { prefix: prefix(cid), data });
+                envelope.blocks.push(Block { prefix: prefix(&cid), data });
             }
         }
         envelope.encode_length_delimited_to_vec()

@@ -2,7 +2,7 @@
 //! `PUBLIC_SPEED_DIVISOR` makes the content smaller, for a trial.
 
 use super::{
-    closed_network::{ClosedNetwork, TCP, address_of, gauge, public_address, until},
+    closed_network::{ClosedNetwork, TCP, address_of, gauge, public_address, run, until},
     provide,
 };
 use crate::{
@@ -115,22 +115,24 @@ fn delay(front: TcpListener, port: u16) {
 fn finding_a_provider_among_dead_servers_beside_kubo() {
     let test = "speed::finding_a_provider_among_dead_servers_beside_kubo";
     let Some(mut network) = ClosedNetwork::enter(test, TCP, 0) else { return };
-    let far_away = |network: &ClosedNetwork, mode| {
-        let ip = network.new_ip();
+    let far_away = |network: &ClosedNetwork, mode, number| {
+        // To Kubo, all of the closed network's IPv6 is one provider, of which it admits three servers. These stay on loopback too.
+        let ip = format!("11.{number}.0.1");
+        run(&format!("ip addr add {ip}/32 dev lo"));
         let front = TcpListener::bind((&*ip, 4002)).unwrap();
         thread::spawn(|| delay(front, 4001));
         network.kubo_with(mode, |config| {
-            config["Addresses"]["Swarm"] = json!([format!("/ip6/{ip}/tcp/4001")]);
-            config["Addresses"]["Announce"] = json!([format!("/ip6/{ip}/tcp/4002")]);
+            config["Addresses"]["Swarm"] = json!([format!("/ip4/{ip}/tcp/4001")]);
+            config["Addresses"]["Announce"] = json!([format!("/ip4/{ip}/tcp/4002")]);
         })
     };
     for number in 0..40 {
-        let server = far_away(&network, "server");
+        let server = far_away(&network, "server", number);
         network.bootstrap.extend((number < 3).then(|| address_of(&server)));
         network.servers.push(server);
     }
     // Each search is for a provider that the searcher has not met.
-    let holders = [(); 6].map(|()| far_away(&network, "client"));
+    let holders = [50, 51, 52, 53, 54, 55].map(|number| far_away(&network, "client", number));
     let files =
         holders.each_ref().map(|holder| holder.add_random(1000).inspect(|cid| provide(holder, cid)).unwrap());
     let (peer, kubo) = (network.peer(None, &[]), network.stranger());

@@ -78,7 +78,12 @@ fn captured_messages_encode_to_the_same_bytes() {
     for vector in all {
         let frame = bytes(&vector["hex"]);
         let message = Message::decode(body(&frame)).unwrap();
-        assert_eq!(hex::encode(message.encode(Dialect::Current)), hex::encode(frame), "{}", vector["name"]);
+        assert_eq!(
+            hex::encode(message.clone().encode(Dialect::Current)),
+            hex::encode(frame),
+            "{}",
+            vector["name"]
+        );
     }
 }
 
@@ -106,7 +111,7 @@ fn the_documented_messages_encode_to_the_documented_bytes() {
         ),
     ];
     for (message, documented) in cases {
-        let frame = message.encode(Dialect::Current);
+        let frame = message.clone().encode(Dialect::Current);
         assert_eq!(hex::encode(&frame), documented);
         assert_eq!(Message::decode(body(&frame)).unwrap(), message);
     }
@@ -135,7 +140,7 @@ fn older_dialects_leave_out_what_they_do_not_have() {
         ..Message::default()
     };
     for dialect in [Dialect::Old, Dialect::Oldest] {
-        let frame = message.encode(dialect);
+        let frame = message.clone().encode(dialect);
         let read = Message::decode(body(&frame)).unwrap();
         assert_eq!(read.wants, [Want { kind: WantKind::Block, dont_have: false, ..want }]);
         assert_eq!(read.blocks, [(cid1(), data.clone())]);
@@ -149,7 +154,7 @@ fn older_dialects_leave_out_what_they_do_not_have() {
 fn negative_priorities_and_full_lists_survive() {
     let want = Want { cid: cid1(), kind: WantKind::Block, priority: -5, dont_have: false };
     let message = Message { full: true, wants: vec![want], ..Message::default() };
-    assert_eq!(Message::decode(body(&message.encode(Dialect::Current))).unwrap(), message);
+    assert_eq!(Message::decode(body(&message.clone().encode(Dialect::Current))).unwrap(), message);
 }
 
 #[test]
@@ -187,7 +192,7 @@ fn too_many_entries_are_skipped_and_counted() {
     let want = Want { cid: cid1(), kind: WantKind::Have, priority: 1, dont_have: false };
     let wants = vec![want; MAX_ENTRIES + 3];
     let message = Message { wants, presences: vec![(cid1(), true); 2], ..Message::default() };
-    let read = Message::decode(body(&message.encode(Dialect::Current))).unwrap();
+    let read = Message::decode(body(&message.clone().encode(Dialect::Current))).unwrap();
     assert_eq!((read.wants.len(), read.presences.len(), read.skipped), (MAX_ENTRIES, 0, 5));
 }
 
@@ -245,7 +250,7 @@ fn mutated_messages_never_panic_and_stay_bounded() {
             accepted += 1;
             let held: usize = message.blocks.iter().map(|(_, data)| data.len()).sum();
             assert!(held <= input.len(), "seed {seed}, round {round}");
-            let again = Message::decode(body(&message.encode(Dialect::Current))).unwrap();
+            let again = Message::decode(body(&message.clone().encode(Dialect::Current))).unwrap();
             let message = Message { foreign: 0, skipped: 0, ..message };
             assert_eq!(again, message, "seed {seed}, round {round}");
         }

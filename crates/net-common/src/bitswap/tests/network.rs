@@ -304,7 +304,7 @@ impl Played {
     /// Sends a message on a new stream, as Go peers do with answers.
     pub(super) async fn send(&self, to: PeerId, message: &Message) {
         let mut stream = self.open(to);
-        stream.write_all(&message.encode(Dialect::Current)).await.unwrap();
+        stream.write_all(&message.clone().encode(Dialect::Current)).await.unwrap();
         stream.close().await.unwrap();
     }
 
