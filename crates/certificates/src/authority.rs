@@ -1,7 +1,7 @@
 //! Orders one certificate by ACME (RFC 8555).
 
 use crate::{
-    AskOthers, Certificates,
+    Certificates, OtherPeers,
     certificate::Certificate,
     certificates::Slot,
     dns_command::{self, TxtRecord},
@@ -34,12 +34,26 @@ pub(crate) enum OrderError {
     Talk(Error),
     #[error("the authority offers no challenge that this peer can answer")]
     NoChallenge,
-    #[error("api.https.dns_command has failed: {0}")]
-    DnsCommand(io::Error),
+    #[error("api.https.dns_command ({0}) has failed: {1}")]
+    DnsCommand(PathBuf, io::Error),
     #[error("cannot store the account: {0}")]
     Account(io::Error),
     #[error("the authority has sent no certificate for this name")]
     NoCertificate,
+}
+
+impl OrderError {
+    pub(crate) fn remedy(&self) -> &'static str {
+        match self {
+            Self::Refused(_) | Self::NoChallenge | Self::NoCertificate => {
+                "see that the name leads to this peer and that port 80 is open, or that api.https.dns_command waits for DNS. \
+                 A follower needs a name of its own"
+            }
+            Self::Talk(_) => "see that this machine can reach api.https.acme_directory",
+            Self::DnsCommand(..) => "run it by hand with: present _acme-challenge.<name>. <any text>",
+            Self::Account(_) => "see that the peer can write to its folder `certificates`",
+        }
+    }
 }
 
 impl From<Error> for OrderError {
@@ -53,13 +67,13 @@ impl From<Error> for OrderError {
 
 pub(crate) struct Authority<'a> {
     certificates: &'a Certificates,
-    others: &'a AskOthers,
+    others: &'a dyn OtherPeers,
     /// Held while the account is read or made, so that there is only one.
     account_file: Mutex<PathBuf>,
 }
 
 impl<'a> Authority<'a> {
-    pub(crate) fn new(certificates: &'a Certificates, others: &'a AskOthers) -> Self {
+    pub(crate) fn new(certificates: &'a Certificates, others: &'a dyn OtherPeers) -> Self {
         Self {
             certificates,
             others,
@@ -143,12 +157,13 @@ impl<'a> Authority<'a> {
             let answer = challenge.key_authorization();
             if let Some(program) = program {
                 let name = format!("_acme-challenge.{}.", name.trim_start_matches("*."));
-                let record = records.push_mut(TxtRecord { name, value: answer.dns_value() });
-                dns_command::run(program, "present", record).await.map_err(OrderError::DnsCommand)?;
+                let record = TxtRecord { name, value: answer.dns_value() };
+                let set = dns_command::run(program, "present", &record).await;
+                // A program that fails may have done a part.
+                records.extend(program.exists().then_some(record));
+                set.map_err(|error| OrderError::DnsCommand(program.clone(), error))?;
             } else {
-                let (token, answer) = (challenge.token.clone(), answer.as_str().to_owned());
-                self.certificates.add_challenge(token.clone(), answer.clone());
-                self.certificates.compare(slot, self.others, Some((token, answer))).await;
+                self.certificates.share_challenge(slot, self.others, &challenge.token, answer.as_str()).await;
             }
             challenge.set_ready().await?;
         }

@@ -47,6 +47,18 @@ impl Validity {
     }
 }
 
+/// Returns whether the first certificate in a PEM text is for `name`, which may be a wildcard.
+pub fn covers(text: &[u8], name: &str) -> bool {
+    let check = || {
+        let (first, name) = (
+            CertificateDer::from_pem_slice(text).ok()?,
+            ServerName::try_from(name.replace('*', "any")).ok()?,
+        );
+        verify_server_name(&ParsedCertificate::try_from(&first).ok()?, &name).ok()
+    };
+    check().is_some()
+}
+
 pub(crate) struct Certificate {
     /// The key, and then the chain.
     pub(crate) pem: Zeroizing<String>,
@@ -58,10 +70,7 @@ impl Certificate {
     /// Returns `None` unless `pem` has a certificate for all of `subject`, and its key.
     pub(crate) fn parse(pem: Zeroizing<String>, subject: &Subject) -> Option<Self> {
         let chain: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().ok()?;
-        let first = ParsedCertificate::try_from(chain.first()?).ok()?;
-        for name in &subject.0 {
-            verify_server_name(&first, &ServerName::try_from(name.replace('*', "any")).ok()?).ok()?;
-        }
+        subject.0.iter().all(|name| covers(pem.as_bytes(), name)).then_some(())?;
         let secret = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
         let key = Arc::new(CertifiedKey::from_der(chain, secret, &ring::default_provider()).ok()?);
         Some(Self { key, validity: Validity::of_pem(pem.as_bytes())?, pem })

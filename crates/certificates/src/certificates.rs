@@ -55,6 +55,9 @@ impl Certificates {
     pub fn open(config: CertificatesConfig) -> Self {
         let slot = |subject| {
             let state = State { certificate: config.read(&subject).map(Arc::new), ..State::default() };
+            if state.certificate.is_none() && config.file(&subject).exists() {
+                tracing::warn!(target: "https", names = %subject, "the stored certificate is damaged, or for other names; replacing it");
+            }
             Slot { subject, state: Mutex::new(state) }
         };
         let slots = config.subjects().into_iter().map(slot).collect();

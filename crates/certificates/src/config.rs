@@ -28,8 +28,8 @@ pub struct CertificateStatus {
     pub names: String,
     /// `None` if there is no certificate.
     pub validity: Option<Validity>,
-    /// Why the last order has failed, if none has succeeded since.
-    pub failure: Option<String>,
+    /// Why the last order has failed, if none has succeeded since, and what to do about it.
+    pub failure: Option<(String, String)>,
 }
 
 /// What one certificate is for: a domain, a wildcard, or all IP addresses. A client names no IP address in its handshake, so
@@ -55,7 +55,9 @@ impl CertificatesConfig {
         let status = |subject: Subject| CertificateStatus {
             names: subject.to_string(),
             validity: self.read(&subject).map(|certificate| certificate.validity),
-            failure: fs::read_to_string(self.failure_file(&subject)).ok(),
+            failure: fs::read_to_string(self.failure_file(&subject)).ok().and_then(|text| {
+                text.split_once('\n').map(|(cause, remedy)| (cause.to_owned(), remedy.to_owned()))
+            }),
         };
         self.subjects().into_iter().map(status).collect()
     }

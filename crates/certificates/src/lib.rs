@@ -8,7 +8,7 @@ mod dns_command;
 mod renewal;
 mod sharing;
 
-pub use certificate::Validity;
+pub use certificate::{Validity, covers};
 pub use certificates::{Certificates, ServedName};
 pub use config::{CertificateStatus, CertificatesConfig};
-pub use sharing::AskOthers;
+pub use sharing::OtherPeers;

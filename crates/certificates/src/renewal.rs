@@ -1,7 +1,7 @@
 //! Decides when a certificate is ordered, and by which of the peers behind its name.
 
 use crate::{
-    AskOthers, Certificates,
+    Certificates, OtherPeers,
     authority::{Authority, OrderError},
     certificates::Slot,
 };
@@ -26,12 +26,12 @@ const OTHERWISE: Duration = Duration::from_mins(1);
 
 impl Certificates {
     /// Runs the job that gets and renews all certificates.
-    pub async fn renew(&self, others: &AskOthers) {
+    pub async fn renew(&self, others: &dyn OtherPeers) {
         let authority = Authority::new(self, others);
         join_all(self.slots.iter().map(|slot| self.keep(slot, &authority, others))).await;
     }
 
-    async fn keep(&self, slot: &Slot, authority: &Authority<'_>, others: &AskOthers) {
+    async fn keep(&self, slot: &Slot, authority: &Authority<'_>, others: &dyn OtherPeers) {
         let validity = || slot.certificate().map(|certificate| certificate.validity);
         let until_due =
             || Duration::from_millis(validity().map_or(0, |it| it.renewal().0.saturating_sub(now().0)));
@@ -42,7 +42,7 @@ impl Certificates {
             // Each peer says so before it asks. Of two that begin together, at least one sees the other, and waits.
             let wants_to_order = until_due().is_zero() && Instant::now() >= next_order;
             slot.state.lock().is_ordering = wants_to_order;
-            let is_ordered = self.compare(slot, others, None).await;
+            let is_ordered = self.compare(slot, others).await;
             if wants_to_order && !is_ordered && until_due().is_zero() {
                 let outcome = authority.order(slot).await;
                 let pauses = if matches!(outcome, Ok(_) | Err(OrderError::Refused(_))) {
@@ -60,7 +60,7 @@ impl Certificates {
                         self.take(slot, certificate).await;
                         tracing::info!(target: "https", names = %slot.subject, %lasts, "got a certificate");
                     }
-                    Err(error) => self.on_failure(slot, plain(&error.to_string()).to_string(), pause).await,
+                    Err(error) => self.on_failure(slot, &error, pause).await,
                 }
             }
             slot.state.lock().is_ordering = false;
@@ -74,10 +74,11 @@ impl Certificates {
         }
     }
 
-    async fn on_failure(&self, slot: &Slot, error: String, pause: Duration) {
+    async fn on_failure(&self, slot: &Slot, error: &OrderError, pause: Duration) {
+        let (error, remedy) = (plain(&error.to_string()).to_string(), error.remedy());
         let retry_in = go_duration::print_short(pause);
         tracing::warn!(target: "https", names = %slot.subject, %error, %retry_in, "cannot get a certificate");
         // Only the doctor reads it.
-        _ = self.write(self.config.failure_file(&slot.subject), error.into()).await;
+        _ = self.write(self.config.failure_file(&slot.subject), format!("{error}\n{remedy}").into()).await;
     }
 }

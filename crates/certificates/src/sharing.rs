@@ -10,8 +10,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-/// Puts a question to the peers that may know private keys, and returns the answers that come in time.
-pub type AskOthers = dyn Fn(Value) -> BoxFuture<'static, Vec<Value>> + Send + Sync;
+/// The other peers of the cluster.
+pub trait OtherPeers: Send + Sync {
+    /// Puts a question to those that may know private keys, and returns the answers that come in time.
+    fn ask(&self, question: Value) -> BoxFuture<'_, Vec<Value>>;
+
+    /// Puts it to followers too, and drops the answers.
+    fn tell_all(&self, question: Value) -> BoxFuture<'_, ()>;
+}
 
 #[derive(Serialize, Deserialize)]
 struct Question {
@@ -46,16 +52,31 @@ impl Certificates {
         json!(Answer { is_ordering, pem: newer.map(|ours| ours.pem.to_string()) })
     }
 
-    /// Takes a newer certificate from the others, and has them answer `challenge`. Returns whether one of them is ordering.
-    pub(crate) async fn compare(
+    fn question(&self, slot: &Slot, until: u64, challenge: Option<(String, String)>) -> Value {
+        json!(Question {
+            directory: self.config.directory.clone(),
+            names: slot.subject.0.clone(),
+            until,
+            challenge
+        })
+    }
+
+    /// Has this peer and all others behind the name answer a challenge.
+    pub(crate) async fn share_challenge(
         &self,
         slot: &Slot,
-        others: &AskOthers,
-        challenge: Option<(String, String)>,
-    ) -> bool {
+        others: &dyn OtherPeers,
+        token: &str,
+        answer: &str,
+    ) {
+        self.add_challenge(token.to_owned(), answer.to_owned());
+        others.tell_all(self.question(slot, u64::MAX, Some((token.to_owned(), answer.to_owned())))).await;
+    }
+
+    /// Takes a newer certificate from the others. Returns whether one of them is ordering.
+    pub(crate) async fn compare(&self, slot: &Slot, others: &dyn OtherPeers) -> bool {
         let until = || slot.certificate().map_or(0, |ours| ours.validity.until.0);
-        let (directory, names) = (self.config.directory.clone(), slot.subject.0.clone());
-        let answers = others(json!(Question { directory, names, until: until(), challenge })).await;
+        let answers = others.ask(self.question(slot, until(), None)).await;
         let mut is_ordered = false;
         for Answer { is_ordering, pem } in answers.into_iter().flat_map(serde_json::from_value) {
             (slot.state.lock().is_shared, is_ordered) = (true, is_ordered || is_ordering);

@@ -89,6 +89,18 @@ pub fn certificate_name(text: &str) -> Result<String, &'static str> {
     )
 }
 
+fn is_private(name: &str) -> bool {
+    match name.parse() {
+        Ok(IpAddr::V4(ip)) => {
+            ip.is_private() || ip.is_loopback() || ip.is_link_local() || ip.is_unspecified()
+        }
+        Ok(IpAddr::V6(ip)) => ip.segments()[0] & 0xe000 != 0x2000,
+        Err(_) => name
+            .rsplit_once('.')
+            .is_none_or(|(_, top)| ["local", "localhost", "internal", "lan"].contains(&top)),
+    }
+}
+
 impl Document {
     pub(crate) fn check_https(&mut self, config: &Config, https: &HttpsConfig) {
         let has_mistake = self.has_mistake_in("api.https.domains");
@@ -118,11 +130,17 @@ impl Document {
             reject("domains", "no name", "at least one, or ssl_cert_file and ssl_key_file");
         }
         for name in &https.domains {
-            if name.starts_with('*') && !has_dns {
+            if https.acme_directory.contains(".letsencrypt.org/") && is_private(name) {
+                reject(
+                    "domains",
+                    name,
+                    "a public name or address: Let's Encrypt makes certificates for no others",
+                );
+            } else if name.starts_with('*') && !has_dns {
                 reject(
                     "domains",
                     &format!("the wildcard {name}"),
-                    "api.https.dns_command too, because the authority checks it in DNS",
+                    "api.https.dns_command too (for init, set CLUSTER_HTTPS_DNSCOMMAND), because the authority checks it in DNS",
                 );
             } else if !has_http && (!has_dns || name.parse::<IpAddr>().is_ok()) {
                 reject(
@@ -132,5 +150,54 @@ impl Document {
                 );
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ConfigFormat, Environment};
+
+    #[test]
+    fn names_are_read_as_a_certificate_has_them() {
+        let read = ["IPFS.Example.org.", "*.ipfs.example.org", "[3fff:0::1]"]
+            .map(|text| certificate_name(text).unwrap());
+        assert_eq!(read, ["ipfs.example.org", "*.ipfs.example.org", "3fff::1"]);
+        for text in [
+            "",
+            "https://a.example",
+            "a.example:443",
+            "a.*.example",
+            "../a",
+            "a..example",
+            "1.2.3",
+            "bücher.example",
+        ] {
+            assert!(certificate_name(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn settings_with_which_no_certificate_can_come_are_refused() {
+        let mistake = |https: &str| {
+            let text = format!("[consensus.crdt]\n[api.gateway]\n[api.https]\n{https}");
+            let read = Config::from_text(
+                &text,
+                "service.toml".as_ref(),
+                ConfigFormat::Toml,
+                &Environment::default(),
+            );
+            read.err().map(|error| error.to_string()).unwrap_or_default()
+        };
+        let no_http = "redirect_listen_multiaddress = []\ndns_command = 'set'\n";
+        for name in ["localhost", "host.local", "10.0.0.1", "::1"] {
+            assert!(mistake(&format!("domains = ['{name}']")).contains("a public name"), "{name}");
+            assert_eq!(mistake(&format!("domains = ['{name}']\nacme_directory = 'https://own.example'")), "");
+        }
+        assert!(mistake("").contains("found no name"));
+        assert!(mistake("domains = ['*.a.example']").contains("dns_command"));
+        assert!(mistake(&format!("{no_http}domains = ['3fff::1']")).contains("port 80"));
+        assert_eq!(mistake(&format!("{no_http}domains = ['a.example', '*.a.example']")), "");
+        assert_eq!(mistake("ssl_cert_file = 'a'\nssl_key_file = 'b'"), "");
     }
 }

@@ -103,6 +103,7 @@ fn sample(path: &str, kind: Kind, default: &Value, files: &Path) -> (String, Val
         "private_key" => text(PEER_KEY),
         "id" => text(PEER),
         "trusted_peers" | "init_peerset" => list(PEER),
+        "domains" => list("other.example.org"),
         "apis" => list("restapi"),
         "gateway_url" | "acme_directory" => text("https://gateway.example"),
         "metric_type" => text("reposize"),

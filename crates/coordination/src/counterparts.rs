@@ -51,15 +51,27 @@ impl Counterparts {
 
     /// Asks the running writers of this suite, and returns the answers that come in time.
     pub async fn ask(&self, topic: Topic, question: Value) -> Vec<Value> {
+        self.ask_those(topic, question, |peer| {
+            self.roster.is_writer(peer) && self.is_in(topic.audience, peer)
+        })
+        .await
+    }
+
+    /// Puts a question that is no secret to all running peers of this suite, and waits until they have answered.
+    pub async fn tell_all(&self, topic: Topic, question: Value) {
+        self.ask_those(topic, question, |_| true).await;
+    }
+
+    async fn ask_those(
+        &self,
+        topic: Topic,
+        question: Value,
+        is_asked: impl Fn(&PeerId) -> bool,
+    ) -> Vec<Value> {
         let (roster, question) =
             (&self.roster, &Question::Counterpart { topic: topic.name.to_owned(), question });
         let mut peers = BTreeSet::from_iter(roster.heard().into_iter().chain(roster.connected()));
-        peers.retain(|peer| {
-            *peer != roster.local
-                && roster.is_rust_peer(peer)
-                && roster.is_writer(peer)
-                && self.is_in(topic.audience, peer)
-        });
+        peers.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && is_asked(peer));
         let ask = async |peer| timeout(ANSWER_LIMIT, question.ask(roster.local, &*roster.calls(peer))).await;
         join_all(peers.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
     }

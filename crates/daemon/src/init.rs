@@ -13,14 +13,15 @@ pub use prompt::{PromptError, confirm, confirm_on_terminal};
 
 use choices::{parse_consensus, parse_datastore, parse_format, parse_peers, peers_named};
 use cluster_config::{
-    ALL_IS_PUBLIC, Config, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind, DOMAINS_VARIABLE,
-    Environment, ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
+    ALL_IS_PUBLIC, Config, ConfigError, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind,
+    DOMAINS_VARIABLE, Environment, ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
 };
 use cluster_core::{ClusterSecret, Multiaddr};
 use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, make_private_folder, replace_file};
 use rand::{TryRngCore, rngs::OsRng};
 use std::{
+    collections::BTreeSet,
     fmt::Write,
     io::IsTerminal,
     path::{Path, PathBuf},
@@ -75,8 +76,7 @@ pub fn init(
     if options.public && options.ipfs != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
     }
-    let domains = (!options.domains.is_empty()).then(|| (DOMAINS_VARIABLE, options.domains.join(",")));
-    let environment = &environment.clone().with(domains);
+    let environment = &with_domains(options, environment)?;
     let is_piped = |path: Option<&Path>| path == Some(Path::new("-")) && !std::io::stdin().is_terminal();
     if is_piped(options.credentials_file.as_deref())
         && is_piped(options.join.as_ref().map(|word| word.0.as_ref()))
@@ -91,7 +91,7 @@ pub fn init(
         credentials.iter().try_for_each(|text| config.protect_apis(text)).map_err(InitError::Credentials)
     };
     // An invitation works once, so a mistake must show before it is used.
-    if credentials.is_some() || !options.domains.is_empty() {
+    if credentials.is_some() {
         protect(&mut Config::initial(&options.base, environment).map_err(InitError::Environment)?)?;
     }
     let consensus = parse_consensus(&options.consensus)?;
@@ -192,6 +192,22 @@ pub fn init(
         kubo_hint::print_if_absent(&config.ipfshttp.node_multiaddress);
     }
     Ok(Some((config, Identity::load(base, environment)?, lock)))
+}
+
+/// `--domain` stands for a variable.
+fn with_domains(options: &InitOptions, environment: &Environment) -> Result<Environment, InitError> {
+    let mut seen = BTreeSet::new();
+    let names = Vec::from_iter(options.domains.iter().map(String::as_str).filter(|name| seen.insert(*name)));
+    if names.is_empty() {
+        return Ok(environment.clone());
+    }
+    let environment = environment.clone().with([(DOMAINS_VARIABLE, names.join(","))]);
+    if let Err(ConfigError::Mistakes { mistakes, .. }) = Config::initial(&options.base, &environment)
+        && let Some(mistake) = mistakes.into_iter().find(|mistake| mistake.key == "api.https.domains")
+    {
+        return Err(InitError::Domain(mistake.problem));
+    }
+    Ok(environment)
 }
 
 /// Builds the new configuration, including the cluster secret, from defaults, environment variables and `options`.

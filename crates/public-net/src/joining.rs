@@ -86,7 +86,8 @@ impl Joining {
         servers.retain(|server| server.id != self.host.id && !server.addresses.is_empty());
         servers.truncate(MAX_SPARES);
         let mut spares = self.spares.lock();
-        let is_worth_it = 8 * servers.iter().filter(|server| !spares.contains(server)).count() > spares.len();
+        let is_worth_it =
+            8 * servers.iter().filter(|server| !spares.contains(server)).count() > servers.len();
         if is_worth_it {
             spares.retain(|spare| servers.iter().all(|server| server.id != spare.id));
             spares.splice(..0, servers);

@@ -2,26 +2,22 @@
 
 use crate::host::of_stranger;
 use cid::Cid;
-use cluster_core::{ErrorChain, PeerId, ports::BoxStream};
+use cluster_core::{
+    ErrorChain, PeerId,
+    ports::{BoxFuture, BoxStream},
+};
 use cluster_kubo::GatewayUrl;
 use cluster_names::{FoundPeer, IpnsName, IpnsRecord};
 use futures_util::{FutureExt, StreamExt, stream};
-use parking_lot::Mutex;
 use reqwest::{
     Client, Method, RequestBuilder, Response,
     header::{ACCEPT, CONTENT_TYPE},
 };
 use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
-use tokio::time::Instant;
+use tokio::sync::{Semaphore, watch};
 
 const REQUEST_LIMIT: Duration = Duration::from_secs(30);
-
-/// A router that has been silent for this long is still asked, but nobody waits for it.
-const PATIENCE: Duration = Duration::from_secs(5);
-
-/// After this time it gets that patience again. Otherwise one that is always slower than the DHT would never be heard.
-const DEAD_FOR: Duration = Duration::from_mins(10);
 
 /// No more of a list of peers is read, in bytes.
 const MAX_LIST: usize = 512 << 10;
@@ -32,8 +28,10 @@ const IPNS_RECORD: &str = "application/vnd.ipfs.ipns-record";
 pub(crate) struct Router {
     url: GatewayUrl,
     client: Client,
-    /// Since when a request has been without an answer, and no other has got one.
-    silent_since: Arc<Mutex<Option<Instant>>>,
+    /// Whether the last request that has ended got no answer.
+    is_dead: watch::Sender<bool>,
+    /// Held by a request that goes on after its search. Otherwise quick searches would never show whether the router lives.
+    probe: Arc<Semaphore>,
 }
 
 /// A record of a peer, or a list of such records.
@@ -68,14 +66,16 @@ impl Router {
         let client = url.client();
         let client =
             client.inspect_err(|error| tracing::warn!(target: "public", %url, %error, "cannot use a router"));
-        Some(Self { client: client.ok()?, url, silent_since: Arc::default() })
+        Some(Self {
+            client: client.ok()?,
+            url,
+            is_dead: watch::Sender::new(false),
+            probe: Arc::new(Semaphore::new(1)),
+        })
     }
 
-    /// Returns until when an answer is worth waiting for, once the DHT has nothing more to say.
-    pub(crate) fn worth_waiting_until(&self) -> Instant {
-        let mut since = self.silent_since.lock();
-        since.take_if(|since| since.elapsed() > DEAD_FOR);
-        since.map_or_else(|| Instant::now() + REQUEST_LIMIT, |since| since + PATIENCE)
+    pub(crate) async fn until_dead(self) {
+        _ = self.is_dead.subscribe().wait_for(|is_dead| *is_dead).await;
     }
 
     pub(crate) fn providers(&self, cid: &Cid) -> BoxStream<'static, FoundPeer> {
@@ -122,13 +122,17 @@ impl Router {
         self.send(request).map(read).flatten_stream().flatten().boxed()
     }
 
-    fn send(&self, request: RequestBuilder) -> impl Future<Output = Option<Response>> + use<> {
-        let silent_since = self.silent_since.clone();
-        silent_since.lock().get_or_insert_with(Instant::now);
-        async move {
-            let response = request.send().await.inspect(|_| *silent_since.lock() = None);
+    fn send(&self, request: RequestBuilder) -> BoxFuture<'static, Option<Response>> {
+        let is_dead = self.is_dead.clone();
+        let sending = async move {
+            let response = request.send().await;
+            is_dead.send_replace(response.is_err());
             let log = |error: &reqwest::Error| tracing::debug!(target: "public", error = %ErrorChain(error), "no answer from a router");
             response.and_then(Response::error_for_status).inspect_err(log).ok()
+        };
+        match self.probe.clone().try_acquire_owned() {
+            Ok(turn) => tokio::spawn(async { (sending.await, turn).0 }).map(|sent| sent.ok()?).boxed(),
+            Err(_) => sending.boxed(),
         }
     }
 }

@@ -18,7 +18,7 @@ use futures_util::{
 use std::{ops::ControlFlow, pin::pin, sync::Arc, time::Duration};
 use tokio::{
     sync::{Semaphore, mpsc},
-    time::{sleep, sleep_until},
+    time::sleep,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -153,20 +153,14 @@ impl Routing {
         self.dht.look_up(request, |server, reply| visit(Some(server), reply)).await;
     }
 
-    /// Yields what all routers answer. Those that seem dead are given up once the lookup in the DHT is `done`.
+    /// Yields what all routers answer. Those that are dead are given up once the lookup in the DHT is `done`.
     fn of_routers<T: 'static, F: Fn(&Router) -> BoxStream<'static, T>>(
         &self,
         done: &CancellationToken,
         ask: F,
     ) -> impl Stream<Item = T> + use<T, F> {
         stream::select_all(self.routers.iter().map(|router| {
-            let (done, waited_for) = (done.clone(), router.clone());
-            let given_up = async move {
-                done.cancelled().await;
-                while waited_for.worth_waiting_until() > tokio::time::Instant::now() {
-                    sleep_until(waited_for.worth_waiting_until()).await;
-                }
-            };
+            let given_up = join(done.clone().cancelled_owned(), router.clone().until_dead());
             ask(router).take_until(given_up).boxed()
         }))
     }
@@ -182,4 +176,26 @@ async fn put(dht: Arc<Dht>, servers: Vec<FoundPeer>, record: IpnsRecord) -> bool
         .await
         .iter()
         .any(Option::is_some)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{dht::StreamServers, host::Host};
+    use tokio::time::Instant;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_first_vain_search_waits_for_a_dead_router() {
+        // It takes connections and never answers.
+        let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let router = Router::new(format!("http://{}", dead.local_addr().unwrap()).parse().unwrap()).unwrap();
+        let (host, _inbox) = Host::new(PeerId::random());
+        let dht = Arc::new(Dht::new(host.id, Arc::new(StreamServers(host))));
+        let routing = Arc::new(Routing::new(dht, None, vec![router]));
+        for waits in [true, false, false] {
+            let began = Instant::now();
+            assert_eq!(routing.clone().providers(Cid::default()).count().await, 0);
+            assert_eq!(began.elapsed() > Duration::ZERO, waits);
+        }
+    }
 }

@@ -2,14 +2,17 @@
 
 use super::{DaemonError, listen, node_metrics};
 use cluster_api::{BindError, HttpServer, ServerConfig, TakeWebSocket, TlsFiles};
-use cluster_certificates::{CertificateStatus, Certificates, CertificatesConfig, ServedName, Validity};
+use cluster_certificates::{
+    CertificateStatus, Certificates, CertificatesConfig, OtherPeers, ServedName, Validity, covers,
+};
 use cluster_config::{Config, HttpsConfig};
-use cluster_coordination::{Peer, Topic};
-use cluster_core::{Multiaddr, UnixMillis, tables::Audience};
+use cluster_coordination::{Counterparts, Peer, Topic};
+use cluster_core::{Multiaddr, UnixMillis, ports::BoxFuture, tables::Audience};
 use cluster_public_net::PublicNetwork;
 use cluster_runtime::{OnEnd, Tasks};
 use multiaddr::Protocol;
 use prometheus::Registry;
+use serde_json::Value;
 use std::{
     fs,
     net::{IpAddr, TcpListener},
@@ -63,6 +66,18 @@ impl HttpsSettings {
         let Some(TlsFiles { cert, .. }) = &self.files else { return self.acme.statuses() };
         let validity = fs::read(cert).ok().and_then(|text| Validity::of_pem(&text));
         vec![CertificateStatus { names: cert.display().to_string(), validity, failure: None }]
+    }
+
+    /// Returns the listed names that the operator's own certificate is not for. Blocks.
+    pub(crate) fn uncovered_names(&self) -> Vec<&str> {
+        let Some(text) = self.files.as_ref().and_then(|files| fs::read(&files.cert).ok()) else {
+            return Vec::new();
+        };
+        self.config.domains.iter().map(String::as_str).filter(|name| !covers(&text, name)).collect()
+    }
+
+    pub(crate) fn dns_command(&self) -> Option<&Path> {
+        self.acme.dns_command.as_deref().filter(|_| self.files.is_none())
     }
 
     /// Returns whether a certificate is missing, or should have been renewed by `now`.
@@ -167,11 +182,7 @@ impl Https {
             others.answer_with(TOPIC, move |question| answering.answer(question));
             jobs.run_until_stop("certificates", OnEnd::Stop, async move {
                 _ = timeout(MEETING_LIMIT, in_touch.wait_for(|in_touch| *in_touch)).await;
-                let ask = move |question| {
-                    let others = others.clone();
-                    Box::pin(async move { others.ask(TOPIC, question).await }) as _
-                };
-                Box::pin(certificates.renew(&ask)).await;
+                Box::pin(certificates.renew(&Others(others))).await;
             });
         }
         if let Some((public, port)) = public.zip(self.settings.config.port()) {
@@ -185,6 +196,18 @@ impl Https {
                 }
             });
         }
+    }
+}
+
+struct Others(Arc<Counterparts>);
+
+impl OtherPeers for Others {
+    fn ask(&self, question: Value) -> BoxFuture<'_, Vec<Value>> {
+        Box::pin(self.0.ask(TOPIC, question))
+    }
+
+    fn tell_all(&self, question: Value) -> BoxFuture<'_, ()> {
+        Box::pin(self.0.tell_all(TOPIC, question))
     }
 }
 

@@ -11,7 +11,7 @@ use super::{
     traces::Traces,
 };
 use cluster_api::{ApiName, HttpServer};
-use cluster_config::Prepared;
+use cluster_config::{Config, Prepared};
 use cluster_core::ports::{ClusterApi, Datastore, Network};
 use cluster_runtime::{OnEnd, Tasks, WorkerThread};
 use futures_util::{FutureExt, future::join_all};
@@ -70,7 +70,7 @@ impl RunningPeer {
         let id = prepared.identity.id();
         tracing::info!(target: "cluster", version = env!("CARGO_PKG_VERSION"), peer = %id, "peer started");
         metrics_endpoint::serve(assembly.registry.clone(), &prepared.config.metrics, &serving, &tasks).await;
-        let page = servers.rest.as_ref().and_then(web_page);
+        let page = servers.rest.as_ref().and_then(|rest| web_page(rest, config));
         serve("rest", servers.rest, &serving, |scheme, address| {
             tracing::info!(target: "restapi", "REST API ({scheme}): {address}");
         });
@@ -165,8 +165,13 @@ impl RunningPeer {
 }
 
 /// Returns the URL under which a browser on this machine gets the web page.
-fn web_page(rest: &HttpServer) -> Option<String> {
+fn web_page(rest: &HttpServer, config: &Config) -> Option<String> {
     let (scheme, address) = (if rest.is_secure() { "https" } else { "http" }, *rest.local_addrs().first()?);
+    let https = config.https.iter().filter(|https| https.apis.iter().any(|api| api == "restapi"));
+    // The certificate is for no other name.
+    if let Some(name) = https.flat_map(|https| &https.domains).find(|name| !name.contains(['*', ':'])) {
+        return Some(format!("{scheme}://{name}:{}/ui/", address.port()));
+    }
     Some(match address.ip().is_unspecified() {
         true => format!("{scheme}://localhost:{}/ui/", address.port()),
         false => format!("{scheme}://{address}/ui/"),

@@ -191,9 +191,10 @@ async fn try_way(
                 Answer::No,
                 "it works from this machine, but other peers cannot reach it: see the firewall".to_owned(),
             ),
-            (None, Ok(())) => {
-                (Answer::Maybe, "it works from this machine; no other peer has tried it yet".to_owned())
-            }
+            (None, Ok(())) => (
+                Answer::Maybe,
+                "it works from this machine; no Kubo has checked it from outside yet".to_owned(),
+            ),
             (_, Err(cause)) => (Answer::No, cause),
         }
     };

@@ -84,3 +84,22 @@ impl Servers for StreamServers {
         !self.0.announced().addresses.is_empty()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::AsyncWriteExt as _;
+    use tokio_util::compat::TokioAsyncReadCompatExt;
+
+    #[tokio::test]
+    async fn a_reply_may_have_four_mebibytes() {
+        let request = Request::GetValue(b"key".to_vec());
+        for (length, is_read) in [((4 << 20) - 100, true), (4 << 20, false)] {
+            let (near, mut far) = tokio::io::duplex(5 << 20);
+            far.write_all(&Reply { value: Some(vec![0; length]), ..Reply::default() }.encode(&request))
+                .await
+                .unwrap();
+            assert_eq!(finish(Box::pin(near.compat()), &request).await.is_some(), is_read);
+        }
+    }
+}

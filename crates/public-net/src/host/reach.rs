@@ -62,7 +62,7 @@ pub(super) struct Reach {
     pub(super) listening: Vec<Multiaddr>,
     pub(super) mapped: Vec<Multiaddr>,
     /// Those with a certificate.
-    pub(super) secure: Vec<Multiaddr>,
+    secure: Vec<Multiaddr>,
     /// The newest first.
     witnesses: VecDeque<Witness>,
     checks: BTreeMap<Multiaddr, Check>,
@@ -71,6 +71,11 @@ pub(super) struct Reach {
 impl Reach {
     pub(super) fn new(configured: Vec<Multiaddr>) -> Self {
         Self { configured, ..Self::default() }
+    }
+
+    pub(super) fn set_secure(&mut self, secure: Vec<Multiaddr>) {
+        self.checks.retain(|address, _| !self.secure.contains(address) || secure.contains(address));
+        self.secure = secure;
     }
 
     pub(super) fn on_witness(&mut self, witness: Witness) {

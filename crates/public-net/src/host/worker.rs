@@ -156,7 +156,7 @@ impl Worker {
                 self.update_addresses();
             }
             Command::Secure(addresses) => {
-                self.reach.secure = addresses;
+                self.reach.set_secure(addresses);
                 self.update_addresses();
             }
             Command::Keep(peers) => self.kept = peers,

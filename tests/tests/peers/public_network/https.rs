@@ -169,13 +169,13 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
     else {
         return;
     };
-    let (pebble, ips) = (Pebble::start(&network, 3600), [(); 3].map(|()| network.new_ip()));
+    let (mut pebble, ips) = (Pebble::start(&network, 3600), [(); 3].map(|()| network.new_ip()));
     // The name leads only to the first, which cannot reach the authority.
     pebble.point(NAME, &ips[0]);
     pebble.point("second.example.org", &ips[1]);
     let nowhere = ("HTTPS_PROXY", "http://127.0.0.1:1");
     let first = peer_at(&network, None, &ips[0], &[(DOMAINS, NAME), nowhere, ("NO_PROXY", "127.0.0.1")]);
-    let second =
+    let mut second =
         peer_at(&network, Some(&first), &ips[1], &[(DOMAINS, &format!("{NAME},second.example.org"))]);
     pebble.until_served(&first, NAME);
     pebble.until_served(&second, "second.example.org");
@@ -188,12 +188,26 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
     });
 
     // A follower gets no key. It orders for itself, and nobody answers its challenge.
+    let both = format!("{NAME},third.example.org");
     let follower =
-        peer_at(&network, Some(&first), &ips[2], &[(DOMAINS, NAME), ("CLUSTER_FOLLOWERMODE", "true")]);
-    follower
-        .until("its order fails", || Ok(follower.peer.log_text().contains("the authority says")))
+        peer_at(&network, Some(&first), &ips[2], &[(DOMAINS, &both), ("CLUSTER_FOLLOWERMODE", "true")]);
+    until("its order fails", || {
+        follower.peer.log_text().contains(&format!("names={NAME} error=the authority says"))
+    });
+    assert!(!follower.peer.base().join(format!("certificates/localhost_14000_dir/{NAME}.pem")).exists());
+    // But it answers theirs.
+    pebble.point("third.example.org", &ips[2]);
+    pebble.stop();
+    second.peer.stop().unwrap();
+    second.peer.set_variable(DOMAINS, "third.example.org");
+    second.peer.start().unwrap();
+    second
+        .until("it hears the follower", || {
+            Ok(second.ctl(&["health", "metrics", "ping"])?.contains(follower.peer.id()))
+        })
         .unwrap();
-    assert_eq!(metric(&follower, "certificates_overdue"), 1);
+    pebble.run();
+    second.until("it has the certificate", || Ok(metric(&second, "certificates_overdue") == 0)).unwrap();
 }
 
 #[test]
