@@ -26,6 +26,10 @@ use std::{
     sync::Arc,
 };
 
+/// The most bytes in one write. For longer ones, Linux takes large runs of unused memory, which a virtual machine must first
+/// get from its host: that can make writing four times as slow.
+const WRITE: usize = 64 << 10;
+
 /// Something to fetch.
 #[derive(Clone)]
 pub(super) struct Entry {
@@ -205,7 +209,7 @@ async fn copy_file(
                 let block = blocks.take(cid, reader.ahead().skip(1)).await?;
                 reader.supply(block).map_err(failed)?;
             }
-            Step::Ready(bytes) => out.write_all(&bytes)?,
+            Step::Ready(bytes) => bytes.chunks(WRITE).try_for_each(|piece| out.write_all(piece))?,
             Step::End => return Ok(()),
         }
     }

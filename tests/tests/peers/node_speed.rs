@@ -124,32 +124,24 @@ fn reading_beside_kubo() {
             taken
         });
     }
-    for (scheme, ports) in [("http", [node.gateway, beside.gateway]), ("https", [https, by_nginx])] {
-        for (what, path, clients) in [
-            ("a file of 256 MiB", format!("{large}?[1-4]"), 1),
-            ("files of 1 MiB", format!("{medium}/[0-255]?[1-4]"), 1),
-            ("files of 1 MiB, 8 at a time", format!("{medium}/[0-127]"), 8),
-        ] {
-            let read = |side: usize| {
-                let url = format!("{scheme}://127.0.0.1:{}/ipfs/{path}", ports[side]);
-                let mut curl = Command::new("curl");
-                curl.args([
-                    "-sSf",
-                    "--fail-early",
-                    "--noproxy",
-                    "*",
-                    "--cacert",
-                    &cert,
-                    "-o",
-                    "/dev/null",
-                    &url,
-                ]);
-                assert!(curl.status().unwrap().success());
-            };
-            compare(&format!("reading {what} by {scheme}"), |side| {
-                timed(|| thread::scope(|scope| (0..clients).for_each(|_| drop(scope.spawn(|| read(side)))))).1
-            });
-        }
+    let (plain, secure) = (("http", [node.gateway, beside.gateway]), ("https", [https, by_nginx]));
+    // Behind nginx, about one request in a hundred waits for 5 s. So many small files would flatter the node.
+    for ((scheme, ports), what, path, clients) in [
+        (plain, "a file of 256 MiB", format!("{large}?[1-4]"), 1),
+        (plain, "files of 1 MiB", format!("{medium}/[0-255]?[1-4]"), 1),
+        (plain, "files of 1 MiB, 8 at a time", format!("{medium}/[0-127]"), 8),
+        (secure, "a file of 256 MiB", format!("{large}?[1-4]"), 1),
+        (secure, "a file of 256 MiB, 4 at a time", large.clone(), 4),
+    ] {
+        let read = |side: usize| {
+            let url = format!("{scheme}://127.0.0.1:{}/ipfs/{path}", ports[side]);
+            let mut curl = Command::new("curl");
+            curl.args(["-sSf", "--fail-early", "--noproxy", "*", "--cacert", &cert, "-o", "/dev/null", &url]);
+            assert!(curl.status().unwrap().success());
+        };
+        compare(&format!("reading {what} by {scheme}"), |side| {
+            timed(|| thread::scope(|scope| (0..clients).for_each(|_| drop(scope.spawn(|| read(side)))))).1
+        });
     }
 }
 
