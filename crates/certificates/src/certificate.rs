@@ -1,6 +1,6 @@
 //! One certificate with its key, and when it is to be renewed.
 
-use crate::config::Subject;
+use crate::subject::Subject;
 use cluster_core::UnixMillis;
 use rustls::{
     client::verify_server_name,

@@ -1,6 +1,6 @@
 //! The certificates that a peer serves, and the challenges that it answers.
 
-use crate::{CertificatesConfig, certificate::Certificate, config::Subject};
+use crate::{CertificatesConfig, certificate::Certificate, subject::Subject};
 use cluster_runtime::{PRIVATE, make_private_folder, now, replace_file};
 use parking_lot::Mutex;
 use rustls::{

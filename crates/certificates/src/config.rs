@@ -1,7 +1,7 @@
 //! Which certificates a peer has, and where they are kept.
 
-use crate::{Validity, certificate::Certificate};
-use std::{fmt, fs, net::IpAddr, path::PathBuf};
+use crate::{Validity, certificate::Certificate, subject::Subject};
+use std::{fs, path::PathBuf};
 use zeroize::Zeroizing;
 
 /// Settings for certificates from an authority.
@@ -30,23 +30,6 @@ pub struct CertificateStatus {
     pub validity: Option<Validity>,
     /// Why the last order has failed, if none has succeeded since, and what to do about it.
     pub failure: Option<(String, String)>,
-}
-
-/// What one certificate is for: a domain, a wildcard, or all IP addresses. A client names no IP address in its handshake, so
-/// these cannot be told apart.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Subject(pub(crate) Vec<String>);
-
-impl Subject {
-    pub(crate) fn is_of_ips(&self) -> bool {
-        self.0.iter().all(|name| name.parse::<IpAddr>().is_ok())
-    }
-}
-
-impl fmt::Display for Subject {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.join(", "))
-    }
 }
 
 impl CertificatesConfig {

@@ -7,6 +7,7 @@ mod config;
 mod dns_command;
 mod renewal;
 mod sharing;
+mod subject;
 
 pub use certificate::{Validity, covers};
 pub use certificates::{Certificates, ServedName};

@@ -47,6 +47,7 @@
 
 mod address;
 mod byte_size;
+mod certificate_name;
 mod cluster;
 mod consensus;
 mod convert;
@@ -99,6 +100,7 @@ mod variable;
 mod without_effect;
 
 pub use byte_size::ByteSize;
+pub use certificate_name::certificate_name;
 pub use cluster::{ClusterConfig, ConnectionManagerConfig, PubsubConfig, ResourceManagerConfig};
 pub use consensus::{BatchingConfig, ConsensusConfig, ConsensusKind, CrdtConfig, RaftConfig};
 pub use convert::{Conversion, ConvertError, Converted};
@@ -111,7 +113,7 @@ pub use file::ConfigFiles;
 pub use format::ConfigFormat;
 pub use gateway::GatewayConfig;
 pub use http_api::{HttpApiConfig, HttpLimits};
-pub use https::{DOMAINS_VARIABLE, HttpsConfig, certificate_name};
+pub use https::{DOMAINS_VARIABLE, HttpsConfig};
 pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
 pub use ipfs_http::IpfsHttpConfig;
 pub use loading::FOLLOWER_NODE;

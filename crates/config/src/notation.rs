@@ -6,7 +6,7 @@
 use crate::{
     address::AddressUse,
     byte_size::ByteSize,
-    https::certificate_name,
+    certificate_name::certificate_name,
     identity::Identity,
     kind::Kind,
     mistake::{quote, wrong},

@@ -1,5 +1,7 @@
 //! Rules that the type of a key cannot express, such as one value having to be less than another.
 
+mod https;
+
 use crate::{consensus::RaftConfig, document::Document, http_api::HttpApiConfig, sections::Config};
 use cluster_core::go_duration::print;
 use std::{path::PathBuf, time::Duration};
@@ -44,7 +46,10 @@ impl Document {
         config.consensus.raft().inspect(|raft| self.check_raft(raft));
         config.restapi.as_ref().inspect(|api| self.check_api("api.restapi", api));
         config.pinsvcapi.as_ref().inspect(|api| self.check_api("api.pinsvcapi", api));
-        config.https.as_ref().inspect(|https| self.check_https(config, https));
+        if let Some(https) = &config.https {
+            self.check_certificate_files("api.https", [&https.ssl_cert_file, &https.ssl_key_file]);
+            self.check_https(config, https);
+        }
         if config.allocator.allocate_by.is_empty() {
             let expected = "at least one metric such as \"freespace\"";
             self.reject("allocator.balanced.allocate_by", "an empty list", expected);
@@ -70,7 +75,7 @@ impl Document {
         }
     }
 
-    pub(crate) fn check_certificate_files(&mut self, section: &str, files: [&Option<PathBuf>; 2]) {
+    fn check_certificate_files(&mut self, section: &str, files: [&Option<PathBuf>; 2]) {
         let (name, found) = match files {
             [Some(_), None] => ("ssl_cert_file", "a certificate without ssl_key_file"),
             [None, Some(_)] => ("ssl_key_file", "a key without ssl_cert_file"),

@@ -92,7 +92,10 @@ async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned()
     change(&first.client, BulkAction::Unpin, 0..500).await;
     let second = peers.joined("second", &first).await;
     until_same(&[&first.client, &second.client]).await;
-    assert!(second.peer.log_text().contains("the pinset has all that the other peer had"));
+    eventually("it has reconciled", || {
+        second.peer.log_text().contains("the pinset has all that the other peer had")
+    })
+    .await;
     let blocks = first.client.history().await.unwrap().block_bytes;
     peers::until(&second, |history| (history.block_bytes, history.block_ids) == (blocks, 0)).await;
 

@@ -244,6 +244,7 @@ fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bound
             });
             crowd.len() <= 64
         });
+        assert_eq!(crowd.len(), 64);
         pebble
             .curl(&["-L", "--interface", &network.new_ip(), &format!("http://{NAME}/ipfs/{file}")])
             .unwrap();
