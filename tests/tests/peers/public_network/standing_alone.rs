@@ -70,6 +70,9 @@ async fn one_peer_is_the_whole_network_for_kubos_and_other_clusters() {
     let finds = |(file, id): &(String, String)| {
         reader.ipfs(&["routing", "findprovs", file]).unwrap_or_default().contains(id)
     };
+    until("Kubo has joined", || finds(&files[0]));
+    // Kubo's DHT may have connected before its Bitswap started, which then never asks that peer.
+    reader.ipfs(&["swarm", "disconnect", &network.bootstrap[0]]).unwrap();
     for file in &files {
         until("Kubo finds the provider", || finds(file));
         fetch(&reader, &file.0);
