@@ -29,6 +29,7 @@ mod pin_history;
 pub mod reconcile;
 mod repairs;
 pub mod rows;
+mod sealed_rows;
 mod undelivered;
 mod upgrade;
 mod walks;

@@ -75,6 +75,10 @@ impl Inventory {
                 Some(history) => json!(history.pack_all().await?),
                 None => json!(true),
             },
+            Inquiry::Settle => match self.consensus.history() {
+                Some(history) => json!(history.is_whole().await? && history.pack_all().await?),
+                None => json!(true),
+            },
             Inquiry::Held(roots) => json!(self.held(roots).await?),
             Inquiry::Surplus(among) => json!(self.surplus(among).await?),
             Inquiry::Intact(cids) => {

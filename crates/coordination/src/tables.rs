@@ -3,6 +3,7 @@
 mod dropping;
 mod exchanging;
 mod trusting;
+mod with_pins;
 
 use crate::{Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
 use cluster_core::{
@@ -12,7 +13,7 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_runtime::{now, round};
-use futures_util::future::join;
+use futures_util::future::join3;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -50,6 +51,8 @@ pub(crate) struct State {
     summary: Mutex<Option<Summary>>,
     /// For each writer, whether it gave this peer its guarded rows when it was last asked.
     gives_guarded: Mutex<BTreeMap<PeerId, bool>>,
+    /// The digest of the open tables when this process last made a key to seal rows.
+    sealed_for: tokio::sync::Mutex<Option<u64>>,
 }
 
 /// Digests of the tables, as a ping has them.
@@ -82,12 +85,7 @@ impl Tables {
         &self,
         decide: impl FnOnce(&Rows) -> Result<Vec<Write>, ApiError>,
     ) -> Result<(), ApiError> {
-        self.roster.check_may_write()?;
-        self.roster.until_members_are_heard().await;
-        if let Some(peer) = self.roster.outdated_member() {
-            let cause = format!("the member {peer} runs an older release");
-            return Err(ApiError::Impossible { what: "write this to Raft's log", cause });
-        }
+        self.check_may_write().await?;
         // A write wins only over those that its author has seen.
         match self.roster.is_raft {
             true => self.pinset.read_barrier().await?,
@@ -95,12 +93,7 @@ impl Tables {
         }
         let writing = self.state.writing.lock().await;
         self.reload().await?;
-        let (writes, local, now) = (decide(&self.roster.rows())?, self.roster.local, now());
-        self.require_known_to_all(&writes)?;
-        let rows = self
-            .pinset
-            .read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?))
-            .await?;
+        let rows = self.stamp(decide(&self.roster.rows())?).await?;
         self.consensus.change_tables(rows.into()).await?;
         drop(writing);
         self.reload().await?;
@@ -110,11 +103,37 @@ impl Tables {
         Ok(())
     }
 
+    async fn check_may_write(&self) -> Result<(), ApiError> {
+        self.roster.check_may_write()?;
+        self.roster.until_members_are_heard().await;
+        self.roster.outdated_member().map_or(Ok(()), |peer| {
+            let cause = format!("the member {peer} runs an older release");
+            Err(ApiError::Impossible { what: "write this to Raft's log", cause })
+        })
+    }
+
+    async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
+        self.require_known_to_all(&writes).await?;
+        let (local, now) = (self.roster.local, now());
+        self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
+    }
+
     /// The tables of 0.3.0 may be used beside any peer, as they always could.
-    fn require_known_to_all(&self, writes: &[Write]) -> Result<(), ApiError> {
+    async fn require_known_to_all(&self, writes: &[Write]) -> Result<(), ApiError> {
         let needed = writes.iter().map(|write| write.table_number() + 1).max().unwrap_or(0);
+        // A peer that has just joined counts as heard until its first ping comes, or is overdue.
+        while needed > KNOWN_TO_0_3 && self.others().any(|peer| self.metrics.ping_value(&peer).is_none()) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
         let lacks = |peer: &PeerId| self.roster.tables_of(peer).unwrap_or(0).max(KNOWN_TO_0_3) < needed;
-        match self.roster.heard().into_iter().find(|peer| self.roster.is_writer(peer) && lacks(peer)) {
+        let away = self.roster.members().into_iter().filter(|peer| self.roster.tables_of(peer).is_some());
+        match self
+            .roster
+            .heard()
+            .into_iter()
+            .chain(away)
+            .find(|peer| self.roster.is_writer(peer) && lacks(peer))
+        {
             None => Ok(()),
             Some(peer) => Err(ApiError::Impossible {
                 what: "make the change",
@@ -144,7 +163,7 @@ impl Tables {
                 tokio::time::sleep(COMPARE_EVERY).await;
             }
         };
-        join(comparing, self.drop_tombstones()).await;
+        join3(comparing, self.compare_with_pins(), self.drop_tombstones()).await;
     }
 
     /// Hands the stored rows to the roster, if they have changed.
@@ -158,7 +177,7 @@ impl Tables {
             if before.is_some_and(|before| (before.open, before.guarded) == (open, guarded)) {
                 return Ok(None);
             }
-            let rows = stored::all_rows(&*view)?;
+            let rows = stored::small_tables(&*view)?;
             let [a, b, c, d, ..] = access::hash(&rows.encode());
             Ok(Some((Summary { open, guarded, facts: u32::from_be_bytes([a, b, c, d]) }, rows)))
         });

@@ -7,6 +7,7 @@ pub mod comparing;
 mod declared;
 mod floor;
 mod rows;
+mod seal_keys;
 pub mod stored;
 mod trusting;
 
@@ -16,6 +17,7 @@ pub(crate) use check::check;
 pub use declared::*;
 pub use floor::{Floor, Floors};
 pub use rows::{Rows, Version, Write};
+pub use seal_keys::SealKeys;
 pub use trusting::Voucher;
 
 use crate::PeerId;
@@ -27,6 +29,8 @@ pub enum Audience {
     Open = 0,
     /// Trusted peers that are no followers.
     Guarded = 1,
+    /// The same peers, for rows that are written together with pins. There may be millions, so they are not kept in memory.
+    WithPins = 2,
 }
 
 /// What becomes of the mark that a row was deleted.

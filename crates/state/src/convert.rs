@@ -70,7 +70,7 @@ fn convert(prepared: &Prepared, opened: OpenedState, wanted: ConsensusKind) -> R
 /// Raft has no followers: whoever has the secret can join, and is then trusted.
 fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
     let view = store.snapshot()?;
-    if stored::all_rows(&*view)?.has::<OnlyListedTrusted>(&()) {
+    if stored::small_tables(&*view)?.has::<OnlyListedTrusted>(&()) {
         let writes = vec![Write::delete::<OnlyListedTrusted>(&())];
         Change::from(stored::stamp(&*view, writes, prepared.identity.id(), cluster_runtime::now())?)
             .store(store)?;

@@ -9,6 +9,7 @@
 
 mod assembly;
 mod calls;
+mod claiming;
 mod course;
 mod faults;
 mod ipfs;

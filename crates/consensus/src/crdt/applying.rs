@@ -5,6 +5,7 @@ use super::{
     cleanup::Cleanup,
     reconcile::Unfinished,
     rows::{ElementRow, OpenRemovalRow, WalkRow, decode_height, max_priority, next_walk},
+    sealed_rows,
 };
 use cluster_core::{
     PinKey,
@@ -15,6 +16,7 @@ use cluster_core::{
         mutation::Mutation,
     },
     ports::datastore::{StoreError, Tree},
+    tables::Rows,
 };
 
 impl Backend for CrdtBackend {
@@ -29,6 +31,7 @@ impl Backend for CrdtBackend {
         self.republish = PinHistory::default();
         self.open_removals = !staged.range(Tree::Frontier, OpenRemovalRow::PREFIX, 1)?.is_empty();
         self.pending_rows = counters.get(Counter::Pending);
+        self.may_have_sealed = !staged.range(Tree::Meta, sealed_rows::WAITING, 1)?.is_empty();
         self.reported_waiting = self.pending_rows > 0;
         let view = staged.committed();
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
@@ -63,6 +66,15 @@ impl Backend for CrdtBackend {
 
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError> {
         self.add_pending(mutation, change)
+    }
+
+    fn accept_rows(
+        &mut self,
+        mutation: &mut Mutation<'_>,
+        key: &PinKey,
+        rows: &Rows,
+    ) -> Result<(), StoreError> {
+        self.add_sealed(mutation, key, rows)
     }
 
     fn apply(&mut self, mutation: &mut Mutation<'_>, input: CrdtInput) -> Result<(), StoreError> {
@@ -124,6 +136,7 @@ impl Backend for CrdtBackend {
         self.packed = false;
         self.has_stored_walks = !self.walks.is_empty();
         self.pack(mutation)?;
+        self.may_have_sealed &= self.pending_rows > 0;
         if self.pending_rows > 0 || self.reported_waiting {
             self.reported_waiting = self.pending_rows > 0;
             let held = self.is_held();

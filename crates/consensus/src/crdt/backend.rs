@@ -45,6 +45,8 @@ pub struct CrdtBackend {
     pub(super) reported_waiting: bool,
     /// Number of rows in [`Tree::Pending`].
     pub(super) pending_rows: u64,
+    /// Whether rows of tables may wait with a pending operation. If not, packing does not look for them.
+    pub(super) may_have_sealed: bool,
     pub(super) head_heights: BTreeMap<BlockId, u64>,
     pub(super) walks: BTreeMap<u64, WalkRow>,
     /// Whether any walk was open when the current batch began. Without one, the store has no rows of missing blocks.
@@ -82,6 +84,7 @@ impl CrdtBackend {
             open: BTreeMap::new(),
             reported_waiting: false,
             pending_rows: 0,
+            may_have_sealed: false,
             head_heights: BTreeMap::new(),
             walks: BTreeMap::new(),
             has_stored_walks: false,

@@ -37,7 +37,10 @@ impl Draft {
     }
 
     fn is_empty(&self) -> bool {
-        self.delta.elements.is_empty() && self.delta.tombstones.is_empty() && self.links.is_empty()
+        self.delta.elements.is_empty()
+            && self.delta.tombstones.is_empty()
+            && self.delta.sealed_rows.is_empty()
+            && self.links.is_empty()
     }
 
     fn add(&mut self, key: &PinKey, value: Vec<u8>) {
@@ -119,12 +122,15 @@ impl CrdtBackend {
         key: &PinKey,
         row: &PendingRow,
     ) -> Result<Draft, StoreError> {
+        // Rows go into the same block as their pin.
+        let sealed = self.take_sealed(mutation.staged, key)?;
+        let sealed_size = sealed.iter().map(|rows| rows.len() + ENTRY_OVERHEAD).sum::<usize>();
         match row {
             PendingRow::Add { .. } => {
                 let Some(stored) = mutation.staged.get(Tree::Pins, key.as_bytes())? else { return Ok(draft) };
                 let value = stored_pin::value(&stored).to_vec();
-                draft =
-                    self.make_room(mutation, draft, value.len() + 2 * key.as_bytes().len() + ENTRY_OVERHEAD);
+                let size = value.len() + 2 * key.as_bytes().len() + ENTRY_OVERHEAD;
+                draft = self.make_room(mutation, draft, size + sealed_size);
                 draft.add(key, value);
             }
             PendingRow::Remove { observed, heads, .. } => {
@@ -133,6 +139,7 @@ impl CrdtBackend {
                     mutation.staged.put(Tree::Frontier, OpenRemovalRow::key(key), row.encode());
                     self.open_removals = true;
                 }
+                draft = self.make_room(mutation, draft, observed.len() * removal_size(key) + sealed_size);
                 for block in observed {
                     // Another peer may have removed the element meanwhile; one tombstone is enough.
                     let row = mutation.staged.get(Tree::Elements, &ElementRow::key(key, block))?;
@@ -142,6 +149,8 @@ impl CrdtBackend {
                 }
             }
         }
+        draft.size += sealed_size;
+        draft.delta.sealed_rows.extend(sealed);
         Ok(draft)
     }
 

@@ -49,6 +49,9 @@ impl CrdtBackend {
         key: &PinKey,
         row: Option<PendingRow>,
     ) -> Result<(), StoreError> {
+        if row.is_none() {
+            self.take_sealed(mutation.staged, key)?;
+        }
         let stored = self.pending_rows > 0 && mutation.staged.has(Tree::Pending, key.as_bytes())?;
         match row {
             Some(row) if self.defers() => {

@@ -11,7 +11,10 @@ use std::time::Duration;
 /// Version of both the proposal encoding and the rules for applying a proposal. Members running different releases must
 /// derive the same pinset from the same log, so any rule change needs a new version, and older proposals must still be
 /// applied by the old rules. Version 1 was never released and is not supported.
-const VERSION: u8 = 3;
+const VERSION: u8 = 4;
+
+/// The version of a proposal without rows of tables. 0.3.0 can apply it.
+const WITHOUT_ROWS: u8 = 3;
 
 /// The version of a proposal that is no repair and names no allocations. Older releases can apply it.
 const PLAIN: u8 = 2;
@@ -106,7 +109,10 @@ impl Proposal {
         let Ordered { operation, replication } = &self.ordered;
         let names_peers = matches!(&operation.kind, OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } if !pin.named.is_empty());
         let start = match operation.is_repair || names_peers {
-            true => RowWriter::new(VERSION).byte(operation.is_repair.into()),
+            _ if !operation.rows.is_empty() => {
+                RowWriter::new(VERSION).byte(operation.is_repair.into()).bytes(&operation.rows.encode())
+            }
+            true => RowWriter::new(WITHOUT_ROWS).byte(operation.is_repair.into()),
             false => RowWriter::new(PLAIN),
         };
         let mut row = start
@@ -150,14 +156,15 @@ impl Proposal {
             _ if bytes.len() > MAX_PROPOSAL => return Err(ProposalError::TooLarge { size: bytes.len() }),
             _ => {}
         }
-        let plain = RowReader::new(bytes, PLAIN).map(|row| (false, row));
-        let start = plain
-            .or_else(|| RowReader::new(bytes, VERSION).and_then(|mut row| Some((row.byte()? != 0, row))));
-        start.and_then(read).ok_or(ProposalError::Unreadable)
+        read(bytes).ok_or(ProposalError::Unreadable)
     }
 }
 
-fn read((is_repair, mut row): (bool, RowReader<'_>)) -> Option<Proposal> {
+fn read(bytes: &[u8]) -> Option<Proposal> {
+    let version = *bytes.first().filter(|version| **version >= PLAIN)?;
+    let mut row = RowReader::new(bytes, version)?;
+    let is_repair = version > PLAIN && row.byte()? != 0;
+    let rows = if version > WITHOUT_ROWS { Rows::decode(row.bytes()?)? } else { Rows::default() };
     let nonce = u64::from_be_bytes(row.fixed(8)?.try_into().ok()?);
     let last_term = row.int()?;
     let at = UnixMillis(row.int()?);
@@ -191,7 +198,8 @@ fn read((is_repair, mut row): (bool, RowReader<'_>)) -> Option<Proposal> {
         UNPIN => OperationKind::Unpin(PinKey::from_bytes(row.bytes()?).ok()?),
         _ => return None,
     };
-    let operation = Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, kind };
+    let operation =
+        Operation { precondition, request_id, expires_in, ranked_candidates, is_repair, rows, kind };
     row.is_empty().then_some(Proposal { ordered: Ordered { operation, replication }, at, nonce, last_term })
 }
 

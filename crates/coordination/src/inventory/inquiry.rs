@@ -19,6 +19,8 @@ pub enum Inquiry {
     },
     /// Has all acknowledged changes put into blocks. Answered with whether they are.
     SendAll,
+    /// The same, and waits for the blocks that are being fetched. Then the heads cover all that the peer has merged so far.
+    Settle,
     /// Answered with what the IPFS daemon has of each.
     Held(Vec<Root>),
     /// Answered with the complete surplus copies among these, or among all.

@@ -4,7 +4,7 @@ use super::{Tables, exchanging::Exchanged};
 use cluster_core::{
     PeerId, UnixMillis,
     ports::cluster_api::ApiError,
-    tables::{Change, Retired, stored},
+    tables::{Change, Retired, comparing::Scope, stored},
 };
 use cluster_runtime::now;
 use futures_util::{StreamExt, stream};
@@ -75,7 +75,10 @@ impl Tables {
     }
 
     async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>) -> bool {
-        let exchanges = Vec::from_iter(writers.iter().map(|writer| self.exchange(*writer)));
+        let exchanges =
+            Vec::from_iter(writers.iter().flat_map(|writer| {
+                [Scope::Small, Scope::WithPins].map(|scope| self.exchange(*writer, scope))
+            }));
         let exchanged: Vec<_> = stream::iter(exchanges).buffer_unordered(ASKED_AT_ONCE).collect().await;
         exchanged.iter().all(|exchanged| *exchanged == Some(Exchanged::All))
     }

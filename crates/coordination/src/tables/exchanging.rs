@@ -9,8 +9,8 @@ use cluster_core::{
     PeerId,
     ports::{cluster_api::ApiError, rpc::CallError},
     tables::{
-        Change, Rows,
-        comparing::{Answer, Comparison, Question},
+        Audience, Change, Rows,
+        comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
 };
@@ -63,17 +63,17 @@ impl Tables {
 
     /// Returns those of `peers` whose rows this peer has now, or that have none.
     pub(crate) async fn exchange_with(&self, peers: Vec<PeerId>) -> Vec<PeerId> {
-        let exchanged = join_all(peers.iter().map(|peer| self.exchange(*peer))).await;
+        let exchanged = join_all(peers.iter().map(|peer| self.exchange(*peer, Scope::Small))).await;
         peers.into_iter().zip(exchanged).filter_map(|(peer, exchanged)| exchanged.map(|_| peer)).collect()
     }
 
-    pub(super) async fn exchange(&self, peer: PeerId) -> Option<Exchanged> {
+    pub(super) async fn exchange(&self, peer: PeerId, scope: Scope) -> Option<Exchanged> {
         if self.roster.is_foreign(&peer) {
             return Some(Exchanged::All);
         }
         let limit = if self.roster.is_trusted(&peer) { EXCHANGE_LIMIT } else { ANSWER_LIMIT };
         let exchange = async {
-            match self.take_and_give(peer).await {
+            match self.take_and_give(peer, scope).await {
                 Err(error) if is_unknown(&error) => self.exchange_with_0_3(peer).await,
                 exchanged => exchanged,
             }
@@ -81,9 +81,9 @@ impl Tables {
         timeout(limit, Box::pin(exchange)).await.ok()?.ok()
     }
 
-    async fn take_and_give(&self, peer: PeerId) -> Result<Exchanged, CallError> {
+    async fn take_and_give(&self, peer: PeerId, scope: Scope) -> Result<Exchanged, CallError> {
         let takes_guarded = !self.roster.is_follower;
-        let (mut comparison, mut answer, mut restarts) = (Comparison::new(takes_guarded), None, 0);
+        let (mut comparison, mut answer, mut restarts) = (Comparison::new(scope, takes_guarded), None, 0);
         loop {
             let step = self.pinset.read(move |store| {
                 let question = comparison.step(&*store.snapshot()?, answer)?;
@@ -94,7 +94,7 @@ impl Tables {
             answer = match question {
                 Some(question) => Some(self.ask(peer, &question).await?),
                 None if comparison.is_torn && restarts < RESTARTS => {
-                    (comparison, restarts) = (Comparison::new(takes_guarded), restarts + 1);
+                    (comparison, restarts) = (Comparison::new(scope, takes_guarded), restarts + 1);
                     None
                 }
                 None => break,
@@ -113,7 +113,7 @@ impl Tables {
             }
         }
         let saw_guarded = comparison.saw_guarded();
-        self.take_in(&peer, comparison.found).await.map_err(call_failed)?;
+        let has_all = self.take_in(&peer, comparison.found).await.map_err(call_failed)?;
         let shares_guarded = takes_guarded && self.roster.is_writer(&peer);
         if shares_guarded {
             self.state.gives_guarded.lock().insert(peer, saw_guarded);
@@ -125,7 +125,7 @@ impl Tables {
         if !rows.is_empty() {
             self.ask(peer, &rows.into()).await?;
         }
-        Ok(if shares_guarded && saw_guarded { Exchanged::All } else { Exchanged::Some })
+        Ok(if has_all && shares_guarded && saw_guarded { Exchanged::All } else { Exchanged::Some })
     }
 
     async fn ask(&self, peer: PeerId, question: &Question) -> Result<Answer, CallError> {
@@ -190,6 +190,9 @@ impl Tables {
         let is_trusted = self.roster.is_trusted(peer);
         if self.roster.is_follower {
             change.rows = change.rows.open();
+        }
+        if is_trusted && change.rows.has_any_for(Audience::WithPins) {
+            self.get_pins_of(*peer).await?;
         }
         if is_trusted && !change.is_empty() {
             self.consensus.change_tables(change).await?;

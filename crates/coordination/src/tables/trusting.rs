@@ -4,9 +4,9 @@ use super::Tables;
 use cluster_core::{
     PeerId,
     ports::cluster_api::ApiError,
-    tables::{Drains, Follows, Retired, Rows, Trusted, Voucher, Write, stored},
+    tables::{Drains, Follows, Retired, Rows, Trusted, Voucher, Write},
 };
-use cluster_runtime::{blocking, now};
+use cluster_runtime::blocking;
 
 impl Tables {
     /// Returns the write that makes `peer` trusted, in a way that it can prove.
@@ -36,10 +36,7 @@ impl Tables {
         self.roster.check_may_write()?;
         // Afterwards nobody talks to it. If it knows, it acknowledges no more changes, and tells peers that were away.
         if !self.roster.is_raft && self.roster.is_rust_peer(&peer) {
-            let (writes, local, now) = (vec![Write::set::<Retired>(&peer, true)], self.roster.local, now());
-            let rows =
-                self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?));
-            self.tell(peer, rows.await?).await;
+            self.tell(peer, self.stamp(vec![Write::set::<Retired>(&peer, true)]).await?).await;
         }
         let retire = |known: &Rows| {
             let mut writes = vec![Write::set::<Retired>(&peer, true)];

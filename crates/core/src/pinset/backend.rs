@@ -1,7 +1,7 @@
 //! Hooks through which a consensus backend adds its own logic and rows to the pinset writer.
 
 use super::{counters::Counters, mutation::Mutation, staged::Staged};
-use crate::{PinKey, ports::datastore::StoreError};
+use crate::{PinKey, ports::datastore::StoreError, tables::Rows};
 
 /// A validated change to one pin, which the pinset writer passes to the consensus backend.
 #[derive(Debug, Clone, Copy)]
@@ -53,6 +53,14 @@ pub trait Backend: Send {
     /// # Errors
     /// When the store fails.
     fn accept(&mut self, mutation: &mut Mutation<'_>, change: Accepted<'_>) -> Result<(), StoreError>;
+
+    /// Records the rows of tables that belong to the change of `key` that was just accepted.
+    ///
+    /// # Errors
+    /// When the store fails.
+    fn accept_rows(&mut self, _: &mut Mutation<'_>, _key: &PinKey, _: &Rows) -> Result<(), StoreError> {
+        Ok(())
+    }
 
     /// Applies a message from the backend's worker, staging any resulting pin changes through `mutation`.
     ///

@@ -7,7 +7,11 @@ pub use raft_health::{RaftHealth, RaftMember, RaftRole, RaftState};
 pub use strong::{BarrierError, MembershipError};
 
 use super::{BoxFuture, History, history::Progress};
-use crate::{ErrorKind, Pin, PinKey, ports::datastore::StoreError, tables::Change};
+use crate::{
+    ErrorKind, Pin, PinKey,
+    ports::datastore::StoreError,
+    tables::{Change, Rows},
+};
 use cid::Cid;
 use libp2p_identity::PeerId;
 use std::{future::ready, time::Duration};
@@ -97,6 +101,8 @@ pub struct Operation {
     /// Whether a peer changes the pin's allocations by itself. Such a change keeps the pin's timestamp, and yields to
     /// what a user does to the pin on another peer meanwhile.
     pub is_repair: bool,
+    /// Rows of tables that are written if the operation is applied, in the same change.
+    pub rows: Rows,
 }
 
 impl Operation {
@@ -109,6 +115,7 @@ impl Operation {
             expires_in: None,
             ranked_candidates: Vec::new(),
             is_repair: false,
+            rows: Rows::default(),
         }
     }
 }

@@ -63,8 +63,24 @@ impl From<Rows> for Question {
     }
 }
 
-fn audiences(with_guarded: bool) -> &'static [Audience] {
-    if with_guarded { &[Audience::Open, Audience::Guarded] } else { &[Audience::Open] }
+/// What one comparison is about. Rows that wait for pins have their own, so that they never hold up trust or a revocation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// The open and the guarded tables.
+    Small,
+    /// The tables whose rows are written together with pins.
+    WithPins,
+}
+
+impl Scope {
+    fn audiences(self, with_guarded: bool) -> &'static [Audience] {
+        match (self, with_guarded) {
+            (Self::Small, false) => &[Audience::Open],
+            (Self::Small, true) => &[Audience::Open, Audience::Guarded],
+            (Self::WithPins, false) => &[],
+            (Self::WithPins, true) => &[Audience::WithPins],
+        }
+    }
 }
 
 impl Question {
@@ -73,7 +89,8 @@ impl Question {
     /// # Errors
     /// When the store fails.
     pub fn answer(&self, view: &dyn Snapshot, gives_guarded: bool) -> Result<Answer, StoreError> {
-        let given = audiences(gives_guarded);
+        let is_with_pins = self.buckets.iter().any(|(bucket, _)| bucket[0] == Audience::WithPins as u8);
+        let given = if is_with_pins { Scope::WithPins } else { Scope::Small }.audiences(gives_guarded);
         let mut source =
             Source { gives_guarded, digest: RangeDigest::default(), floors: stored::floors(view)? };
         source.floors.retain(|table, _| Spec::of(table).is_some_and(|spec| given.contains(&spec.audience)));
@@ -159,6 +176,7 @@ impl Answer {
 /// One comparison, on the peer that asks.
 #[derive(Debug)]
 pub struct Comparison {
+    scope: Scope,
     takes_guarded: bool,
     /// The buckets still to be compared. The last question has named the first ones.
     waiting: VecDeque<Vec<u8>>,
@@ -178,10 +196,11 @@ pub struct Comparison {
 
 impl Comparison {
     /// Begins a comparison.
-    pub fn new(takes_guarded: bool) -> Self {
+    pub fn new(scope: Scope, takes_guarded: bool) -> Self {
         Self {
+            scope,
             takes_guarded,
-            waiting: audiences(takes_guarded).iter().map(|audience| vec![*audience as u8]).collect(),
+            waiting: scope.audiences(takes_guarded).iter().map(|audience| vec![*audience as u8]).collect(),
             source: None,
             is_torn: false,
             has_steady_floors: true,
@@ -216,7 +235,7 @@ impl Comparison {
         }
         // Only now do we have all rows below its floors.
         if let Some(source) = self.source.as_ref().filter(|_| self.has_steady_floors) {
-            let (mut ours, taken) = (stored::floors(view)?, audiences(self.takes_guarded));
+            let (mut ours, taken) = (stored::floors(view)?, self.scope.audiences(self.takes_guarded));
             self.found.floors = source.floors.clone();
             self.found.floors.retain(|table, floor| {
                 Spec::of(table).is_some_and(|spec| taken.contains(&spec.audience))

@@ -1,8 +1,7 @@
 //! The tables of a cluster.
 
-use super::{Audience, Row, Spec, Table, Tombstones, Version, Voucher};
+use super::{Audience, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
 use crate::{PeerId, UnixMillis, access::Grant};
-use crdts::CvRDT;
 
 macro_rules! tables {
     ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path;)*) => {
@@ -50,14 +49,20 @@ tables! {
     Tokens "token/": String => Grant, Guarded, Dropped, later_wins;
     /// When each invitation ends, by the hash of its pass.
     Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins;
+    /// The keys with which each peer seals rows into its blocks.
+    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins;
+    /// Who wants a pin kept: its CID, a slash, and the owner.
+    Claims "claim/": String => (), WithPins, Dropped, later_wins;
 }
 
 /// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.
 pub const KNOWN_TO_0_3: usize = 10;
 
-/// The version with the greater time and author wins.
+/// The version with the greater time and author wins. The value decides between two writes of a peer that ran at once.
 fn later_wins(ours: &mut Version, theirs: Version) {
-    ours.merge(theirs);
+    if (theirs.marker, &theirs.val) > (ours.marker, &ours.val) {
+        *ours = theirs;
+    }
 }
 
 impl Row for UnixMillis {

@@ -128,6 +128,11 @@ impl Rows {
         self
     }
 
+    /// Returns whether a row is for `audience`.
+    pub fn has_any_for(&self, audience: Audience) -> bool {
+        self.0.keys().any(|name| Spec::of(name).is_some_and(|spec| spec.audience == audience))
+    }
+
     /// Leaves out the tables that 0.3.0 does not know.
     #[must_use]
     pub fn known_to_0_3(mut self) -> Self {
@@ -157,7 +162,7 @@ impl Rows {
     }
 }
 
-fn live<T: Table>(version: &Version) -> Option<T::Row> {
+pub(super) fn live<T: Table>(version: &Version) -> Option<T::Row> {
     (!version.val.is_empty()).then(|| T::Row::decode(&version.val))?
 }
 

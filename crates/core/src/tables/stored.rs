@@ -2,9 +2,9 @@
 //! what follows from them: the rows by bucket, the digests of the buckets, and the tombstones by time.
 
 use super::{
-    Audience, Floor, Floors, Rows, Spec, Tombstones, Version, Write,
+    ALL, Audience, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
     floor::{dropping, is_covered},
-    rows::{VERSION, read_version, write_version},
+    rows::{VERSION, live, name_of, read_version, write_version},
 };
 use crate::{
     PeerId, UnixMillis,
@@ -155,6 +155,14 @@ pub(super) fn staged_version(staged: &Staged, name: &str) -> Result<Option<Versi
     Ok(staged.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
 }
 
+/// Reads the row under `key`.
+///
+/// # Errors
+/// When the store fails.
+pub fn staged_row<T: Table>(staged: &Staged, key: &T::Key) -> Result<Option<T::Row>, StoreError> {
+    Ok(staged_version(staged, &name_of::<T>(key))?.as_ref().and_then(live::<T>))
+}
+
 pub(super) fn version(view: &dyn Snapshot, name: &str) -> Result<Option<Version>, StoreError> {
     Ok(view.get(Tree::Tables, name.as_bytes())?.and_then(|row| decode(&row)))
 }
@@ -247,9 +255,23 @@ pub fn stamp(
 /// # Errors
 /// When the store fails.
 pub fn all_rows(view: &dyn Snapshot) -> Result<Rows, StoreError> {
-    let (mut cursor, mut rows) = (Cursor::all(Tree::Tables), Rows::default());
-    while !cursor.is_done() {
-        rows.0.extend(cursor.next_page_of(view, MAX_PAGE)?.iter().filter_map(decode_row));
+    rows_of(view, ALL.iter())
+}
+
+/// Reads the rows of the tables that a peer keeps in memory.
+///
+/// # Errors
+/// When the store fails.
+pub fn small_tables(view: &dyn Snapshot) -> Result<Rows, StoreError> {
+    rows_of(view, ALL.iter().filter(|spec| spec.audience != Audience::WithPins))
+}
+
+fn rows_of(view: &dyn Snapshot, tables: impl Iterator<Item = &'static Spec>) -> Result<Rows, StoreError> {
+    let mut rows = Rows::default();
+    for mut cursor in tables.map(|spec| Cursor::prefix(Tree::Tables, spec.prefix.as_bytes())) {
+        while !cursor.is_done() {
+            rows.0.extend(cursor.next_page_of(view, MAX_PAGE)?.iter().filter_map(decode_row));
+        }
     }
     Ok(rows)
 }

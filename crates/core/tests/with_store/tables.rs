@@ -6,7 +6,7 @@ use cluster_core::{
     ports::datastore::{Batch, Datastore, Durability, Tree},
     tables::{
         Change, Drains, Invitations, Rows, Write,
-        comparing::{Answer, Comparison, Question},
+        comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
 };
@@ -64,7 +64,7 @@ impl Peer {
 
     /// Returns how many bytes the other peer has answered with.
     fn exchange_as(&self, other: &Self, is_guarded: bool) -> usize {
-        let (mut comparison, mut answer, mut bytes) = (Comparison::new(true), None, 0);
+        let (mut comparison, mut answer, mut bytes) = (Comparison::new(Scope::Small, true), None, 0);
         while let Some(question) = comparison.step(&*self.store.snapshot().unwrap(), answer).unwrap() {
             let question = Question::decode(&question.encode()).unwrap();
             let sent = question.answer(&*other.store.snapshot().unwrap(), is_guarded).unwrap().encode();

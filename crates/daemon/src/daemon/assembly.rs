@@ -109,7 +109,7 @@ impl Assembly {
 
         let opened = OpenedState::open(prepared, bootstrap.beside_go)?;
         // Before the first connection, so that a follower is not trusted even for a moment.
-        let rows = opened.store.snapshot().and_then(|view| stored::all_rows(&*view));
+        let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
         trust.follow(&rows.map_err(cluster_state::StateError::from)?);
         let trusted: Trusted = Arc::new({
             let trust = trust.clone();

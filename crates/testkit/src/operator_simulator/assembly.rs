@@ -200,7 +200,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         (state.folder.forgotten.clone(), state.joins)
     };
     let trust = Arc::new(TrustSet::new(machine.id, machine.trust.clone(), forgotten, Box::new(link.clone())));
-    trust.follow(&stored::all_rows(&*store.snapshot()?)?);
+    trust.follow(&stored::small_tables(&*store.snapshot()?)?);
     link.refused.lock().extend(trust.forgotten());
     let (board, informers, (signals, tracked)) = (MetricsBoard::new(machine.id), Informers::new(0), feed());
     let Agreement { consensus, members, tracker, inbox, batches, ready, start } =
@@ -278,13 +278,20 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     spawn(peer.contact.clone().watch());
     if !machine.is_follower {
         spawn(
-            Expiry { store, consensus, network: ports, contact, local: machine.id, interval: 10 * SECOND }
-                .run(),
+            Expiry {
+                store,
+                consensus: consensus.clone(),
+                network: ports,
+                contact,
+                local: machine.id,
+                interval: 10 * SECOND,
+            }
+            .run(),
         );
         spawn(peer.repairs.clone().plan());
     }
     machine.state.lock().running =
-        Some(Arc::new(Running { host, peer: peer.clone(), link, trust, board, informers, inbox }));
+        Some(Arc::new(Running { host, peer: peer.clone(), consensus, link, trust, board, informers, inbox }));
     if let Some(through) = joins {
         while peer.membership.join(format!("/p2p/{through}").parse::<Multiaddr>()?).await.is_err() {
             sleep(2 * SECOND).await;

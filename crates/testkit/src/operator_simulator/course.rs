@@ -1,7 +1,7 @@
 //! The course of one run: a cluster is set up, the acts follow each other at random, and then all comes to rest.
 
 use super::{
-    faults,
+    claiming, faults,
     machine::new_store,
     meetings,
     model::{Machine, Stage, Tally, World},
@@ -76,7 +76,10 @@ const COPIES: [Copying; 3] = [recovery::back_up, recovery::take_snapshot, recove
 pub(super) async fn play(seed: u64, trace: Trace) -> Result<Tally> {
     let world = World::new(seed, trace);
     world.say(format_args!("{:?}", world.setup));
-    let played = Box::pin(run(&world)).await;
+    let mut played = Box::pin(run(&world)).await;
+    if played.is_ok() && seed.is_multiple_of(3) {
+        played = Box::pin(claiming::run(&world, come_to_rest(&world))).await;
+    }
     // The machines and the world hold each other.
     std::mem::take(&mut *world.machines.lock()).iter().for_each(|machine| machine.stop());
     let failure = world.failure.lock().take();

@@ -7,7 +7,7 @@ use cluster_consensus::CrdtInbox;
 use cluster_coordination::{Informers, MetricsBoard, Peer};
 use cluster_core::{
     Cid, Keypair, PeerId,
-    ports::kept_blocks::KeptStream,
+    ports::{Consensus, kept_blocks::KeptStream},
     trust::{Trust, TrustSet},
 };
 use cluster_datastore::MemoryStore;
@@ -131,6 +131,7 @@ pub(super) struct Content {
 pub(super) struct Running {
     pub(super) host: Host,
     pub(super) peer: Arc<Peer>,
+    pub(super) consensus: Arc<dyn Consensus>,
     pub(super) link: Link,
     pub(super) trust: Arc<TrustSet>,
     pub(super) board: MetricsBoard,

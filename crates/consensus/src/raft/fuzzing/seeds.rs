@@ -62,12 +62,11 @@ fn applied() -> AppliedRow {
 
 fn proposal(kind: OperationKind, precondition: Precondition, candidates: &[u8]) -> Vec<u8> {
     let operation = Operation {
-        kind,
         precondition,
         request_id: RequestId::new("request"),
         expires_in: Some(Duration::from_millis(1500)),
         ranked_candidates: candidates.iter().map(|number| peer(*number)).collect(),
-        is_repair: false,
+        ..Operation::new(kind)
     };
     let ordered = Ordered { operation, replication: ReplicationFactors { min: 1, max: 2 } };
     Proposal { ordered, at: UnixMillis(1_700_000_000_000), nonce: 77, last_term: 3 }.encode().unwrap()

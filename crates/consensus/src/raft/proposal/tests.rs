@@ -60,6 +60,11 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
             .then(|| Duration::new(random.random(), random.random_range(0..1_000_000_000))),
         ranked_candidates: peers(random, 5),
         is_repair: random.random(),
+        rows: (peers(random, 2).into_iter())
+            .map(|peer| {
+                (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })
+            })
+            .collect(),
     };
     let replication = ReplicationFactors { min: random.random(), max: random.random() };
     Proposal {

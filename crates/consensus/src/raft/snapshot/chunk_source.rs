@@ -66,7 +66,7 @@ impl ChunkSource {
         let mut bytes = 0;
         let is_requests = place.section == Section::Requests;
         if self.is_for_0_3 && is_requests && place.after.is_empty() {
-            let facts = stored::all_rows(&*self.view)?.known_to_0_3();
+            let facts = stored::small_tables(&*self.view)?.known_to_0_3();
             rows.push((stored::FACTS_OF_0_3.to_vec(), facts.encode()));
         }
         let mut upto = visit(&*self.view, &place, None, |key, row| {

@@ -16,6 +16,7 @@ use crate::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::StoreError,
     },
+    tables::Change,
 };
 
 impl<B: Backend> Writer<B> {
@@ -24,7 +25,7 @@ impl<B: Backend> Writer<B> {
     /// 1. If its request ID was used before, the first outcome is returned and nothing changes.
     /// 2. [`plan`] applies the rules of the pinset: it rejects the operation, or says which pin results.
     /// 3. The backend records the change. The Merkle-CRDT, for instance, keeps it for the next delta.
-    /// 4. The pin's row is staged, along with its indexes and other derived rows.
+    /// 4. The pin's row is staged, along with its indexes and other derived rows, and the operation's rows of tables.
     /// 5. The outcome is stored under the request ID.
     pub(super) fn submit(
         &mut self,
@@ -87,6 +88,10 @@ impl<B: Backend> Writer<B> {
                 (before.pin, value)
             }
         };
+        if !operation.rows.is_empty() {
+            Change::from(operation.rows.clone()).stage(mutation.staged)?;
+            backend.accept_rows(&mut mutation, &key, &operation.rows)?;
+        }
         let answer = applied(pin, &value, applied_on, false);
         if let (Some(id), Some(hash)) = (&operation.request_id, hash) {
             self.remember(id, RequestRow { hash, key, value }, now);
