@@ -38,6 +38,7 @@ const MAP: &[(&str, &[&str])] = &[
             "core",
         ],
     ),
+    ("logging", &["config", "api-types", "runtime", "core"]),
     ("coordination", &["content", "names", "unixfs", "runtime", "core"]),
     ("api", &["names", "api-types", "unixfs", "runtime", "core"]),
     (
@@ -59,6 +60,7 @@ const MAP: &[(&str, &[&str])] = &[
             "names",
             "content",
             "config",
+            "logging",
             "state",
         ],
     ),

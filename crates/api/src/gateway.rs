@@ -44,6 +44,7 @@ use axum::{
     handler::Handler,
     middleware::{Next, from_fn},
 };
+use cluster_core::ports::BoxFuture;
 use cluster_core::ports::{ContentBlocks, ContentSource};
 use cluster_names::{Denylist, NameError, PublicRouting, Resolver};
 use error::GatewayError;
@@ -92,15 +93,21 @@ impl HttpServer {
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
-    pub async fn bind_gateway(config: ServerConfig, parts: GatewayParts) -> Result<Self, BindError> {
-        let limit = from_fn(async |request: Request, next: Next| match *request.method() {
-            // Its body is read once the request has a turn.
-            Method::PUT => next.run(request).await,
-            _ => {
-                request_body::limit(State((BodyUse::Ignored, error::plain as ErrorForm)), request, next).await
-            }
-        });
-        Self::bind(ApiName::Gateway, respond.layer(limit).with_state(Gateway::new(parts)), config).await
+    pub fn bind_gateway(
+        config: ServerConfig,
+        parts: GatewayParts,
+    ) -> BoxFuture<'static, Result<Self, BindError>> {
+        Box::pin(async move {
+            let limit = from_fn(async |request: Request, next: Next| match *request.method() {
+                // Its body is read once the request has a turn.
+                Method::PUT => next.run(request).await,
+                _ => {
+                    request_body::limit(State((BodyUse::Ignored, error::plain as ErrorForm)), request, next)
+                        .await
+                }
+            });
+            Self::bind(ApiName::Gateway, respond.layer(limit).with_state(Gateway::new(parts)), config).await
+        })
     }
 
     /// Binds the ports on which this server, which must be the gateway, is served to strangers without a proxy.

@@ -22,6 +22,7 @@ use crate::server::{
     HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
     routes::router,
 };
+use cluster_core::ports::BoxFuture;
 use cluster_core::ports::ClusterApi;
 use newer::NewerPins;
 use service::Service;
@@ -32,9 +33,14 @@ impl HttpServer {
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
-    pub async fn bind_pinning(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
-        let admission = Admission::new(&config, ApiName::Pinning, error::answer, Some(cluster.clone()));
-        let service = Arc::new(Service { cluster, newer: NewerPins::default() });
-        Self::bind(ApiName::Pinning, router(routes::table(), service, admission), config).await
+    pub fn bind_pinning(
+        config: ServerConfig,
+        cluster: Arc<dyn ClusterApi>,
+    ) -> BoxFuture<'static, Result<Self, BindError>> {
+        Box::pin(async move {
+            let admission = Admission::new(&config, ApiName::Pinning, error::answer, Some(cluster.clone()));
+            let service = Arc::new(Service { cluster, newer: NewerPins::default() });
+            Self::bind(ApiName::Pinning, router(routes::table(), service, admission), config).await
+        })
     }
 }

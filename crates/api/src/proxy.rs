@@ -53,7 +53,11 @@ use axum::{
     middleware::from_fn_with_state,
 };
 use call::Call;
-use cluster_core::{Multiaddr, PeerId, access::Scopes, ports::ClusterApi};
+use cluster_core::{
+    Multiaddr, PeerId,
+    access::Scopes,
+    ports::{BoxFuture, ClusterApi},
+};
 use copied_headers::CopiedHeaders;
 use error::ProxyError;
 use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
@@ -122,30 +126,36 @@ impl HttpServer {
     ///
     /// # Errors
     /// When an address is not valid or in use, or the access log cannot be used.
-    pub async fn bind_proxy(
+    pub fn bind_proxy(
         config: ProxyConfig,
         cluster: Arc<dyn ClusterApi>,
-    ) -> Result<Self, StartProxyError> {
-        let credentials = config.server.credentials.clone();
-        let mut daemon = config.node.map(|node| IpfsDaemon::new(&node, config.node_https)).transpose()?;
-        if credentials.is_some() {
-            daemon = daemon.map(|daemon| daemon.with_authorization(config.node_authorization));
-        }
-        let daemon = daemon.map_or(Upstream::Embedded, |daemon| Upstream::Daemon(daemon.into()));
-        let copied =
-            CopiedHeaders::new(config.copied_headers_path, &config.copied_headers, config.copied_headers_ttl);
-        let logins = Logins { credentials, cluster: Some(cluster.clone()) };
-        let service = Service {
-            cluster,
-            daemon,
-            peer: config.peer,
-            uploads: Uploads::default(),
-            import_settings: KnownSettings::default(),
-        };
-        let web_pages = WebPages::new(&config.server);
-        let proxy = Arc::new(Proxy { service: Arc::new(service), logins, web_pages, copied });
-        let limit = from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
-        Ok(Self::bind(ApiName::Proxy, respond.layer(limit).with_state(proxy), config.server).await?)
+    ) -> BoxFuture<'static, Result<Self, StartProxyError>> {
+        Box::pin(async move {
+            let credentials = config.server.credentials.clone();
+            let mut daemon = config.node.map(|node| IpfsDaemon::new(&node, config.node_https)).transpose()?;
+            if credentials.is_some() {
+                daemon = daemon.map(|daemon| daemon.with_authorization(config.node_authorization));
+            }
+            let daemon = daemon.map_or(Upstream::Embedded, |daemon| Upstream::Daemon(daemon.into()));
+            let copied = CopiedHeaders::new(
+                config.copied_headers_path,
+                &config.copied_headers,
+                config.copied_headers_ttl,
+            );
+            let logins = Logins { credentials, cluster: Some(cluster.clone()) };
+            let service = Service {
+                cluster,
+                daemon,
+                peer: config.peer,
+                uploads: Uploads::default(),
+                import_settings: KnownSettings::default(),
+            };
+            let web_pages = WebPages::new(&config.server);
+            let proxy = Arc::new(Proxy { service: Arc::new(service), logins, web_pages, copied });
+            let limit =
+                from_fn_with_state((BodyUse::Streamed, error::answer as ErrorForm), request_body::limit);
+            Ok(Self::bind(ApiName::Proxy, respond.layer(limit).with_state(proxy), config.server).await?)
+        })
     }
 }
 

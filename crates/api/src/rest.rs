@@ -30,6 +30,7 @@ use crate::server::{
     HttpServer, admission::Admission, api_name::ApiName, bind_error::BindError, config::ServerConfig,
     routes::router,
 };
+use cluster_core::ports::BoxFuture;
 use cluster_core::ports::ClusterApi;
 use std::sync::Arc;
 
@@ -38,8 +39,13 @@ impl HttpServer {
     ///
     /// # Errors
     /// When an address is not valid or in use, or the files for HTTPS or the access log cannot be used.
-    pub async fn bind_rest(config: ServerConfig, cluster: Arc<dyn ClusterApi>) -> Result<Self, BindError> {
-        let admission = Admission::new(&config, ApiName::Rest, errors::answer, Some(cluster.clone()));
-        Self::bind(ApiName::Rest, router(routes::table(), cluster, admission), config).await
+    pub fn bind_rest(
+        config: ServerConfig,
+        cluster: Arc<dyn ClusterApi>,
+    ) -> BoxFuture<'static, Result<Self, BindError>> {
+        Box::pin(async move {
+            let admission = Admission::new(&config, ApiName::Rest, errors::answer, Some(cluster.clone()));
+            Self::bind(ApiName::Rest, router(routes::table(), cluster, admission), config).await
+        })
     }
 }

@@ -170,11 +170,20 @@ impl HttpServer {
     /// # Cancel safety
     /// Dropping the future closes the listeners and all connections.
     pub async fn serve(self, stop: impl Future<Output = ()>) {
+        let stopping = CancellationToken::new();
+        let (mut serving, _renewing) = self.start(&stopping);
+        stop.await;
+        stopping.cancel();
+        while serving.join_next().await.is_some() {}
+    }
+
+    /// Starts a task for each listener, and one that reloads the certificate.
+    fn start(self, stopping: &CancellationToken) -> (JoinSet<()>, Option<impl Send + use<>>) {
         let Self {
             name, api, read_header_timeout, max_header_bytes, limits, log, listeners, metrics, ..
         } = self;
         let body_timeout = BodyTimeout::new(limits.read_timeout);
-        let _renewing = self.tls_files.map(|files| AbortOnDropHandle::new(tokio::spawn(files.renew())));
+        let renewing = self.tls_files.map(|files| AbortOnDropHandle::new(tokio::spawn(files.renew())));
         let connections = Arc::new(Connections {
             responder: Arc::new(Responder { name, api, log, metrics, body_timeout }),
             tls: self.tls.map(Into::into),
@@ -184,12 +193,10 @@ impl HttpServer {
             read_header_timeout,
             max_header_bytes,
         });
-        let (stopping, mut serving) = (CancellationToken::new(), JoinSet::new());
+        let mut serving = JoinSet::new();
         for listener in listeners {
             serving.spawn(connections.clone().serve(listener, stopping.clone()));
         }
-        stop.await;
-        stopping.cancel();
-        while serving.join_next().await.is_some() {}
+        (serving, renewing)
     }
 }

@@ -10,7 +10,7 @@ use cluster_core::{
         read::{self, TrackedCursor},
     },
     ports::{
-        Consensus, ContentBlocks, Datastore, Network,
+        BoxFuture, Consensus, ContentBlocks, Datastore, Network,
         datastore::{MAX_PAGE, StoreError},
         ipfs_connector::IpfsError,
     },
@@ -75,9 +75,9 @@ enum NotReady {
 
 impl NodePins {
     /// Returns the job, which ends once the node knows its pins. It waits for the pinset only if the index was built again.
-    pub fn job(self) -> impl Future<Output = ()> {
+    pub fn job(self) -> BoxFuture<'static, ()> {
         let deferral = self.node.defer_collections();
-        self.adopt(Some(deferral))
+        Box::pin(self.adopt(Some(deferral)))
     }
 
     async fn adopt(self, mut deferral: Option<impl Send>) {

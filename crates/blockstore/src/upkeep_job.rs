@@ -3,7 +3,7 @@
 use crate::node_pins::NodePins;
 use cluster_core::{
     Cid, PinKey,
-    ports::{ClusterApi, cluster_api::Scope},
+    ports::{BoxFuture, ClusterApi, cluster_api::Scope},
 };
 use cluster_runtime::{pause_after, round};
 use std::{
@@ -20,13 +20,15 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 /// Runs the job that lets the node verify and count its blocks, and has the tracker fetch the pins that lost a block.
-pub async fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) {
-    // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
-    let mut broken = BTreeSet::new();
-    loop {
-        let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
-        tokio::time::sleep(pause).await;
-    }
+pub fn run(pins: NodePins, peer: Arc<dyn ClusterApi>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        // Pins that lost a block, and of which it is not known yet whether the pinset wants them.
+        let mut broken = BTreeSet::new();
+        loop {
+            let pause = round(upkeep(&pins, &*peer, &mut broken)).await;
+            tokio::time::sleep(pause).await;
+        }
+    })
 }
 
 /// Does one round, and returns the pause after it.

@@ -17,6 +17,7 @@ pub mod raft;
 mod raft_consensus;
 mod raft_ports;
 mod stored_blocks;
+mod writer_thread;
 
 pub use crdt_consensus::CrdtConsensus;
 pub use crdt_history::CrdtHistory;
@@ -24,3 +25,4 @@ pub use crdt_inbox::{CrdtInbox, CrdtMessages};
 pub use crdt_worker::{CrdtParts, CrdtWorker};
 pub use raft_consensus::RaftConsensus;
 pub use stored_blocks::StoredBlocks;
+pub use writer_thread::{WriterThread, start_crdt_writer, start_raft_writer};

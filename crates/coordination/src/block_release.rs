@@ -5,7 +5,7 @@ use crate::pages::read_store;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, UnixMillis,
     pinset::{TrackedState, read},
-    ports::{Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
+    ports::{BoxFuture, Datastore, IpfsConnector, cluster_api::ApiError, kept_blocks::KeptStream},
 };
 use cluster_runtime::{now, pause_after, round};
 use cluster_unixfs::cid_format::{lengthen, shorten};
@@ -33,17 +33,19 @@ pub struct BlockRelease {
 
 impl BlockRelease {
     /// Runs the job.
-    pub async fn run(self) {
-        loop {
-            let began = Instant::now();
-            if let Err(error) = round(self.release()).await {
-                tracing::debug!(
-                    target: "adder", %error,
-                    "cannot remove the garbage-collection protection from blocks of earlier uploads; trying again later"
-                );
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                let began = Instant::now();
+                if let Err(error) = round(self.release()).await {
+                    tracing::debug!(
+                        target: "adder", %error,
+                        "cannot remove the garbage-collection protection from blocks of earlier uploads; trying again later"
+                    );
+                }
+                tokio::time::sleep(pause_after(began, SCAN_EVERY)).await;
             }
-            tokio::time::sleep(pause_after(began, SCAN_EVERY)).await;
-        }
+        })
     }
 
     /// Releases the blocks that need no protection any more.

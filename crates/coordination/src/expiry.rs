@@ -9,7 +9,7 @@ use cluster_core::{
     PeerId, PinKey, UnixMillis,
     pinset::read,
     ports::{
-        Consensus, Datastore, Network,
+        BoxFuture, Consensus, Datastore, Network,
         cluster_api::ApiError,
         consensus::{Operation, OperationKind, Precondition, Rejection, SubmitError},
         datastore::{Cursor, Tree},
@@ -53,18 +53,20 @@ pub struct Expiry {
 
 impl Expiry {
     /// Runs the job.
-    pub async fn run(self) {
-        let mut waits_since = None;
-        loop {
-            let began = Instant::now();
-            let removed = round(self.remove_expired(&mut waits_since)).await;
-            let mut pause = pause_after(began, SCAN_EVERY);
-            if let Err(error) = removed {
-                tracing::warn!(target: "cluster", %error, "cannot unpin expired pins; trying again later");
-                pause = pause.max(EXTRA_DELAY);
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut waits_since = None;
+            loop {
+                let began = Instant::now();
+                let removed = round(self.remove_expired(&mut waits_since)).await;
+                let mut pause = pause_after(began, SCAN_EVERY);
+                if let Err(error) = removed {
+                    tracing::warn!(target: "cluster", %error, "cannot unpin expired pins; trying again later");
+                    pause = pause.max(EXTRA_DELAY);
+                }
+                tokio::time::sleep(pause).await;
             }
-            tokio::time::sleep(pause).await;
-        }
+        })
     }
 
     /// `waits_since` is when expired pins were first found that have waited for other peers ever since.

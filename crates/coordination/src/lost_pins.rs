@@ -6,7 +6,7 @@ use cluster_core::{
     PinKey,
     pinset::{TrackedState, TrackerInput, TrackerOutcome, read},
     ports::{
-        Datastore, IpfsConnector,
+        BoxFuture, Datastore, IpfsConnector,
         cluster_api::ApiError,
         datastore::{Cursor, Tree},
         ipfs_connector::{IpfsPin, IpfsPinStatus},
@@ -59,11 +59,13 @@ impl LostPins {
     }
 
     /// Runs the job.
-    pub async fn run(mut self) {
-        loop {
-            round(self.compare_if_due()).await;
-            tokio::time::sleep(CHECK_EVERY).await;
-        }
+    pub fn run(mut self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                round(self.compare_if_due()).await;
+                tokio::time::sleep(CHECK_EVERY).await;
+            }
+        })
     }
 
     async fn compare_if_due(&mut self) {

@@ -5,7 +5,7 @@ use crate::pages::read_store;
 use cluster_core::{
     Cid, PinDepth,
     pinset::{TrackedState, TrackerInput, read::TrackedCursor},
-    ports::{Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
+    ports::{BoxFuture, Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
 };
 use cluster_runtime::{TrackerPort, pause_after, round};
 use cluster_unixfs::cid_format::lengthen;
@@ -37,15 +37,18 @@ pub struct Measuring {
 
 impl Measuring {
     /// Runs the job.
-    pub async fn run(self: Arc<Self>) {
-        loop {
-            self.wanted.notified().await;
-            let began = Instant::now();
-            if let Err(error) = round(self.measure_all()).await {
-                tracing::debug!(target: "pintracker", %error, "cannot measure the pins");
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                self.wanted.notified().await;
+                let began = Instant::now();
+                if let Err(error) = round(self.measure_all()).await {
+                    tracing::debug!(target: "pintracker", %error, "cannot measure the pins");
+                }
+                tokio::time::sleep(pause_after(began, Duration::from_secs(1)).min(Duration::from_mins(10)))
+                    .await;
             }
-            tokio::time::sleep(pause_after(began, Duration::from_secs(1)).min(Duration::from_mins(10))).await;
-        }
+        })
     }
 
     async fn measure_all(&self) -> Result<(), ApiError> {

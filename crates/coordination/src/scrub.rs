@@ -9,7 +9,7 @@ use cluster_core::{
         counters::{Counter, Counters},
         read::TrackedCursor,
     },
-    ports::{Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
+    ports::{BoxFuture, Datastore, IpfsConnector, cluster_api::ApiError, ipfs_connector::IpfsError},
 };
 use cluster_runtime::{TrackerPort, now, round};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -37,16 +37,18 @@ pub struct Scrub {
 
 impl Scrub {
     /// Runs the job.
-    pub async fn run(self) {
-        let mut pause = FIRST_LOOK.min(self.interval / LOOKS);
-        loop {
-            tokio::time::sleep(pause.max(Duration::from_millis(200))).await;
-            pause = self.interval / LOOKS;
-            if let Err(error) = self.scrub_due().await {
-                tracing::debug!(target: "pintracker", %error, "cannot verify the copies; trying again later");
-                pause = pause.min(FIRST_LOOK);
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut pause = FIRST_LOOK.min(self.interval / LOOKS);
+            loop {
+                tokio::time::sleep(pause.max(Duration::from_millis(200))).await;
+                pause = self.interval / LOOKS;
+                if let Err(error) = self.scrub_due().await {
+                    tracing::debug!(target: "pintracker", %error, "cannot verify the copies; trying again later");
+                    pause = pause.min(FIRST_LOOK);
+                }
             }
-        }
+        })
     }
 
     async fn scrub_due(&self) -> Result<(), ApiError> {

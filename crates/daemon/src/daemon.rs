@@ -6,7 +6,6 @@ mod consensus;
 mod content_metrics;
 mod counts;
 mod drops;
-mod effects;
 mod error;
 mod events;
 mod forgotten_file;

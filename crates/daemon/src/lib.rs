@@ -5,11 +5,11 @@ pub mod daemon;
 pub mod doctor;
 pub mod follow;
 pub mod init;
-pub mod logging;
 pub mod memory;
 mod visiting;
 
 pub use cluster_core::PeerId;
+pub use cluster_logging as logging;
 pub use cluster_runtime::{print, say};
 pub use command::{Command, CommandError, run};
 pub use daemon::DaemonError;

@@ -1,7 +1,7 @@
 //! Resolves `/dnsaddr/` addresses to peers, using DNS TXT records.
 
 use crate::{addresses, names};
-use cluster_core::{Multiaddr, PeerId};
+use cluster_core::{Multiaddr, PeerId, ports::BoxFuture};
 use hickory_resolver::{TokioResolver, lookup::Lookup, net::NetError, proto::rr::RData};
 use libp2p::multiaddr::Protocol;
 use std::{collections::HashSet, time::Duration};
@@ -111,15 +111,20 @@ async fn query(resolver: &TokioResolver, domain: &str) -> Result<Vec<Multiaddr>,
 ///
 /// # Errors
 /// When the name servers fail to answer.
-pub async fn txt_records(name: String) -> Result<Vec<(Vec<u8>, Duration)>, NetError> {
-    match names::resolver()?.txt_lookup(name).await {
-        Ok(answer) => Ok(texts_in(&answer).collect()),
-        Err(error) if error.is_no_records_found() => Ok(Vec::new()),
-        Err(error) => Err(error),
-    }
+pub fn txt_records(name: String) -> BoxFuture<'static, Result<Vec<TxtRecord>, NetError>> {
+    Box::pin(async move {
+        match names::resolver()?.txt_lookup(name).await {
+            Ok(answer) => Ok(texts_in(&answer).collect()),
+            Err(error) if error.is_no_records_found() => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    })
 }
 
-fn texts_in(answer: &Lookup) -> impl Iterator<Item = (Vec<u8>, Duration)> {
+/// The text of a record, and how long it may be cached.
+pub type TxtRecord = (Vec<u8>, Duration);
+
+fn texts_in(answer: &Lookup) -> impl Iterator<Item = TxtRecord> {
     answer.answers().iter().take(MAX_RECORDS).filter_map(|record| match &record.data {
         RData::TXT(text) => Some((text.txt_data.concat(), Duration::from_secs(record.ttl.into()))),
         _ => None,

@@ -3,6 +3,7 @@
 //! Each resolver is used once and has no cache. Otherwise a stale DNS record would be used until its TTL expired, and
 //! changes to the system's name servers would go unnoticed.
 
+use cluster_core::ports::BoxFuture;
 use hickory_resolver::{
     TokioResolver,
     config::{ResolverConfig, ResolverOpts},
@@ -53,7 +54,9 @@ pub fn resolver() -> Result<TokioResolver, NetError> {
 }
 
 /// Returns the IP addresses of a host name; none if it cannot be resolved.
-pub async fn ips(name: &str) -> Vec<IpAddr> {
-    let Ok(resolver) = resolver() else { return Vec::new() };
-    resolver.lookup_ip(name).await.map(|found| found.iter().collect()).unwrap_or_default()
+pub fn ips(name: &str) -> BoxFuture<'_, Vec<IpAddr>> {
+    Box::pin(async move {
+        let Ok(resolver) = resolver() else { return Vec::new() };
+        resolver.lookup_ip(name).await.map(|found| found.iter().collect()).unwrap_or_default()
+    })
 }

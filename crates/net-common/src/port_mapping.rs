@@ -108,40 +108,42 @@ impl Mapper {
 
     /// Releases the mappings that are no longer wanted, renews the others and requests missing ones. Returns how long
     /// to wait until the next update.
-    async fn update(&mut self) -> Duration {
-        let wanted = self.wanted();
-        self.requested.clone_from(&wanted);
-        // Shutdown may cancel this future at any `.await`, and then releases whatever is left in `self.mappings`. So
-        // keep each entry in the list until its release has completed.
-        while let Some(index) = self.mappings.iter().position(|(known, _)| !wanted.contains(known)) {
-            self.mappings[index].1.release().await;
-            self.mappings.remove(index);
-        }
-        let mut pause = RETRY_AFTER;
-        for listener in wanted {
-            let index = self.mappings.iter().position(|(known, _)| *known == listener);
-            let renewed = match index {
-                Some(index) => self.mappings[index].1.renew().await.ok(),
-                None => None,
-            };
-            let mapped = match renewed {
-                Some(mapping) => Ok(mapping),
-                // The port was not mapped yet, or it could not be renewed, for example because the router was replaced.
-                None => Mapping::request(listener.route, listener.port).await,
-            };
-            if let Some(index) = index {
+    fn update(&mut self) -> BoxFuture<'_, Duration> {
+        Box::pin(async move {
+            let wanted = self.wanted();
+            self.requested.clone_from(&wanted);
+            // Shutdown may cancel this future at any `.await`, and then releases whatever is left in `self.mappings`. So
+            // keep each entry in the list until its release has completed.
+            while let Some(index) = self.mappings.iter().position(|(known, _)| !wanted.contains(known)) {
+                self.mappings[index].1.release().await;
                 self.mappings.remove(index);
             }
-            match mapped {
-                Ok(mapping) => {
-                    pause = pause.min((mapping.lifetime() / 2).max(SHORTEST_PAUSE));
-                    self.mappings.push((listener, mapping));
+            let mut pause = RETRY_AFTER;
+            for listener in wanted {
+                let index = self.mappings.iter().position(|(known, _)| *known == listener);
+                let renewed = match index {
+                    Some(index) => self.mappings[index].1.renew().await.ok(),
+                    None => None,
+                };
+                let mapped = match renewed {
+                    Some(mapping) => Ok(mapping),
+                    // The port was not mapped yet, or it could not be renewed, for example because the router was replaced.
+                    None => Mapping::request(listener.route, listener.port).await,
+                };
+                if let Some(index) = index {
+                    self.mappings.remove(index);
                 }
-                Err(error) => self.log_failure(&listener, &error),
+                match mapped {
+                    Ok(mapping) => {
+                        pause = pause.min((mapping.lifetime() / 2).max(SHORTEST_PAUSE));
+                        self.mappings.push((listener, mapping));
+                    }
+                    Err(error) => self.log_failure(&listener, &error),
+                }
             }
-        }
-        self.report().await;
-        pause
+            self.report().await;
+            pause
+        })
     }
 
     /// Logs a port mapping failure. Of consecutive failures, only the first includes troubleshooting advice.
@@ -179,10 +181,12 @@ impl Mapper {
         self.host.on_mapped(outside).await;
     }
 
-    async fn release_all(self) {
-        for (_, mapping) in self.mappings {
-            mapping.release().await;
-        }
+    fn release_all(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            for (_, mapping) in self.mappings {
+                mapping.release().await;
+            }
+        })
     }
 }
 

@@ -91,8 +91,7 @@ impl PublicNetwork {
         parts: PublicParts,
     ) -> Result<(Self, WorkerThread), PublicError> {
         let (started, network) = oneshot::channel();
-        let thread =
-            WorkerThread::start_with_io("public", BLOCKING_THREADS, move || run(config, parts, started))?;
+        let thread = start_thread(config, parts, started)?;
         Ok((network.await.map_err(std::io::Error::other)??, thread))
     }
 
@@ -177,6 +176,14 @@ impl PublicNetwork {
             backlog: self.keys.backlog(cluster_runtime::now()),
         }
     }
+}
+
+fn start_thread(
+    config: PublicConfig,
+    parts: PublicParts,
+    started: oneshot::Sender<Result<PublicNetwork, PublicError>>,
+) -> std::io::Result<WorkerThread> {
+    WorkerThread::start_with_io("public", BLOCKING_THREADS, move || run(config, parts, started))
 }
 
 async fn run(

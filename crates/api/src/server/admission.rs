@@ -10,6 +10,7 @@ use super::{
     api_name::{self, ApiName},
     config::ServerConfig,
     reply::{ErrorForm, Reply},
+    request_body::{self, BodyUse},
 };
 use auth::Logins;
 use axum::{
@@ -83,13 +84,23 @@ impl Admission {
     }
 }
 
-/// The layer that refuses web pages and clients without the endpoint's permission.
-pub(super) async fn authorize(
-    State((admission, permission)): State<(Arc<Admission>, Permission)>,
+/// The layer around each endpoint. It is only one, because axum copies all inner layers for each layer of each request.
+pub(super) async fn admit(
+    State((admission, permission, body)): State<(Arc<Admission>, Permission, BodyUse)>,
     request: Request,
     next: Next,
 ) -> Reply {
-    let Permission::AnyOf(needed) = permission else { return next.run(request).await };
+    let is_options = request.method() == Method::OPTIONS;
+    let authorized = |request| authorize(&admission, permission, request, next);
+    let reply = request_body::within_limit((body, admission.error), request, authorized).await;
+    add_headers(&admission, is_options, reply)
+}
+
+/// Refuses web pages and clients without the endpoint's permission.
+async fn authorize(admission: &Admission, permission: Permission, request: Request, next: Next) -> Reply {
+    let Permission::AnyOf(needed) = permission else {
+        return cors_and_redirects(admission, request, next).await;
+    };
     let (mut head, body) = request.into_parts();
     let forbidden = |head: &Parts, message: &str| {
         let mut reply = (admission.error)(StatusCode::FORBIDDEN, message);
@@ -112,7 +123,7 @@ pub(super) async fn authorize(
     }
     let audited = (needed == Scopes::ADMIN && !head.method.is_safe())
         .then(|| format!("{} {}", head.method, head.uri.path()));
-    let reply = next.run(Request::from_parts(head, body)).await;
+    let reply = cors_and_redirects(admission, Request::from_parts(head, body), next).await;
     if let Some(request) = audited.filter(|_| reply.status().is_success()) {
         admission.logins.record(&by, request);
     }
@@ -133,12 +144,8 @@ pub(super) async fn lead_to_page(
     }
 }
 
-/// The layer that answers preflights and paths that are not canonical, and adds the CORS headers.
-pub(super) async fn cors_and_redirects(
-    State(admission): State<Arc<Admission>>,
-    request: Request,
-    next: Next,
-) -> Reply {
+/// Answers preflights and paths that are not canonical, and adds the CORS headers.
+async fn cors_and_redirects(admission: &Admission, request: Request, next: Next) -> Reply {
     if let Some(reply) = admission.cors.preflight(request.method(), request.headers()) {
         return reply;
     }
@@ -151,14 +158,8 @@ pub(super) async fn cors_and_redirects(
     reply
 }
 
-/// The layer that adds the configured headers and the `Content-Type`.
-pub(super) async fn add_headers(
-    State(admission): State<Arc<Admission>>,
-    request: Request,
-    next: Next,
-) -> Reply {
-    let is_options = request.method() == Method::OPTIONS;
-    let mut reply = next.run(request).await;
+/// Adds the configured headers and the `Content-Type`.
+fn add_headers(admission: &Admission, is_options: bool, mut reply: Reply) -> Reply {
     // Preflights, redirects and wrong methods get none, as in Go IPFS Cluster.
     if (is_options && reply.status().is_success()) || matches!(reply.status().as_u16(), 301 | 307 | 405) {
         return reply;

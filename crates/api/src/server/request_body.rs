@@ -71,19 +71,24 @@ impl BodyError {
     }
 }
 
-/// The layer that drains, buffers or passes on the body of a request.
-pub(crate) async fn limit(
-    State((usage, error)): State<(BodyUse, ErrorForm)>,
+/// [`within_limit`] as a layer.
+pub(crate) async fn limit(State(rules): State<(BodyUse, ErrorForm)>, request: Request, next: Next) -> Reply {
+    within_limit(rules, request, |request| next.run(request)).await
+}
+
+/// Drains, buffers or passes on the body of a request.
+pub(super) async fn within_limit<F: Future<Output = Reply>>(
+    (usage, error): (BodyUse, ErrorForm),
     mut request: Request,
-    next: Next,
+    next: impl FnOnce(Request) -> F,
 ) -> Reply {
     if request.body().is_end_stream() {
-        return next.run(request).await;
+        return next(request).await;
     }
     if usage == BodyUse::Streamed {
         let reply = match reverse_proxy::is_relayed(&request) {
             true => Box::pin(reverse_proxy::answer_after_upload(request, next)).await,
-            false => next.run(request).await,
+            false => next(request).await,
         };
         // The rest of a refused upload was not read, so the connection cannot be used again.
         return if reply.status().is_success() { reply } else { close(reply) };
@@ -91,7 +96,7 @@ pub(crate) async fn limit(
     let timeout = BodyTimeout::of(request.extensions());
     let reading = read(std::mem::take(request.body_mut()), usage == BodyUse::Whole);
     match tokio::time::timeout(timeout, reading).await.unwrap_or(Err(BodyError::Late)) {
-        Ok(body) => next.run(request.map(|_| body)).await,
+        Ok(body) => next(request.map(|_| body)).await,
         Err(cause) => close(error(cause.status(), &cause.to_string())),
     }
 }

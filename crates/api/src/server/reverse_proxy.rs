@@ -4,7 +4,7 @@
 //! while they send: `ipfs add` draws its progress bar from it.
 
 use super::reply::Reply;
-use axum::{body::Body, extract::Request, middleware::Next};
+use axum::{body::Body, extract::Request};
 use futures_util::{StreamExt, stream};
 use http::{
     Version,
@@ -44,7 +44,10 @@ pub(super) fn is_relayed(request: &Request) -> bool {
 }
 
 /// Runs a request, and holds its response back until its body has been read or dropped.
-pub(super) async fn answer_after_upload(mut request: Request, next: Next) -> Reply {
+pub(super) async fn answer_after_upload<F: Future<Output = Reply>>(
+    mut request: Request,
+    next: impl FnOnce(Request) -> F,
+) -> Reply {
     let (uploaded, full) = (CancellationToken::new(), CancellationToken::new());
     let (mut reading, is_full) = (Some(uploaded.clone().drop_guard()), full.clone());
     let end = stream::poll_fn(move |_| {
@@ -55,7 +58,7 @@ pub(super) async fn answer_after_upload(mut request: Request, next: Next) -> Rep
     let request = request.map(|body| {
         Body::from_stream(body.into_data_stream().take_until(full.clone().cancelled_owned()).chain(end))
     });
-    let reply = next.run(request).await;
+    let reply = next(request).await;
     if uploaded.is_cancelled() || !reply.status().is_success() {
         return reply;
     }

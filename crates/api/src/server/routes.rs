@@ -2,7 +2,7 @@
 
 use super::{
     admission::{self, Admission, Permission},
-    request_body::{self, BodyUse},
+    request_body::BodyUse,
 };
 use axum::{
     Router,
@@ -81,28 +81,21 @@ impl<S> Endpoint<S> {
 /// layers as an endpoint that needs a login, so that a stranger learns nothing from them.
 pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission) -> Router {
     let (error, admission) = (admission.error, Arc::new(admission));
-    // A request passes them from the first to the last.
-    let layers = |permission: Permission, body: BodyUse| {
-        (
-            from_fn_with_state(admission.clone(), admission::add_headers),
-            from_fn_with_state((body, error), request_body::limit),
-            from_fn_with_state((admission.clone(), permission), admission::authorize),
-            from_fn_with_state(admission.clone(), admission::cors_and_redirects),
-        )
-    };
+    let admit =
+        |permission, body| from_fn_with_state((admission.clone(), permission, body), admission::admit);
     let mut paths: BTreeMap<&str, Vec<Endpoint<S>>> = BTreeMap::new();
     for endpoint in table {
         paths.entry(endpoint.path).or_default().push(endpoint);
     }
     let not_found = move || async move { error(StatusCode::NOT_FOUND, "not found") };
-    let not_found = not_found.layer(layers(Permission::LOGIN, BodyUse::Ignored));
+    let not_found = not_found.layer(admit(Permission::LOGIN, BodyUse::Ignored));
     let mut router = Router::new()
         .fallback(not_found.layer(from_fn_with_state(admission.clone(), admission::lead_to_page)));
     for (path, endpoints) in paths {
         let allowed =
             endpoints.iter().map(|endpoint| endpoint.method.as_str()).collect::<Vec<_>>().join(", ");
         let not_allowed = move || async move { (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, allowed)]) };
-        let not_allowed = |body| not_allowed.clone().layer(layers(Permission::LOGIN, body));
+        let not_allowed = |body| not_allowed.clone().layer(admit(Permission::LOGIN, body));
         // axum would give HEAD to the handler of GET, but Go IPFS Cluster responds with 405.
         let mut methods = routing::any(not_allowed(BodyUse::Ignored)).head(not_allowed(BodyUse::Ignored));
         // `curl -T` uploads with PUT. Its user should learn that the method is wrong, not that the body is too large.
@@ -110,7 +103,7 @@ pub(crate) fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Ad
             methods = methods.put(not_allowed(BodyUse::Streamed));
         }
         for Endpoint { permission, body, handler, .. } in endpoints {
-            methods = methods.merge(handler.route_layer(layers(permission, body)));
+            methods = methods.merge(handler.route_layer(admit(permission, body)));
         }
         router = router.route(path, methods);
     }

@@ -13,7 +13,7 @@ use crate::{
 use cluster_core::{
     PeerId, PinKey, PinKindFilter, StatusFilter, UnixSeconds,
     ports::{
-        BoxStream,
+        BoxFuture, BoxStream,
         cluster_api::{ApiError, GlobalPinStatus},
         rpc::CallError,
     },
@@ -109,27 +109,33 @@ impl GoRepair {
     /// fails too, a log message tells the operator what to do.
     ///
     /// Of the peers that run ipfs-cluster-rs, only the one with the lowest ID does this.
-    pub async fn anti_entropy(self, mut arrivals: mpsc::Receiver<PeerId>, interval: Duration) {
-        let mut waiting: BTreeMap<PeerId, (Instant, Progress)> = BTreeMap::new();
-        loop {
-            let next = waiting.iter().map(|(peer, (due, _))| (*due, *peer)).min();
-            let due = next.map_or_else(|| Instant::now() + interval, |(due, _)| due);
-            tokio::select! {
-                peer = arrivals.recv() => {
-                    let Some(peer) = peer else { return };
-                    if waiting.len() < MAX_PEERS || waiting.contains_key(&peer) {
-                        waiting.insert(peer, (Instant::now() + FIRST * interval, Progress::default()));
+    pub fn anti_entropy(
+        self,
+        mut arrivals: mpsc::Receiver<PeerId>,
+        interval: Duration,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut waiting: BTreeMap<PeerId, (Instant, Progress)> = BTreeMap::new();
+            loop {
+                let next = waiting.iter().map(|(peer, (due, _))| (*due, *peer)).min();
+                let due = next.map_or_else(|| Instant::now() + interval, |(due, _)| due);
+                tokio::select! {
+                    peer = arrivals.recv() => {
+                        let Some(peer) = peer else { return };
+                        if waiting.len() < MAX_PEERS || waiting.contains_key(&peer) {
+                            waiting.insert(peer, (Instant::now() + FIRST * interval, Progress::default()));
+                        }
                     }
-                }
-                () = sleep_until(due) => {
-                    let Some((_, peer)) = next else { continue };
-                    let Some((_, progress)) = waiting.remove(&peer) else { continue };
-                    if let Some((progress, intervals)) = self.compare(peer, progress, interval).await {
-                        waiting.insert(peer, (Instant::now() + intervals * interval, progress));
+                    () = sleep_until(due) => {
+                        let Some((_, peer)) = next else { continue };
+                        let Some((_, progress)) = waiting.remove(&peer) else { continue };
+                        if let Some((progress, intervals)) = self.compare(peer, progress, interval).await {
+                            waiting.insert(peer, (Instant::now() + intervals * interval, progress));
+                        }
                     }
                 }
             }
-        }
+        })
     }
 
     /// Compares a peer's pinset with ours, republishing pins if necessary. If a follow-up comparison is needed, returns

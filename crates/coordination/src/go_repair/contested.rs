@@ -9,7 +9,7 @@ use crate::status::is_in_pinset;
 use cluster_core::{
     PeerId, PinKey,
     pinset::{ChangeKind, events},
-    ports::{cluster_api::ApiError, datastore::Datastore, rpc::CallError},
+    ports::{BoxFuture, cluster_api::ApiError, datastore::Datastore, rpc::CallError},
 };
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -100,38 +100,40 @@ impl GoRepair {
     /// it if any of them disagrees with the local pinset.
     ///
     /// Of the peers that run ipfs-cluster-rs, only the one with the lowest ID does this.
-    pub async fn watch_contested(self, interval: Duration) {
-        let mut pins = RecentPins::default();
-        let mut seen = self.pinset.newest_batch();
-        loop {
-            sleep(READ_EVERY).await;
-            let newest = self.pinset.newest_batch();
-            let mut go_peers = self.roster.members();
-            go_peers.retain(|peer| self.is_trusted_go_peer(peer));
-            if go_peers.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_lowest_id() {
-                (seen, pins) = (newest, RecentPins::default());
-                continue;
-            }
-            while seen < newest {
-                match self.pinset.read(move |store| changes(store, seen, newest)).await {
-                    Ok(Changes { pins: changed, upto }) => {
-                        let now = Instant::now();
-                        changed.into_iter().for_each(|(key, removal)| pins.touch(key, removal, now));
-                        pins.tidy(now);
-                        seen = upto;
-                    }
-                    Err(error) => {
-                        tracing::debug!(target: "crdt", %error, "cannot read the changes of the pinset");
-                        break;
+    pub fn watch_contested(self, interval: Duration) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut pins = RecentPins::default();
+            let mut seen = self.pinset.newest_batch();
+            loop {
+                sleep(READ_EVERY).await;
+                let newest = self.pinset.newest_batch();
+                let mut go_peers = self.roster.members();
+                go_peers.retain(|peer| self.is_trusted_go_peer(peer));
+                if go_peers.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_lowest_id() {
+                    (seen, pins) = (newest, RecentPins::default());
+                    continue;
+                }
+                while seen < newest {
+                    match self.pinset.read(move |store| changes(store, seen, newest)).await {
+                        Ok(Changes { pins: changed, upto }) => {
+                            let now = Instant::now();
+                            changed.into_iter().for_each(|(key, removal)| pins.touch(key, removal, now));
+                            pins.tidy(now);
+                            seen = upto;
+                        }
+                        Err(error) => {
+                            tracing::debug!(target: "crdt", %error, "cannot read the changes of the pinset");
+                            break;
+                        }
                     }
                 }
+                let now = Instant::now();
+                pins.tidy(now);
+                for key in pins.quiet(now, interval).into_iter().take(MAX_CHECKS) {
+                    self.check_pin(key, &go_peers, &mut pins).await;
+                }
             }
-            let now = Instant::now();
-            pins.tidy(now);
-            for key in pins.quiet(now, interval).into_iter().take(MAX_CHECKS) {
-                self.check_pin(key, &go_peers, &mut pins).await;
-            }
-        }
+        })
     }
 
     /// Checks one pin's status on `go_peers`, and republishes the pin after repeated mismatches.

@@ -7,6 +7,7 @@ use cluster_core::{
     pinset::counters::Counters,
     planner::{PinCopies, Planner, Progress, Repair, Role, Situation},
     ports::{
+        BoxFuture,
         cluster_api::ApiError,
         consensus::{Etag, SubmitError},
     },
@@ -41,26 +42,29 @@ struct Worker {
 
 impl Repairs {
     /// Runs the planner's job.
-    pub async fn plan(self: Arc<Self>) {
-        let (planner, (counters, counted, versions)) =
-            (Planner::new(self.config.clone()), Default::default());
-        let mut worker = Worker { repairs: self, planner, role: Role::StandsBy, counters, counted, versions };
-        let mut pause = PAUSES.max;
-        loop {
-            let began = Instant::now();
-            pause = match round(Box::pin(worker.round())).await {
-                // Asking about the copies in flight must leave the peers time to fetch them.
-                Ok(true) => (4 * began.elapsed()).clamp(PAUSES.first, PAUSES.max / 5),
-                Ok(false) => PAUSES.longer(pause),
-                Err(error) => {
-                    tracing::debug!(target: "planner", %error, "cannot move copies; trying again");
-                    PAUSES.max
-                }
-            };
-            worker.publish_progress();
-            // A drain or a rebalance should begin at once.
-            _ = tokio::time::timeout(pause, worker.repairs.roster.rows_changed.notified()).await;
-        }
+    pub fn plan(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let (planner, (counters, counted, versions)) =
+                (Planner::new(self.config.clone()), Default::default());
+            let mut worker =
+                Worker { repairs: self, planner, role: Role::StandsBy, counters, counted, versions };
+            let mut pause = PAUSES.max;
+            loop {
+                let began = Instant::now();
+                pause = match round(Box::pin(worker.round())).await {
+                    // Asking about the copies in flight must leave the peers time to fetch them.
+                    Ok(true) => (4 * began.elapsed()).clamp(PAUSES.first, PAUSES.max / 5),
+                    Ok(false) => PAUSES.longer(pause),
+                    Err(error) => {
+                        tracing::debug!(target: "planner", %error, "cannot move copies; trying again");
+                        PAUSES.max
+                    }
+                };
+                worker.publish_progress();
+                // A drain or a rebalance should begin at once.
+                _ = tokio::time::timeout(pause, worker.repairs.roster.rows_changed.notified()).await;
+            }
+        })
     }
 }
 

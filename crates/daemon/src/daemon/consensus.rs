@@ -1,11 +1,12 @@
 //! Starts the configured consensus, Merkle-CRDT or Raft, and exposes it through traits common to both.
 
-use super::{DaemonError, effects::CommitEffects, settings};
+use super::{DaemonError, settings};
 use cluster_config::{ConsensusConfig, Prepared};
 use cluster_consensus::{
-    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus,
+    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtMessages, CrdtParts, CrdtWorker, RaftConsensus, WriterThread,
     crdt::{CrdtBackend, CrdtEngine, CrdtInput, CrdtOutput},
     raft::{RaftBackend, RaftConfig, RaftInput, RaftNode, RaftParts},
+    start_crdt_writer, start_raft_writer,
 };
 use cluster_coordination::MetricsBoard;
 use cluster_core::{
@@ -15,7 +16,7 @@ use cluster_core::{
     trust::TrustSet,
 };
 use cluster_net::{Swarm, Trusted};
-use cluster_runtime::{Feed, Pinset, TrackerPort, WorkerThread, feed, start_pinset};
+use cluster_runtime::{Feed, Pinset, TrackerPort, WorkerThread, feed};
 use cluster_state::writer;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -26,6 +27,7 @@ pub(super) struct OpenedConsensus {
     kind: Opened,
     /// The thread that commits pinset changes. Held here until [`Self::connect`] hands it to the caller.
     pub(super) writer: WorkerThread,
+    tracker: Arc<dyn TrackerPort>,
     pub(super) tracker_feed: Feed<TrackerSignal>,
 }
 
@@ -65,30 +67,27 @@ impl OpenedConsensus {
         trusted: &Trusted,
     ) -> Result<Self, DaemonError> {
         let (config, id) = (&prepared.config, prepared.identity.id());
-        let (tracker, tracker_feed) = feed();
+        let (signals, tracker_feed) = feed();
         match &config.consensus {
             ConsensusConfig::Crdt(crdt) => {
                 let is_follower = config.cluster.follower_mode;
                 let engine = CrdtEngine::new(settings::engine(crdt, is_follower));
                 let backend = CrdtBackend::new(engine.packing()).follower(is_follower).in_run(rand::random());
                 let writer = writer(store.clone(), config, id, backend)?;
-                let (commits, feed) = feed();
-                let effects = CommitEffects { tracker, worker: Some(commits) };
-                let (pinset, writer) =
-                    start_pinset(writer, Arc::new(effects)).map_err(DaemonError::Runtime)?;
+                let (WriterThread { pinset, tracker, thread: writer }, feed) =
+                    start_crdt_writer(writer, signals).map_err(DaemonError::Runtime)?;
                 let cluster_name: Arc<str> = crdt.cluster_name.as_str().into();
                 let (inbox, messages) = CrdtInbox::new(store.clone(), trusted.clone(), cluster_name.clone());
                 let inbox = inbox.answering(is_follower, pinset.life());
                 let work = Box::new(CrdtWork { engine, feed, messages, cluster_name });
-                Ok(Self { kind: Opened::Crdt { pinset, inbox, work }, writer, tracker_feed })
+                Ok(Self { kind: Opened::Crdt { pinset, inbox, work }, writer, tracker, tracker_feed })
             }
             ConsensusConfig::Raft(raft) => {
                 let writer = writer(store.clone(), config, id, RaftBackend::default())?;
-                let effects = CommitEffects { tracker, worker: None };
-                let (pinset, writer) =
-                    start_pinset(writer, Arc::new(effects)).map_err(DaemonError::Runtime)?;
+                let WriterThread { pinset, tracker, thread: writer } =
+                    start_raft_writer(writer, signals).map_err(DaemonError::Runtime)?;
                 let settings = Box::new(settings::raft(prepared, raft));
-                Ok(Self { kind: Opened::Raft { pinset, settings }, writer, tracker_feed })
+                Ok(Self { kind: Opened::Raft { pinset, settings }, writer, tracker, tracker_feed })
             }
         }
     }
@@ -109,7 +108,7 @@ impl OpenedConsensus {
         swarm: &Swarm,
         (trust, board): (&Arc<TrustSet>, &MetricsBoard),
     ) -> Result<(RunningConsensus, WorkerThread, Feed<TrackerSignal>), DaemonError> {
-        let Self { kind, writer, tracker_feed } = self;
+        let Self { kind, writer, tracker, tracker_feed } = self;
         let running = match kind {
             Opened::Crdt { pinset, inbox, work } => {
                 let history = CrdtHistory {
@@ -124,7 +123,7 @@ impl OpenedConsensus {
                 let port = CrdtConsensus::new(trust.clone(), board, pinset.clone(), store.clone());
                 RunningConsensus {
                     port: Arc::new(port.with_history(history)),
-                    tracker: Arc::new(pinset.clone()),
+                    tracker,
                     heads: Arc::new(inbox),
                     batches: pinset.batches(),
                     members: None,
@@ -142,7 +141,7 @@ impl OpenedConsensus {
                 RunningConsensus {
                     port: Arc::new(port.clone()),
                     members: Some(Arc::new(port)),
-                    tracker: Arc::new(pinset.clone()),
+                    tracker,
                     heads: Arc::new(NoHeads),
                     batches: pinset.batches(),
                     ready: node.ready(),

@@ -6,9 +6,10 @@ use super::{
 };
 use anyhow::Result;
 use cluster_consensus::{
-    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtParts, CrdtWorker, RaftConsensus,
+    CrdtConsensus, CrdtHistory, CrdtInbox, CrdtParts, CrdtWorker, RaftConsensus, WriterThread,
     crdt::{Batching, CrdtBackend, CrdtEngine, EngineConfig},
     raft::{RaftBackend, RaftConfig, RaftNode, RaftParts},
+    start_crdt_writer, start_raft_writer,
 };
 use cluster_content::{ContentPeers, FetchingConnector, Sources};
 use cluster_coordination::{
@@ -26,7 +27,7 @@ use cluster_core::{
     tracker::{InFlight, TrackerConfig},
     trust::TrustSet,
 };
-use cluster_runtime::{Effects, FeedSender, TrackerPort, feed, simulation::Host, spawn, start_pinset};
+use cluster_runtime::{FeedSender, TrackerPort, feed, simulation::Host, spawn};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
@@ -34,23 +35,6 @@ use tokio_util::sync::CancellationToken;
 const SECOND: Duration = Duration::from_secs(1);
 const PING: Duration = Duration::from_secs(3);
 const ANNOUNCE: Duration = Duration::from_secs(10);
-
-struct Commits<O>(FeedSender<TrackerSignal>, FeedSender<O>);
-
-impl<O: Send> Effects<O> for Commits<O> {
-    fn committed(&self, outputs: Vec<O>) {
-        self.1.push(outputs);
-    }
-
-    fn tracked(&self, signals: Vec<TrackerSignal>) {
-        self.0.push(signals);
-    }
-
-    fn recovered(&self) {
-        self.0.ask_to_reread();
-        self.1.ask_to_reread();
-    }
-}
 
 struct NoHeads;
 
@@ -96,9 +80,8 @@ fn crdt(
     };
     let engine = CrdtEngine::new(config);
     let backend = CrdtBackend::new(engine.packing()).follower(is_follower).in_run(machine.state.lock().run);
-    let (outputs, commits) = feed();
     let writer = Writer::open(store.clone(), backend, writer_config(local, AppliedOn::Local))?;
-    let (pinset, _) = start_pinset(writer, Arc::new(Commits(signals, outputs)))?;
+    let (WriterThread { pinset, tracker, .. }, commits) = start_crdt_writer(writer, signals)?;
     let (trusted, cluster_name) = (trust.clone(), Arc::<str>::from("simulated"));
     let (inbox, messages) =
         CrdtInbox::new(store.clone(), Arc::new(move |peer| trusted.is_trusted(peer)), cluster_name.clone());
@@ -115,7 +98,7 @@ fn crdt(
     Ok(Agreement {
         consensus: Arc::new(consensus.with_history(history)),
         members: None,
-        tracker: Arc::new(pinset.clone()),
+        tracker,
         inbox: Some(inbox),
         batches: pinset.batches(),
         ready: watch::channel(true).1,
@@ -132,7 +115,7 @@ async fn raft(link: &Link, signals: FeedSender<TrackerSignal>) -> Result<Agreeme
     let (store, local): (Arc<dyn Datastore>, _) = (Arc::new(link.machine.store()), link.machine.id);
     let writer =
         Writer::open(store.clone(), RaftBackend::default(), writer_config(local, AppliedOn::Quorum))?;
-    let (pinset, _) = start_pinset(writer, Arc::new(Commits(signals, feed().0)))?;
+    let WriterThread { pinset, tracker, .. } = start_raft_writer(writer, signals)?;
     let config = RaftConfig {
         local,
         replication: ReplicationFactors::EVERYWHERE,
@@ -157,7 +140,7 @@ async fn raft(link: &Link, signals: FeedSender<TrackerSignal>) -> Result<Agreeme
     Ok(Agreement {
         consensus: Arc::new(port.clone()),
         members: Some(Arc::new(port)),
-        tracker: Arc::new(pinset.clone()),
+        tracker,
         inbox: None,
         batches: pinset.batches(),
         ready: node.ready(),

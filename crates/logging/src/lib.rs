@@ -7,7 +7,7 @@ mod line_buffer;
 mod status_line;
 
 pub use levels::{LogLevelError, LogLevels};
-pub(crate) use status_line::StatusLine;
+pub use status_line::StatusLine;
 
 use cluster_config::Environment;
 use cluster_core::pasted::bare;

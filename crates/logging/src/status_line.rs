@@ -16,7 +16,7 @@ const USUAL_WIDTH: usize = 80;
 
 /// A terminal line that is updated in place, below any log output. It is erased on drop.
 #[derive(Debug)]
-pub(crate) struct StatusLine(Place);
+pub struct StatusLine(Place);
 
 #[derive(Debug)]
 enum Place {
@@ -29,7 +29,7 @@ enum Place {
 impl StatusLine {
     /// Creates a status line, or returns `None` if there is no terminal that can erase text. Logging must already be
     /// initialised.
-    pub(crate) fn on_terminal(environment: &Environment) -> Option<Self> {
+    pub fn on_terminal(environment: &Environment) -> Option<Self> {
         if environment.text("TERM").is_none_or(|kind| kind == "dumb") {
             return None;
         }
@@ -41,7 +41,7 @@ impl StatusLine {
     }
 
     /// Replaces the status with `text`, truncated to the terminal's width.
-    pub(crate) fn show(&self, text: &str) {
+    pub fn show(&self, text: &str) {
         match &self.0 {
             Place::BelowLog(lines) => lines.show_status(&fitted(text, width(io::stderr()))),
             Place::Output => write(&format!("{ERASE_LINE}{}", fitted(text, width(io::stdout())))),
@@ -49,7 +49,7 @@ impl StatusLine {
     }
 
     /// Replaces the status line with a final message that is not erased.
-    pub(crate) fn finish(self, text: &str) {
+    pub fn finish(self, text: &str) {
         match &self.0 {
             Place::BelowLog(lines) => lines.push(format!("{text}\n").as_bytes(), true),
             Place::Output => write(&format!("{ERASE_LINE}{text}\n")),
