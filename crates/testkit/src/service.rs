@@ -425,6 +425,15 @@ impl Service {
         self.log.lock().join("\n")
     }
 
+    /// Returns the log once it has `text`, or after a long wait. A line can arrive after the answer that it belongs to.
+    pub fn log_with(&self, text: &str) -> String {
+        let deadline = Instant::now() + START_LIMIT;
+        while !self.log_text().contains(text) && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        self.log_text()
+    }
+
     /// Kills the peer (`kill -9`).
     ///
     /// # Errors

@@ -174,7 +174,8 @@ fn content_from_outside_is_verified_and_only_fetched_for_pins() {
     node.ctl(&["pin", "add", "--no-status", &cid]).unwrap();
     node.until_pinned(&cid).unwrap();
     assert!(node.get(&format!("/ipfs/{cid}"), &[]).unwrap().body == kubo.read_offline(&cid).unwrap());
-    assert!(node.peer.log_text().contains("does not match the CID"), "{}", node.peer.log_text());
+    let log = node.peer.log_with("does not match the CID");
+    assert!(log.contains("does not match the CID"), "{log}");
 
     let nowhere = FileBlocks::of(b"nobody has this", 100).unwrap().root.to_string();
     node.ctl(&["pin", "add", "--no-status", &nowhere]).unwrap();

@@ -219,7 +219,7 @@ async fn restart_with_empty_store(lost: usize, joins: bool) {
             cluster.health(number).await.members.iter().filter(|member| member.role == "voter").count() == 3
         })
         .await;
-    assert!(cluster.peers[lost].log_text().contains("this peer started with an empty store"));
+    assert!(cluster.peers[lost].log_with("an empty store").contains("this peer started with an empty store"));
     let log = cluster.peers[other].log_text() + &cluster.peers[(other + 1) % 3].log_text();
     assert!(log.contains("another member restarted with an empty store"), "{log}");
     cluster.pin(lost, 6).await.unwrap();

@@ -159,7 +159,7 @@ async fn the_api_over_https_is_reached_by_client_and_ctl() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     };
     expect(&expired, 1, &["Code: 0", "has expired: renew it on the host", "--no-check-certificate"]);
-    let log = bench.peer.log_text();
+    let log = bench.peer.log_with("REST API (HTTPS): ");
     assert!(log.contains("REST API (HTTPS): ") && log.contains("clients refuse it: renew it"), "{log}");
     bench.peer.stop().unwrap();
 }

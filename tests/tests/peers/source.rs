@@ -36,7 +36,7 @@ async fn a_peer_starts_with_the_configuration_at_a_url_or_its_copy() {
     server.shut();
     one.start_again().await.unwrap();
     assert_eq!(one.client.id().await.unwrap().peername, NAME);
-    let log = one.peer.log_text();
+    let log = one.peer.log_with("using the cached copy");
     assert!(log.contains("using the cached copy") && log.contains(&url) && log.contains("refused"), "{log}");
     assert!(!log.contains(secret.trim_matches('"')), "{log}");
     one.peer.stop().unwrap();

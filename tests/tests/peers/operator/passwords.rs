@@ -19,7 +19,7 @@ fn open_doors(peer: &Service) -> Vec<String> {
 fn init_protects_all_three_apis_and_the_doctor_names_each_open_one() {
     let half = ContentPeer::start(Node, &[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", "ann:word")]).unwrap();
     assert_eq!(open_doors(&half.peer), ["api.pinsvcapi", "api.ipfsproxy"]);
-    assert!(half.peer.log_text().contains("does not guard api.pinsvcapi and api.ipfsproxy"));
+    assert!(half.peer.log_with("does not guard").contains("does not guard api.pinsvcapi and api.ipfsproxy"));
     let invite = || ctl(&half.peer, &["--basic-auth", "ann:word", "peers", "invite"]).ok();
     let (program, users) = (Programs::build().unwrap().service, half.path("users"));
 
