@@ -5,7 +5,7 @@ use cluster_core::{
     access::Caller,
     ports::operator_api::{AuditEntry, AuditQuery},
 };
-use cluster_runtime::{PRIVATE, make_private_folder, now};
+use cluster_runtime::{PRIVATE, blocking, make_private_folder, now, spawn};
 use parking_lot::Mutex;
 use std::{
     cmp::Reverse,
@@ -13,6 +13,8 @@ use std::{
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
 };
 
 /// Each of the two logs has this many files. When the newest is full, the oldest is deleted.
@@ -21,16 +23,22 @@ const FILES: usize = 16;
 /// Longer names of pins and paths of requests are cut, so that a few requests cannot push all others out.
 const MAX_TEXT: usize = 256;
 
+/// How long the lines for pins are gathered. A write waits while the store syncs on the same file system, and no answer should.
+const GATHER: Duration = Duration::from_millis(5);
+
+/// If the disk falls behind by this many bytes, callers wait for it.
+const MAX_WAITING: usize = 1 << 20;
+
 /// Changes of pins have files of their own, so that an import of millions does not push out who has made a token.
 pub(crate) struct AuditLog {
-    pins: Rotated,
+    pins: Arc<Rotated>,
     other: Rotated,
 }
 
 impl AuditLog {
     pub(crate) fn new(folder: &Path) -> Self {
         Self {
-            pins: Rotated::new(folder, "pins", 8 << 20),
+            pins: Arc::new(Rotated::new(folder, "pins", 8 << 20)),
             other: Rotated::new(folder, "cluster", 256 << 10),
         }
     }
@@ -41,7 +49,7 @@ impl AuditLog {
             detail += &format!(", expires in {}s", at.0.saturating_sub(now().seconds().0));
         }
         let (cid, name) = (pin.cid.to_string(), cut(&pin.options.name));
-        self.pins.append(&AuditEntry { cid, name, detail, ..entry(by, action) });
+        self.pins.append_soon(&AuditEntry { cid, name, detail, ..entry(by, action) });
     }
 
     pub(crate) fn record_request(&self, by: &Caller, request: &str) {
@@ -71,7 +79,17 @@ struct Rotated {
     folder: PathBuf,
     name: &'static str,
     file_size: u64,
+    waiting: Mutex<Vec<u8>>,
     state: Mutex<Writing>,
+}
+
+/// Writes the waiting lines when it is dropped, so also when the runtime stops first.
+struct Flush(Arc<Rotated>);
+
+impl Drop for Flush {
+    fn drop(&mut self) {
+        self.0.flush();
+    }
 }
 
 #[derive(Default)]
@@ -83,7 +101,13 @@ struct Writing {
 
 impl Rotated {
     fn new(folder: &Path, name: &'static str, file_size: u64) -> Self {
-        Self { folder: folder.to_owned(), name, file_size, state: Mutex::default() }
+        Self {
+            folder: folder.to_owned(),
+            name,
+            file_size,
+            waiting: Mutex::default(),
+            state: Mutex::default(),
+        }
     }
 
     fn path(&self, age: usize) -> PathBuf {
@@ -92,10 +116,40 @@ impl Rotated {
 
     /// The line is in the page cache when this returns, so only a power cut can lose it.
     fn append(&self, entry: &AuditEntry) {
+        self.queue(entry);
+        self.flush();
+    }
+
+    fn append_soon(self: &Arc<Self>, entry: &AuditEntry) {
+        match self.queue(entry) {
+            0 => {
+                let flush = Flush(self.clone());
+                spawn(async move {
+                    tokio::time::sleep(GATHER).await;
+                    blocking(move || drop(flush)).await
+                });
+            }
+            MAX_WAITING.. => self.flush(),
+            _ => {}
+        }
+    }
+
+    /// Returns how many bytes were waiting before.
+    fn queue(&self, entry: &AuditEntry) -> usize {
         let mut line = serde_json::to_vec(entry).unwrap_or_default();
         line.push(b'\n');
+        let mut waiting = self.waiting.lock();
+        waiting.extend_from_slice(&line);
+        waiting.len() - line.len()
+    }
+
+    fn flush(&self) {
         let mut state = self.state.lock();
-        let written = self.write(&mut state.open, &line);
+        let lines = std::mem::take(&mut *self.waiting.lock());
+        if lines.is_empty() {
+            return;
+        }
+        let written = self.write(&mut state.open, &lines);
         if let (Err(error), false) = (&written, state.has_failed) {
             let folder = self.folder.display();
             tracing::error!(target: "cluster", %folder, %error, "cannot write the audit log; changes go on without it");
@@ -103,7 +157,7 @@ impl Rotated {
         state.has_failed = written.is_err();
     }
 
-    fn write(&self, open: &mut Option<(File, u64)>, line: &[u8]) -> io::Result<()> {
+    fn write(&self, open: &mut Option<(File, u64)>, lines: &[u8]) -> io::Result<()> {
         let (mut file, length) = match open.take() {
             Some(open) => open,
             None => {
@@ -115,9 +169,9 @@ impl Rotated {
                 (file, length)
             }
         };
-        file.write_all(line)?;
+        file.write_all(lines)?;
         if length < self.file_size {
-            *open = Some((file, length + line.len() as u64));
+            *open = Some((file, length + lines.len() as u64));
             return Ok(());
         }
         let mut older = (0..FILES - 1).rev().filter(|age| self.path(*age).exists());
@@ -125,6 +179,7 @@ impl Rotated {
     }
 
     fn read(&self, query: &AuditQuery) -> io::Result<Vec<AuditEntry>> {
+        self.flush();
         // Under the lock, no file is renamed.
         let files = {
             let _state = self.state.lock();
@@ -159,6 +214,29 @@ fn matches(query: &AuditQuery, entry: &AuditEntry) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_waiting_line_is_written_by_itself_before_a_reading_and_at_the_stop() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = Arc::new(Rotated::new(folder.path(), "pins", 1000));
+        let lines = || fs::read_to_string(log.path(0)).unwrap_or_default().matches("time").count();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        runtime.block_on(async {
+            log.append_soon(&AuditEntry::default());
+            assert_eq!(lines(), 0);
+            let written = async {
+                while lines() == 0 {
+                    tokio::time::sleep(GATHER).await;
+                }
+            };
+            tokio::time::timeout(Duration::from_mins(1), written).await.unwrap();
+            log.append_soon(&AuditEntry::default());
+            assert_eq!(log.read(&AuditQuery { limit: 9, ..AuditQuery::default() }).unwrap().len(), 2);
+            log.append_soon(&AuditEntry::default());
+        });
+        drop(runtime);
+        assert_eq!(lines(), 3);
+    }
 
     #[test]
     fn the_files_stay_small_and_keep_the_newest_entries_across_a_torn_line() {

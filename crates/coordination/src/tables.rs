@@ -178,7 +178,7 @@ impl Tables {
                 return Ok(None);
             }
             let rows = stored::small_tables(&*view)?;
-            let [a, b, c, d, ..] = access::hash(&rows.encode());
+            let [a, b, c, d, ..] = access::hash(&rows.clone().known_to_0_3().encode());
             Ok(Some((Summary { open, guarded, facts: u32::from_be_bytes([a, b, c, d]) }, rows)))
         });
         let Some((summary, rows)) = read.await? else { return Ok(()) };

@@ -22,12 +22,13 @@ impl Tables {
         loop {
             tokio::time::sleep((self.tombstone_age / 2).max(PAUSE)).await;
             // If this fails, the next round tries again.
-            _ = self.drop_what_is_due(&mut has_told).await;
+            _ = self.drop_what_is_due(Scope::Small, &mut has_told).await;
+            _ = self.drop_what_is_due(Scope::WithPins, &mut true).await;
         }
     }
 
     /// `has_told` is whether the log says already that tombstones are kept.
-    async fn drop_what_is_due(&self, has_told: &mut bool) -> Result<(), ApiError> {
+    async fn drop_what_is_due(&self, scope: Scope, has_told: &mut bool) -> Result<(), ApiError> {
         let roster = &self.roster;
         roster.check_may_write()?;
         let is_in_touch = roster.last_ping(&roster.local).report.is_some_and(|report| !report.is_behind);
@@ -38,10 +39,11 @@ impl Tables {
         let writers = self.other_writers().await?;
         let authors = Vec::from_iter(writers.iter().copied().chain(roster.rows().keys::<Retired>()));
         let limit = UnixMillis(now().0.saturating_sub(self.tombstone_age.as_millis() as u64));
-        let floors = self
+        let mut floors = self
             .pinset
             .read(move |store| Ok(stored::due_floors(&*store.snapshot()?, limit, &authors)?))
             .await?;
+        floors.retain(|table, _| scope.has(table));
         if floors.is_empty() {
             return Ok(());
         }
@@ -50,14 +52,16 @@ impl Tables {
             // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
             // has written until then.
             false => {
-                self.exchange_all_with(&writers).await
-                    && self.exchange_all_with(&writers).await
+                self.exchange_all_with(&writers, scope).await
+                    && self.exchange_all_with(&writers, scope).await
                     && self.other_writers().await? == writers
             }
         };
         if is_safe {
             self.consensus.change_tables(Change { floors, ..Change::default() }).await?;
-            tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
+            if scope == Scope::Small {
+                tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
+            }
         } else if !*has_told {
             tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
         }
@@ -74,11 +78,8 @@ impl Tables {
         Ok(writers)
     }
 
-    async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>) -> bool {
-        let exchanges =
-            Vec::from_iter(writers.iter().flat_map(|writer| {
-                [Scope::Small, Scope::WithPins].map(|scope| self.exchange(*writer, scope))
-            }));
+    async fn exchange_all_with(&self, writers: &BTreeSet<PeerId>, scope: Scope) -> bool {
+        let exchanges = Vec::from_iter(writers.iter().map(|writer| self.exchange(*writer, scope)));
         let exchanged: Vec<_> = stream::iter(exchanges).buffer_unordered(ASKED_AT_ONCE).collect().await;
         exchanged.iter().all(|exchanged| *exchanged == Some(Exchanged::All))
     }

@@ -77,6 +77,10 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
         }
         OperationKind::Unpin(key) => part(key.as_bytes()),
     }
+    for (name, version) in operation.rows.iter() {
+        part(name.as_bytes());
+        part(&version.val);
+    }
     match &operation.precondition {
         Precondition::None => part(b""),
         Precondition::IfMatch(etag) => part(&etag.0),

@@ -73,6 +73,11 @@ pub enum Scope {
 }
 
 impl Scope {
+    /// Returns whether it covers the table with this prefix.
+    pub fn has(self, table: &str) -> bool {
+        Spec::of(table).is_some_and(|spec| self.audiences(true).contains(&spec.audience))
+    }
+
     fn audiences(self, with_guarded: bool) -> &'static [Audience] {
         match (self, with_guarded) {
             (Self::Small, false) => &[Audience::Open],

@@ -2,6 +2,7 @@
 
 use super::{Audience, Row, SealKeys, Spec, Table, Tombstones, Version, Voucher};
 use crate::{PeerId, UnixMillis, access::Grant};
+use crdts::CvRDT;
 
 macro_rules! tables {
     ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path;)*) => {
@@ -58,11 +59,9 @@ tables! {
 /// How many of [`ALL`] a peer of 0.3.0 knows. It keeps them together in one row, its *facts*.
 pub const KNOWN_TO_0_3: usize = 10;
 
-/// The version with the greater time and author wins. The value decides between two writes of a peer that ran at once.
+/// The version with the greater time and author wins.
 fn later_wins(ours: &mut Version, theirs: Version) {
-    if (theirs.marker, &theirs.val) > (ours.marker, &ours.val) {
-        *ours = theirs;
-    }
+    ours.merge(theirs);
 }
 
 impl Row for UnixMillis {

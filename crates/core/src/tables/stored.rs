@@ -250,6 +250,17 @@ pub fn stamp(
     Ok(rows)
 }
 
+/// Makes `rows` win over what was staged since their [`stamp`], so that they follow each other as their pins do.
+pub(crate) fn after_staged(staged: &Staged, rows: &Rows) -> Result<Rows, StoreError> {
+    let mut rows = rows.clone();
+    for (name, version) in &mut rows.0 {
+        let floor = Spec::of(name).map(|spec| staged_floor(staged, spec)).transpose()?.unwrap_or_default();
+        let latest = staged_version(staged, name)?.map_or(0, |stored| stored.marker.0).max(floor.highest());
+        version.marker.0 = version.marker.0.max(latest.saturating_add(1));
+    }
+    Ok(rows)
+}
+
 /// Reads the rows of all tables.
 ///
 /// # Errors

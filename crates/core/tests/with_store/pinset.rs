@@ -30,7 +30,7 @@ struct Fixture {
     local: PeerId,
 }
 
-fn open(store: Arc<MemoryStore>, local: PeerId) -> Writer<NoBackend> {
+pub(crate) fn open(store: Arc<MemoryStore>, local: PeerId) -> Writer<NoBackend> {
     let config = WriterConfig {
         local,
         replication: ReplicationFactors::EVERYWHERE,

@@ -1,11 +1,14 @@
 //! Tests of comparing tables, and of dropping their tombstones.
 
 use cluster_core::{
-    PeerId, UnixMillis,
-    pinset::{Staged, check, format},
-    ports::datastore::{Batch, Datastore, Durability, Tree},
+    PeerId, Pin, UnixMillis,
+    pinset::{Input, Outcome, Staged, check, format},
+    ports::{
+        consensus::{Operation, OperationKind, RequestId},
+        datastore::{Batch, Datastore, Durability, Tree},
+    },
     tables::{
-        Change, Drains, Invitations, Rows, Write,
+        Change, Claims, Drains, Invitations, Rows, Write,
         comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
@@ -13,7 +16,7 @@ use cluster_core::{
 use cluster_datastore::MemoryStore;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use std::{collections::BTreeSet, ops::Range, path::Path};
+use std::{collections::BTreeSet, ops::Range, path::Path, sync::Arc};
 
 const END: UnixMillis = UnixMillis(7);
 const FAR: UnixMillis = UnixMillis(u64::MAX);
@@ -235,5 +238,33 @@ fn the_check_notices_each_missing_or_surplus_row_of_the_index() {
             damaged.store.commit(batch, Durability::Flushed).unwrap();
             assert!(!damaged.mismatches().is_empty(), "{tree:?} {key:?}");
         }
+    }
+}
+
+#[test]
+fn rows_follow_their_pin_whatever_their_times_and_a_refused_change_writes_none() {
+    let (peer, pin) = (Peer::new(), Pin::new("bafkqaaa".parse().unwrap()));
+    let mut writer = crate::pinset::open(Arc::new(peer.store.clone()), peer.id);
+    let [add, remove] = [OperationKind::Pin(Box::new(pin.clone())), OperationKind::Unpin(pin.key())];
+    let with_row = |kind: &OperationKind, owner: &str, time| {
+        let write = Write::set::<Claims>(&owner.to_owned(), *kind == add);
+        let rows = stored::stamp(&*peer.store.snapshot().unwrap(), vec![write], peer.id, UnixMillis(time));
+        Operation { rows: rows.unwrap(), ..Operation::new(kind.clone()) }
+    };
+    let with_id = |operation| Operation { request_id: RequestId::new("id"), ..operation };
+    let steps = [
+        (with_row(&remove, "ann", 5), false, vec![], 0),
+        (with_row(&add, "ann", 9), true, vec!["ann"], 1),
+        (with_row(&remove, "ann", 1), true, vec![], 1),
+        (with_id(with_row(&add, "ann", 1)), true, vec!["ann"], 1),
+        (with_id(with_row(&add, "bob", 1)), false, vec!["ann"], 1),
+    ];
+    for (operation, is_applied, owners, rows) in steps {
+        writer.stage(Input::Submit(Box::new(operation)), END);
+        let (_, outcome) = writer.commit(END).unwrap().outcomes.remove(0);
+        assert_eq!(matches!(outcome, Outcome::Submit(Ok(_))), is_applied, "{outcome:?}");
+        let stored = peer.tables().rows;
+        assert_eq!(Vec::from_iter(stored.keys::<Claims>()), owners);
+        assert_eq!(stored.len(), rows);
     }
 }

@@ -16,7 +16,7 @@ use crate::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
         datastore::StoreError,
     },
-    tables::Change,
+    tables::{Change, stored},
 };
 
 impl<B: Backend> Writer<B> {
@@ -89,8 +89,9 @@ impl<B: Backend> Writer<B> {
             }
         };
         if !operation.rows.is_empty() {
-            Change::from(operation.rows.clone()).stage(mutation.staged)?;
-            backend.accept_rows(&mut mutation, &key, &operation.rows)?;
+            let change = Change::from(stored::after_staged(mutation.staged, &operation.rows)?);
+            change.stage(mutation.staged)?;
+            backend.accept_rows(&mut mutation, &key, &change.rows)?;
         }
         let answer = applied(pin, &value, applied_on, false);
         if let (Some(id), Some(hash)) = (&operation.request_id, hash) {
