@@ -1,7 +1,7 @@
 //! Rows of tables that travel in the block of the pin with which they were written
 //! (reference/tables.md#rows-and-a-pin-in-one-change). Followers and Go peers get that block too, so the rows are encrypted.
 
-use super::CrdtBackend;
+use super::{CrdtBackend, rows::PendingRow};
 use cluster_core::{
     PeerId, PinKey,
     pinset::{RowReader, RowWriter, Staged, mutation::Mutation},
@@ -53,8 +53,12 @@ impl CrdtBackend {
         pin: &PinKey,
         rows: &Rows,
     ) -> Result<(), StoreError> {
-        if self.pending(mutation.staged, pin)?.is_some()
-            && let Some(keys) = stored::staged_row::<Seals>(mutation.staged, &mutation.local)?
+        // An unpin of what is in no block yet needs no tombstone. But a comparison may have seen the rows that it deletes.
+        if self.pending(mutation.staged, pin)?.is_none() {
+            let removal = PendingRow::Remove { since: mutation.now, observed: Vec::new(), heads: Vec::new() };
+            self.set_pending(mutation, pin, Some(removal))?;
+        }
+        if let Some(keys) = stored::staged_row::<Seals>(mutation.staged, &mutation.local)?
             && let Some(sealed) = seal(&mutation.local, &keys.0[0], rows)
         {
             let key = [WAITING, pin.as_bytes(), &Sha256::digest(&sealed)[..16]].concat();
